@@ -25,6 +25,11 @@ fn done(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
+/// For what is run again until it succeeds.
+fn tried(output: &Output) -> Result<String, String> {
+    if output.status.success() { Ok(done(output)) } else { Err(told(output)) }
+}
+
 struct Province {
     folder: PathBuf,
     url: String,
@@ -59,11 +64,7 @@ impl Province {
 
     /// Makes the first sale, or asks for it again: the account, and the order.
     async fn sell(&self) -> (String, String) {
-        let sale = until("a sale", SOON, async || {
-            let sale = run(Path::new("sh"), &[&self.file("first-sale.sh")]);
-            if sale.status.success() { Ok(done(&sale)) } else { Err(told(&sale)) }
-        })
-        .await;
+        let sale = until("a sale", SOON, async || tried(&run(Path::new("sh"), &[&self.file("first-sale.sh")]))).await;
         let told = |kind| sale.lines().rfind(|line| line.starts_with(kind)).expect("its number").to_owned();
         (told('A'), told('O'))
     }
@@ -81,6 +82,16 @@ fn only_backup(folder: &Path) -> Result<String, String> {
     let one = found.next().ok_or("none yet")?.map_err(|error| error.to_string())?;
     assert!(found.next().is_none(), "one node keeps one");
     Ok(one.path().to_str().expect("a plain path").to_owned())
+}
+
+/// Waits until a backup, which is empty in its first second, has log entry `least`; gives its last one.
+async fn backed_up(backup: &str, least: u64) -> u64 {
+    until("the entry in the backup", SOON, async || {
+        let checked = tried(&run(binary::mpss(), &["backup", "verify", "--from", backup]))?;
+        let entry = checked.trim().rsplit(' ').next().and_then(|entry| entry.parse::<u64>().ok());
+        entry.filter(|entry| *entry >= least).ok_or(checked)
+    })
+    .await
 }
 
 #[tokio::test]
@@ -106,24 +117,20 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
     };
     let statement = until("the purchase in the statement", SOON, async || paid().await).await;
     let backup = until("a backup", SOON, async || only_backup(&backups)).await;
-    let reached = until("the order in the backup", SOON, async || {
-        let applied = province.get("/v1/cluster").await?["replicas"][1]["replicated"].as_u64();
-        let checked = done(&run(binary::mpss(), &["backup", "verify", "--from", &backup]));
-        let entry = checked.trim().rsplit(' ').next().and_then(|entry| entry.parse::<u64>().ok());
-        if entry.is_some() && entry >= applied { Ok(entry.unwrap_or_default()) } else { Err(checked) }
-    })
-    .await;
+    let sold = statement["log_index"].as_u64().expect("the entry of the purchase");
+    let reached = backed_up(&backup, sold).await;
+    let known = Path::new(&backup).join("secrets.json");
+    until("the secrets are known in the backup", SOON, async || known.exists().then_some(()).ok_or("not yet")).await;
 
     for (node, number) in nodes.iter().zip(1..) {
         node.kill();
         std::fs::remove_dir_all(province.file(&format!("node-{number}"))).expect("its data folder");
     }
-    let known = Path::new(&backup).join("secrets.json");
-    until("the secrets are known in the backup", SOON, async || known.exists().then_some(()).ok_or("not yet")).await;
     let wrong = province.file("wrong.toml");
     let own = std::fs::read_to_string(province.file("node-1.toml")).expect("settings");
     let (before, after) = own.split_once("[password.peppers]\n1 = \"").expect("a pepper");
-    std::fs::write(&wrong, format!("{before}[password.peppers]\n1 = \"ab{}", &after[2..])).expect("settings");
+    std::fs::write(&wrong, format!("{before}[password.peppers]\n1 = \"{}{}", "ab".repeat(16), &after[32..]))
+        .expect("settings");
     private(&wrong);
     let refused = told(&run(binary::mpss(), &["restore", "--from", &backup, "--config", &wrong]));
     assert!(refused.contains("password.peppers.1 is another secret"), "{refused}");
@@ -142,6 +149,5 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
     let now = until("the statement is there again", SOON, async || paid().await).await;
     assert_eq!(now, statement, "the history came with it");
     assert_eq!(province.sell().await, (account.clone(), order), "the same requests have the same answers");
-    let status = run(binary::mpss(), &["status", "--url", &province.url]);
-    assert!(status.status.success(), "{}", told(&status));
+    until("all three are well", SOON, async || tried(&run(binary::mpss(), &["status", "--url", &province.url]))).await;
 }

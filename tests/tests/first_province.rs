@@ -78,7 +78,18 @@ async fn what_init_writes_is_a_province_that_sells() {
     .await;
     assert!(["44-1", "44-2", "44-3"].iter().all(|node| status.contains(node)), "{status}");
 
+    let known = first.join("node-2/secrets.json");
+    until("node 2 has compared its secrets", SOON, async || known.exists().then_some(()).ok_or("not yet")).await;
+
     three.kill();
+    // Only nodes that know a leader are compared with.
+    until("one of the other two leads", SOON, async || {
+        let status = run(binary::mpss(), &["status", "--json", "--url", &url]);
+        let seen: serde_json::Value = serde_json::from_slice(&status.stdout).map_err(|_| told(&status))?;
+        let is_led = |node: usize| matches!(seen["nodes"][node]["leader"].as_u64(), Some(1 | 2));
+        if is_led(0) && is_led(1) { Ok(()) } else { Err(told(&status)) }
+    })
+    .await;
     let own = std::fs::read_to_string(file("node-3.toml")).expect("settings");
     std::fs::write(file("node-3.toml"), reversed_pepper(&file("node-3.toml"))).expect("settings");
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
@@ -106,13 +117,13 @@ async fn what_init_writes_is_a_province_that_sells() {
         if cluster.contains("unreachable") && page.contains("unreachable") { Ok(()) } else { Err(cluster) }
     })
     .await;
-    assert_eq!(asks("/readyz").await.expect("an answer").0, 200, "two of three go on");
-    two.kill();
-    until("a node without a quorum is not ready", SOON, async || {
+    let readiness_is = async |wanted: u16| {
         let (status, why) = asks("/readyz").await?;
-        if status == 503 { Ok(()) } else { Err(why) }
-    })
-    .await;
+        if status == wanted { Ok(()) } else { Err(why) }
+    };
+    until("two of three go on", SOON, async || readiness_is(200).await).await;
+    two.kill();
+    until("a node without a quorum is not ready", SOON, async || readiness_is(503).await).await;
 
     // When all nodes have the same wrong secret, nobody is left to compare with.
     one.kill();
