@@ -8,13 +8,13 @@ use crate::state::State;
 use crate::state::effect::{Effect, EffectRow};
 
 impl State {
-    /// Adds an effect that may be done at once.
     /// Goes on in a new group after the end of the old one's log was lost: what is numbered here goes on above any number that was given out
     /// since, so that nobody outside takes a new message for one they have seen.
     pub fn begin_again(&mut self) {
         self.last_effect.0 += 1 << 32;
     }
 
+    /// Adds an effect that may be done at once.
     pub(crate) fn add_effect(&mut self, effect: Effect) -> EffectId {
         self.add_effect_not_before(self.now, effect)
     }
