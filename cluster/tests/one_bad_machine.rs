@@ -17,6 +17,20 @@ fn compares_often(options: &mut mpss_cluster::ReplicaOptions) {
     options.digest_interval_entries = 30;
 }
 
+/// Whoever leads by now hands over.
+async fn give_the_lead_to(group: &MemoryGroup, node: u64) {
+    within("leadership", async {
+        loop {
+            let leader = group.leader().await;
+            if leader == node || group.replica(leader).transfer_leadership(node).await.is_ok() {
+                return;
+            }
+            tokio::task::yield_now().await;
+        }
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_computes_something_else_gives_up_and_the_others_go_on() {
     let group = MemoryGroup::start_tuned(3, compares_often).await;
@@ -26,7 +40,7 @@ async fn a_leader_that_computes_something_else_gives_up_and_the_others_go_on() {
     let number = |last: u64| (18_900_000_000 + last).to_le_bytes();
     group.network.set_damaged(&address(wrong), &number(7), &number(8));
     propose(group.replica(leader), open_account(7)).await;
-    group.replica(leader).transfer_leadership(wrong).await.expect("handed over");
+    give_the_lead_to(&group, wrong).await;
 
     let mut count = 0;
     while group.nodes[&wrong].fatal.lock().is_none() {
@@ -54,12 +68,7 @@ async fn a_clock_that_is_ahead_moves_no_time() {
     group.start_node(ahead).await.expect("starts again");
     let applied = propose(group.replica(leader), admit("while it follows")).await.index;
     until(group.replica(ahead), "the entry", |status| status.applied >= applied).await;
-    within("leadership", async {
-        while group.replica(leader).transfer_leadership(ahead).await.is_err() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    give_the_lead_to(&group, ahead).await;
     propose(group.replica(ahead), admit("while it leads")).await;
     let now = group.replica(ahead).read(|state| state.now());
     let right = TokioClock::new().wall_ms();

@@ -61,14 +61,14 @@ async fn what_init_writes_is_a_province_that_sells() {
     two.start();
     three.start();
 
-    let sale = until("the first sale is made", SOON, async || {
+    let sell = async || {
         let sale = run(Path::new("sh"), &[&file("first-sale.sh")]);
         if sale.status.success() { Ok(sale) } else { Err(told(&sale)) }
-    })
-    .await;
+    };
+    let sale = until("the first sale is made", SOON, &sell).await;
     let order = String::from_utf8_lossy(&sale.stdout).lines().last().unwrap_or_default().to_owned();
     assert!(order.starts_with('O'), "{}", told(&sale));
-    let again = run(Path::new("sh"), &[&file("first-sale.sh")]);
+    let again = until("it is asked for again", SOON, &sell).await;
     assert_eq!(again.stdout, sale.stdout, "the same requests have the same answers");
 
     let status = until("one address is enough to see the group", SOON, async || {
