@@ -25,7 +25,9 @@ use tower::{Layer, Service};
 use tracing::Instrument;
 
 use super::in_flight::InFlight;
+use super::pacer::{CROWD, Pacer};
 use super::route_metrics::RouteMetrics;
+use super::slow_body::Lease;
 use crate::intake::{EdgeCode, Problem, trace};
 
 /// Extra time for a request that asks to wait (`Prefer: wait=N`).
@@ -43,6 +45,8 @@ pub struct GuardParts {
     pub clock: Arc<dyn Clock>,
     /// Requests being worked on, and how many may be.
     pub in_flight: InFlight,
+    /// Queue of those requests while they are many.
+    pub pacer: Pacer,
     /// Time for a handler once its request is complete; reading the body has its own bound.
     pub deadline: Duration,
     /// Time in which the body must have come, and its head.
@@ -84,25 +88,29 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, request: Request) -> Self::Future {
+    fn call(&mut self, mut request: Request) -> Self::Future {
         let parts = Arc::clone(&self.parts);
         let began = parts.clock.monotonic();
         let method = request.method().clone();
         let route = request.extensions().get::<MatchedPath>().cloned();
         let place = parts.in_flight.enter();
-        let exempt = place.is_none() && ALWAYS_ANSWERED.contains(&request.uri().path());
+        let exempt = ALWAYS_ANSWERED.contains(&request.uri().path());
+        let is_paced = !exempt && parts.in_flight.count() > CROWD;
         if place.is_none() && !exempt {
             let response = Problem::edge(EdgeCode::Busy).into_response();
             parts.metrics.record(route.as_ref().map(MatchedPath::as_str), &method, 503, Duration::ZERO);
             return Box::pin(std::future::ready(Ok(response)));
         }
+        let lease = place.map(|place| Lease::new(place, &parts.in_flight, request.body_mut()));
         let deadline = parts.deadline_of(request.headers());
         let span = request_span(&method, route.as_ref(), request.headers());
         // Handlers own what they work on and leave it behind when they panic; what is shared is
         // guarded by locks that do not poison.
         let handler = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
         let work = async move {
-            let mut handler = std::pin::pin!(handler);
+            let handler = std::pin::pin!(handler);
+            let mut handler =
+                std::pin::pin!(async { if is_paced { parts.pacer.run(handler).await } else { handler.await } });
             // Whoever can answer at once never sets a timer.
             let answer = match futures::poll!(&mut handler) {
                 Poll::Ready(answer) => Some(answer),
@@ -115,9 +123,10 @@ where
                     }
                 }
             };
-            drop(place);
+            let was_refused = lease.is_some_and(|lease| lease.was_refused());
             let changes = is_change(&method);
             let response = match answer {
+                _ if was_refused => Problem::edge(EdgeCode::Busy).into_response(),
                 Some(Ok(Ok(response))) => response,
                 Some(Err(panic)) => {
                     tracing::error!(what = panic_text(panic.as_ref()), "a handler panicked");
@@ -186,22 +195,29 @@ mod tests {
     use axum::Router;
     use axum::body::Body;
     use axum::routing::{get, post};
-    use mpss_runtime::real::TokioClock;
+    use mpss_runtime::real::{TokioClock, TokioSpawner};
+    use tokio::sync::watch;
     use tower::ServiceExt;
 
     fn guarded(deadline: Duration) -> (Router, InFlight) {
-        let in_flight = InFlight::new(1);
+        guard(Router::new(), 1, deadline)
+    }
+
+    fn guard(router: Router, places: usize, deadline: Duration) -> (Router, InFlight) {
+        let in_flight = InFlight::new(places);
         let parts = GuardParts {
             clock: Arc::new(TokioClock::new()),
             in_flight: in_flight.clone(),
+            pacer: Pacer::new(&(Arc::new(TokioSpawner::new()) as _)),
             deadline,
             body_deadline: Duration::ZERO,
             metrics: RouteMetrics::new([("/panic", Method::GET)]),
             deadline_header: Some(HeaderName::from_static("mpss-deadline-ms")),
         };
-        let router = Router::new()
+        let router = router
             .route("/panic", get(|| async { panic!("a bug") as &str }).post(|| async { panic!("a bug") as &str }))
             .route("/never", get(std::future::pending::<&str>).post(std::future::pending::<&str>))
+            .route("/echo", post(|body: String| async { body }))
             .route("/good", post(|| async { "done" }))
             .layer(Guard(Arc::new(parts)));
         (router, in_flight)
@@ -233,6 +249,48 @@ mod tests {
             assert_eq!(ask(&router, method, "/never", deadline_ms).await.status(), status, "{method} {deadline_ms}");
         }
         assert_eq!(in_flight.count(), 0);
+    }
+
+    #[tokio::test]
+    async fn a_slow_body_holds_no_place_and_needs_one_at_its_end() {
+        let (router, in_flight) = guarded(Duration::from_secs(60));
+        for (is_full, status) in [(false, 200), (true, 503)] {
+            let (pieces, body) = futures::channel::mpsc::unbounded::<Result<&str, Infallible>>();
+            let request = Request::post("/echo").body(Body::from_stream(body)).expect("a request");
+            let mut slow = Box::pin(router.clone().oneshot(request));
+            pieces.unbounded_send(Ok("a")).expect("it is read");
+            assert!(futures::poll!(&mut slow).is_pending());
+            assert_eq!(ask(&router, "POST", "/good", "60000").await.status(), 200);
+            let other = is_full.then(|| in_flight.enter());
+            drop(pieces);
+            assert_eq!(slow.await.expect("never fails").status(), status);
+            drop(other);
+            assert_eq!(in_flight.count(), 0);
+        }
+    }
+
+    #[tokio::test]
+    async fn other_work_does_not_wait_behind_a_crowd_of_requests() {
+        const MANY: usize = 2_000;
+        let (committed, waiting, answered) = (watch::Sender::new(false), watch::Sender::new(0), watch::Sender::new(0));
+        let counts = (committed.clone(), waiting.clone(), answered.clone());
+        let buy = post(async move || {
+            let (committed, waiting, answered) = counts;
+            waiting.send_modify(|count| *count += 1);
+            drop(committed.subscribe().wait_for(|is| *is).await);
+            answered.send_modify(|count| *count += 1);
+        });
+        let (router, _) = guard(Router::new().route("/buy", buy), MANY, Duration::from_secs(60));
+        let mut callers = tokio::task::JoinSet::new();
+        for router in std::iter::repeat_n(router, MANY) {
+            callers.spawn(async move { ask(&router, "POST", "/buy", "60000").await.status() });
+        }
+        drop(waiting.subscribe().wait_for(|count| *count == MANY).await);
+
+        committed.send_replace(true);
+        let before_a_heartbeat: usize = tokio::spawn(async move { *answered.borrow() }).await.expect("it ends");
+        assert!(before_a_heartbeat <= MANY / 4, "{before_a_heartbeat} requests went first");
+        assert!(callers.join_all().await.iter().all(|status| *status == 200));
     }
 
     #[tokio::test]

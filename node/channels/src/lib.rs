@@ -18,8 +18,10 @@ pub mod serve;
 pub mod guard;
 pub mod in_flight;
 pub mod ivr;
+pub mod pacer;
 mod places;
 pub mod route_metrics;
+mod slow_body;
 mod unread_body;
 pub mod whole_body;
 

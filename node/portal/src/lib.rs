@@ -22,6 +22,7 @@ use mpss_channels::STYLE;
 use mpss_channels::guard::{Guard, GuardParts};
 use mpss_channels::http::{InProcessClient, Rates};
 use mpss_channels::in_flight::InFlight;
+use mpss_channels::pacer::Pacer;
 use mpss_channels::route_metrics::RouteMetrics;
 use mpss_channels::whole_body::BodyBounds;
 use mpss_config::{PersonSettings, PortalSettings};
@@ -119,6 +120,7 @@ pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFligh
     let guard = Guard(Arc::new(GuardParts {
         clock: Arc::clone(&context.seams.clock),
         in_flight: in_flight.clone(),
+        pacer: Pacer::new(&context.seams.spawner),
         deadline: Duration::from_millis(door.request_deadline_ms),
         body_deadline,
         metrics: RouteMetrics::new(metrics),

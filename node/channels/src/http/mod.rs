@@ -24,6 +24,7 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::guard::{Guard, GuardParts};
 use crate::in_flight::InFlight;
 use crate::intake::{EdgeCode, Problem};
+use crate::pacer::Pacer;
 use crate::route_metrics::RouteMetrics;
 
 mod account_body;
@@ -135,6 +136,7 @@ pub fn router_and_client(
     let guard = Guard(Arc::new(GuardParts {
         clock: Arc::clone(&api.context.seams.clock),
         in_flight: api.in_flight.clone(),
+        pacer: Pacer::new(&api.context.seams.spawner),
         deadline: api.options.request_deadline,
         body_deadline: api.options.body_deadline,
         metrics,

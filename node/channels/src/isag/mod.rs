@@ -35,6 +35,7 @@ use mpss_gateways::soap::{Envelope, in_envelope};
 use super::guard::{Guard, GuardParts};
 use super::http::Rates;
 use super::in_flight::InFlight;
+use super::pacer::Pacer;
 use super::route_metrics::RouteMetrics;
 use super::whole_body::{BodyBounds, whole_body};
 use crate::intake::problem::PROBLEM_JSON;
@@ -107,6 +108,7 @@ fn router_over(
     let guard = Guard(Arc::new(GuardParts {
         clock: Arc::clone(&context.seams.clock),
         in_flight: in_flight.clone(),
+        pacer: Pacer::new(&context.seams.spawner),
         deadline: isag.patience() + Duration::from_millis(door.request_deadline_ms),
         body_deadline,
         metrics: RouteMetrics::new([(PATH, Method::GET), (PATH, Method::POST)]),

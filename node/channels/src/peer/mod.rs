@@ -52,6 +52,7 @@ use serde::Deserialize;
 use crate::guard::{Guard, GuardParts};
 use crate::in_flight::InFlight;
 use crate::intake::{EdgeCode, Problem, field, json, text};
+use crate::pacer::Pacer;
 use crate::route_metrics::RouteMetrics;
 use crate::whole_body::{BodyBounds, whole_body};
 
@@ -94,6 +95,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
     let guard = Guard(Arc::new(GuardParts {
         clock: Arc::clone(&context.seams.clock),
         in_flight: in_flight.clone(),
+        pacer: Pacer::new(&context.seams.spawner),
         deadline: Duration::from_millis(door.request_deadline_ms),
         body_deadline,
         metrics: RouteMetrics::new(routes),
