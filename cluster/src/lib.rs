@@ -57,6 +57,7 @@ pub use apply_observer::{AppliedEntry, ApplyObserver};
 pub use contact::Contact;
 pub use errors::{MembershipError, ProposeError, ReadError, StartError};
 pub use history::History;
+pub use history::pages::JournalPage;
 pub use options::{Member, ReplicaOptions};
 pub use replica::{Replica, ReplicaStatus, Role};
 pub use versions::Versions;

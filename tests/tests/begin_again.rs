@@ -6,9 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
+use mpss_tests::client::Ask;
+use mpss_tests::country::{Country, CountryPlan};
 use mpss_tests::patience::until;
 use mpss_tests::process::Process;
-use mpss_tests::{binary, ports, reaper};
+use mpss_tests::seeded::Seeded;
+use mpss_tests::trade::{Goods, Record, Trade, purchase};
+use mpss_tests::{binary, number_table, ports, reaper};
 
 const SOON: Duration = Duration::from_mins(1);
 
@@ -150,4 +154,60 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
     assert_eq!(now, statement, "the history came with it");
     assert_eq!(province.sell().await, (account.clone(), order), "the same requests have the same answers");
     until("all three are well", SOON, async || tried(&run(binary::mpss(), &["status", "--url", &province.url]))).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_only_another_province_still_knows_is_named() {
+    let country = Country::start(CountryPlan::new(binary::mpss(), &["44", "51"], 1)).await;
+    let record = Record::default();
+    let trade = Trade::new(&country, &record);
+    let mut seeded = Seeded::new(5);
+    let mut shops = Vec::new();
+    for (serving, home) in [("44", "51"), ("51", "44")] {
+        let visitor = number_table::subscriber_of(home, &mut seeded);
+        trade.open_with(home, &visitor, 10_000).await;
+        let sp = trade.admit_sp(serving, &format!("sp-{serving}")).await;
+        shops.push((serving, visitor, trade.publish(serving, &Goods::new(&sp, "tea", "roaming", 300)).await));
+    }
+    // One purchase each way at one price: the sums of both provinces agree whether they are lost or not.
+    let buy_both_ways = async |turn: &str| {
+        let mut orders = Vec::new();
+        for (serving, visitor, product) in &shops {
+            let ask = purchase(&format!("{turn}-{serving}"), visitor, product, Some(serving));
+            let order = trade.must(serving, &ask).await.body["order_id"].as_str().expect("an order").to_owned();
+            until("it is delivered", SOON, async || {
+                let seen = trade.order(serving, &order, 1).await?.body;
+                if seen["status"] == "delivered" { Ok(()) } else { Err(seen.to_string()) }
+            })
+            .await;
+            orders.push(order);
+        }
+        orders
+    };
+    let node = country.nodes_of("44").remove(0);
+    let clearing = || run(binary::mpss(), &["clearing", "--url", &node.url()]);
+
+    let kept = buy_both_ways("kept").await;
+    let entry = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body["log_index"].to_string();
+    let lost = buy_both_ways("lost").await;
+    let agreed = done(&clearing());
+    assert!(agreed.contains("44 and 51: nets to zero; items compared: 4"), "{agreed}");
+
+    node.process.kill();
+    let (left, settings) = (country.folder().join("left"), country.settings_of(&node));
+    std::fs::rename(&node.data_dir, &left).expect("moved aside");
+    let [left, settings] = [&left, &settings].map(|path| path.to_str().expect("a plain path"));
+    done(&run(binary::mpss(), &["restore", "--from", left, "--config", settings, "--to-entry", &entry]));
+    node.process.start();
+    country.ready(&node).await;
+    let later = buy_both_ways("later").await;
+
+    let compared = clearing();
+    let named = told(&compared);
+    assert_eq!(compared.status.code(), Some(1), "{named}");
+    assert!(named.contains("44 and 51: 2 of 6 items open, net 0.00 yuan"), "{named}");
+    for (order, status) in lost.iter().zip(["order_not_found", "delivered"]) {
+        assert!(named.lines().any(|line| line.contains(order) && line.contains(status)), "{named}");
+    }
+    assert!(!kept.iter().chain(&later).any(|order| named.contains(order)), "{named}");
 }

@@ -14,6 +14,7 @@ pub(crate) mod feeder;
 pub(crate) mod filler;
 pub(crate) mod memory_store;
 pub(crate) mod opening;
+pub(crate) mod pages;
 pub(crate) mod progress;
 pub(crate) mod renewable_store;
 pub(crate) mod row;

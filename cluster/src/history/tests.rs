@@ -396,3 +396,26 @@ fn a_damaged_store_is_begun_again_and_filled_by_others() {
     assert_eq!(history.gaps(), []);
     assert_eq!(history.get(newest).unwrap(), other.get(newest).unwrap());
 }
+
+#[test]
+fn pages_begin_at_a_time_leave_nothing_out_and_do_not_pass_a_gap() {
+    on_both(|make| {
+        let history = History::open(make()).unwrap();
+        let entries: Vec<_> = (1..=25).map(|index| entry(index, 3)).collect();
+        history.record(&entries).unwrap();
+        history.jump(35).unwrap();
+        history.record(&(36..=45).map(|index| entry(index, 3)).collect::<Vec<_>>()).unwrap();
+        let before_day = |day| history.position_before(LogTime(day * DAY_MS)).unwrap();
+        assert_eq!([0, 1, 3, 4, 9].map(|day| before_day(day).index()), [0, 9, 25, 39, 45]);
+
+        let (mut next, mut read) = (before_day(1), Vec::new());
+        while next.index() <= 25 {
+            let page = history.page(next, 4).unwrap();
+            read.extend(page.records);
+            next = page.next;
+        }
+        assert_eq!(read, entries.into_iter().skip(8).flat_map(|(_, records)| records).collect::<Vec<_>>());
+        assert!(matches!(history.page(next, 4), Err(HistoryError::Missing(_))));
+        assert_eq!(history.page(before_day(9), 4).unwrap().next, RecordPosition::new(46, 0));
+    });
+}

@@ -7,8 +7,10 @@ use clap::{Args, Parser, ValueEnum};
 use mpss_domain::ProvinceId;
 
 mod backup;
+mod clearing;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
+pub use clearing::ClearingArguments;
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -89,6 +91,11 @@ pub enum Subcommand {
     /// Fills the empty data folder of one founder of a new group; run it for each founder, with the same backup and the same point. The
     /// folder of a replica that has ended serves as a backup, too.
     Restore(RestoreArguments),
+    /// Compare a province's clearing accounts with those of the others
+    ///
+    /// Names each order, transfer and award that two provinces have booked differently, as after a restore. Changes nothing.
+    /// Exits 1 when anything is open or a province does not answer.
+    Clearing(ClearingArguments),
     /// Simulate an external system (SP, SMS centre, bank …)
     #[command(visible_alias = "outside")]
     Simulate(SimulateArguments),

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 mod arguments;
 mod backup;
+mod clearing;
 mod exit;
 mod init;
 mod known_secrets;
@@ -19,9 +20,9 @@ pub(crate) mod stop_signal;
 mod waiting;
 
 pub use arguments::{
-    Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, ConformanceArguments, DemoArguments,
-    PointArguments, RestoreArguments, SandboxArguments, ServeArguments, SimulateArguments, Simulator, StatusArguments,
-    Subcommand, VerifyArguments,
+    Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, ClearingArguments, ConformanceArguments,
+    DemoArguments, PointArguments, RestoreArguments, SandboxArguments, ServeArguments, SimulateArguments, Simulator,
+    StatusArguments, Subcommand, VerifyArguments,
 };
 pub use exit::{Exit, Failure};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
@@ -41,6 +42,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
         Subcommand::PortalPassword => portal_password::run(&mut printer),
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::put_back(&arguments, &mut printer),
+        Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
         Subcommand::Simulate(arguments) => simulate::run(&arguments, &mut printer),
     };
     match done {

@@ -15,12 +15,16 @@ use crate::demo::Caller;
 
 /// Asks, prints, and fails when something is wrong.
 pub(super) fn run(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {
-    for url in &arguments.url {
-        if !url.starts_with("http://") {
-            return Err(Failure::usage(format!("--url {url}: a node is named as http://host:port")));
-        }
-    }
+    arguments.url.iter().try_for_each(|url| check_url(url))?;
     client_runtime()?.block_on(look(arguments, printer))
+}
+
+/// Refuses a `--url` that names no node.
+pub(super) fn check_url(url: &str) -> Result<(), Failure> {
+    if !url.starts_with("http://") {
+        return Err(Failure::usage(format!("--url {url}: a node is named as http://host:port")));
+    }
+    Ok(())
 }
 
 async fn look(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {

@@ -25,7 +25,7 @@ pub(crate) struct Books {
     /// Sum of credits as told.
     credits: i128,
     /// Log position.
-    index: u64,
+    pub(crate) index: u64,
     /// Digest there.
     digest: String,
 }
@@ -54,7 +54,7 @@ impl Books {
     }
 
     /// Claim on another province by this province's books, negative for a debt.
-    fn claims_on(&self, other: ProvinceId) -> i128 {
+    pub(crate) fn claims_on(&self, other: ProvinceId) -> i128 {
         let (to, from) = (format!("due_to:{other}"), format!("due_from:{other}"));
         self.balance(|name| name == to || name == from)
     }

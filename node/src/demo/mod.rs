@@ -31,6 +31,7 @@ mod node_threads;
 pub(crate) mod place;
 mod stage;
 
+pub(crate) use books::Books;
 pub(crate) use caller::{Answer, Caller, fen, yuan};
 use nation::{Nation, Progress};
 pub(crate) use node_threads::told;

@@ -323,7 +323,9 @@ impl Country {
         std::fs::write(&path, text.replace(&head, &format!("{head}{line}\n"))).expect("settings can be written");
     }
 
-    fn settings_of(&self, node: &Node) -> PathBuf {
+    /// The file with a node's settings.
+    #[must_use]
+    pub fn settings_of(&self, node: &Node) -> PathBuf {
         self.folder.join(format!("{}-{}.toml", node.province, node.number))
     }
 

@@ -41,6 +41,7 @@ mod bills;
 mod binding_requests;
 mod card_change;
 mod catalogue;
+mod clearing;
 mod cluster;
 mod confirmations;
 mod credential;
@@ -223,6 +224,7 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     policy::routes,
     bill_policy::routes,
     trial_balance::routes,
+    clearing::routes,
     cluster::routes,
     health::routes,
     openapi::routes,

@@ -12,6 +12,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::answer;
+use super::query::Query;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::field::{self, Shown};
@@ -96,20 +97,7 @@ impl StatementEntry {
         if line.account != account {
             return None;
         }
-        let (kind, reference, refund_id) = match reason {
-            PostingReason::Purchase(order) => ("purchase", Some(order.to_string()), None),
-            PostingReason::Clearing(order) => ("clearing", Some(order.to_string()), None),
-            PostingReason::Reversal(order) => ("reversal", Some(order.to_string()), None),
-            PostingReason::Refund(order, refund) => ("refund", Some(order.to_string()), Some(refund.to_string())),
-            PostingReason::TopUp(top_up) => ("top_up", Some(top_up.to_string()), None),
-            PostingReason::PayOut(_) => ("pay_out", None, None),
-            PostingReason::Transfer(transfer) => ("transfer", Some(transfer.to_string()), None),
-            PostingReason::TransferReturned(transfer) => ("transfer_returned", Some(transfer.to_string()), None),
-            PostingReason::Settled(call) => ("returned", Some(call.to_string()), None),
-            PostingReason::Award(award) => ("award", Some(award.to_string()), None),
-            // No account of a subscriber moves with it.
-            PostingReason::PoolFunded(_) => return None,
-        };
+        let (kind, reference, refund_id) = reason_in_words(reason)?;
         let amount: Money = amount;
         Some(Self {
             at: Shown(record.at),
@@ -124,6 +112,34 @@ impl StatementEntry {
             log_index: record.position.index(),
         })
     }
+}
+
+/// Kind, reference and refund id of a posting, as callers read them.
+pub(super) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, Option<String>, Option<String>)> {
+    Some(match reason {
+        PostingReason::Purchase(order) => ("purchase", Some(order.to_string()), None),
+        PostingReason::Clearing(order) => ("clearing", Some(order.to_string()), None),
+        PostingReason::Reversal(order) => ("reversal", Some(order.to_string()), None),
+        PostingReason::Refund(order, refund) => ("refund", Some(order.to_string()), Some(refund.to_string())),
+        PostingReason::TopUp(top_up) => ("top_up", Some(top_up.to_string()), None),
+        PostingReason::PayOut(_) => ("pay_out", None, None),
+        PostingReason::Transfer(transfer) => ("transfer", Some(transfer.to_string()), None),
+        PostingReason::TransferReturned(transfer) => ("transfer_returned", Some(transfer.to_string()), None),
+        PostingReason::Settled(call) => ("returned", Some(call.to_string()), None),
+        PostingReason::Award(award) => ("award", Some(award.to_string()), None),
+        // No account of a subscriber moves with it.
+        PostingReason::PoolFunded(_) => return None,
+    })
+}
+
+/// The parameter `cursor` as a position in the journal.
+pub(super) fn journal_cursor(query: &Query) -> Result<Option<RecordPosition>, Problem> {
+    let cursor = query.get("cursor").map(|text| {
+        let number = text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()));
+        let what = "take next_cursor of the page before";
+        number.map(RecordPosition::from_number).ok_or_else(|| Problem::field(EdgeCode::InvalidCursor, "cursor", what))
+    });
+    cursor.transpose()
 }
 
 /// Range of entries asked for, and the page within it.
@@ -152,12 +168,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let account: AccountId = call.id()?;
     let time = |name: &'static str| query.get(name).map(|text| field::time(name, text)).transpose();
     let period = Period { from: time("from")?, to: time("to")?, limit: query.limit("limit", PAGE_USUAL, PAGE_MAX)? };
-    let cursor = query.get("cursor").map(|text| {
-        let number = text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()));
-        let what = "take next_cursor of the page before";
-        number.map(RecordPosition::from_number).ok_or_else(|| Problem::field(EdgeCode::InvalidCursor, "cursor", what))
-    });
-    let cursor = cursor.transpose()?;
+    let cursor = journal_cursor(&query)?;
     if let Some(elsewhere) = api.elsewhere(account.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

@@ -255,6 +255,7 @@ async fn answers_have_the_fields_that_are_described() {
         ("/v1/bill-policy".to_owned(), "BillPolicy"),
         ("/v1/cluster".to_owned(), "Cluster"),
         ("/v1/trial-balance".to_owned(), "TrialBalance"),
+        ("/v1/clearing-postings".to_owned(), "ClearingPostingPage"),
         (format!("/v1/number-plan/{}", local(1)), "Belonging"),
         ("/v1/accounts/none".to_owned(), "Problem"),
     ] {

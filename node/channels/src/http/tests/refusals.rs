@@ -287,6 +287,7 @@ async fn paths_methods_and_parameters_are_checked() {
         ("/v1/products?status=new", "invalid_choice", "status"),
         ("/v1/products?cursor=x", "invalid_id", "cursor"),
         ("/v1/cluster?x=1", "unknown_field", "x"),
+        ("/v1/clearing-postings?cursor=x", "invalid_cursor", "cursor"),
         ("/v1/trial-balance?day=1", "unknown_field", "day"),
     ] {
         let told = shop.get(path).await;

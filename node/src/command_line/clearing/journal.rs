@@ -1,0 +1,93 @@
+//! Reads one province's trial balance and its postings against others, over the public API.
+
+use std::time::{Duration, Instant};
+
+use indicatif::ProgressBar;
+use jiff::Timestamp;
+use mpss_domain::{OrderId, ProvinceId};
+use serde_json::Value;
+
+use super::items::Posting;
+use crate::command_line::Failure;
+use crate::demo::{Books, Caller, fen};
+
+/// Pause while a node's journal is behind its books, and how long it may stand still.
+const PAUSE: Duration = Duration::from_millis(100);
+const STILL_MAX: Duration = Duration::from_secs(30);
+
+/// A reader of one province's journal.
+pub(super) struct Journal {
+    caller: Caller,
+    urls: Vec<String>,
+    /// The trial balance when reading began.
+    pub(super) books: Books,
+    from: Timestamp,
+    cursor: Option<String>,
+}
+
+/// The body of a successful answer.
+pub(super) async fn get(caller: &Caller, urls: &[String], path: &str) -> Result<Value, Failure> {
+    let answer = caller.get(urls, path).await?;
+    if answer.is_done() { Ok(answer.body) } else { Err(Failure::check(format!("GET {path}: {}", answer.told()))) }
+}
+
+pub(super) fn not_understood(what: &str) -> Failure {
+    Failure::check(format!("the node's {what} cannot be read"))
+}
+
+async fn books(caller: &Caller, urls: &[String]) -> Result<Books, Failure> {
+    Books::read(&get(caller, urls, "/v1/trial-balance").await?).ok_or_else(|| not_understood("trial balance"))
+}
+
+impl Journal {
+    pub(super) async fn open(caller: &Caller, urls: Vec<String>, from: Timestamp) -> Result<Self, Failure> {
+        Ok(Self { books: books(caller, &urls).await?, caller: caller.clone(), urls, from, cursor: None })
+    }
+
+    /// Reads on up to everything that is booked now; `take` gets each posting with the province it is against.
+    pub(super) async fn read_on(
+        &mut self,
+        progress: &ProgressBar,
+        mut take: impl FnMut(ProvinceId, Posting),
+    ) -> Result<(), Failure> {
+        let end = books(&self.caller, &self.urls).await?.index;
+        let mut moved = Instant::now();
+        loop {
+            let cursor = self.cursor.as_ref().map(|cursor| format!("&cursor={cursor}")).unwrap_or_default();
+            let path = format!("/v1/clearing-postings?from={}{cursor}", self.from);
+            let page = get(&self.caller, &self.urls, &path).await?;
+            let (next, reached) = self.read_page(&page, &mut take).ok_or_else(|| not_understood("postings"))?;
+            progress.set_message(format!("{}: log entry {reached} of {end}", self.urls[0]));
+            let has_moved = self.cursor.replace(next) != self.cursor;
+            if reached >= end {
+                return Ok(());
+            } else if has_moved {
+                moved = Instant::now();
+            } else if moved.elapsed() > STILL_MAX {
+                return Err(Failure::check(format!("its journal stays at log entry {reached} of {end}")));
+            } else {
+                tokio::time::sleep(PAUSE).await;
+            }
+        }
+    }
+
+    /// The status of an order in whichever province serves it, or the code of the refusal.
+    pub(super) async fn status_of(&self, order: OrderId) -> Result<String, Failure> {
+        let answer = self.caller.get(&self.urls, &format!("/v1/orders/{order}")).await?;
+        Ok(if answer.is_done() { answer.text("status") } else { answer.code() }.to_owned())
+    }
+
+    /// Gives the next cursor, and the log entry that is reached.
+    fn read_page(&self, page: &Value, take: &mut impl FnMut(ProvinceId, Posting)) -> Option<(String, u64)> {
+        for row in page["postings"].as_array()? {
+            let posting = Posting {
+                reference: row["reference"].as_str()?.to_owned(),
+                at: row["at"].as_str()?.parse().ok()?,
+                amount: fen(row["amount"].as_str()?)?,
+                is_late: row["log_index"].as_u64()? > self.books.index,
+            };
+            take(row["province"].as_str()?.parse().ok()?, posting);
+        }
+        Some((page["next_cursor"].as_str()?.to_owned(), page["log_index"].as_u64()?))
+    }
+}

@@ -1,0 +1,151 @@
+//! `mpss clearing`: whether a province and the others have booked the same against each other, and which items differ.
+
+mod items;
+mod journal;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use indicatif::ProgressBar;
+use jiff::{SignedDuration, Timestamp};
+use mpss_domain::{OrderId, ProvinceId};
+use serde_json::Value;
+
+use super::arguments::ClearingArguments;
+use super::{Align, Failure, Printer, Table};
+use crate::demo::{Caller, yuan};
+use items::{Items, Side};
+use journal::Journal;
+
+/// Postings are read from this long before the moment asked for: the two halves of an item are not booked at once.
+const LOOK_BACK: SignedDuration = SignedDuration::from_hours(1);
+/// Time for what is in flight to be booked on both sides.
+const IN_FLIGHT: Duration = Duration::from_secs(2);
+
+/// The comparison with each other province, or why there is none.
+type Compared = BTreeMap<ProvinceId, Result<(Journal, Items), Failure>>;
+
+/// Compares, prints, and fails unless everything nets to zero.
+pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Result<(), Failure> {
+    super::status::check_url(&arguments.url)?;
+    let progress = ProgressBar::new_spinner();
+    let compared = super::client_runtime()?.block_on(compare(arguments, &progress));
+    progress.finish_and_clear();
+    let (here, others) = compared?;
+    if others.is_empty() {
+        printer.line(format!("province {here} is connected to no other"));
+    }
+    let mut open = Vec::new();
+    for (there, compared) in &others {
+        match compared {
+            Ok((_, items)) if items.open().next().is_none() && items.unexplained() == 0 => {
+                printer.line(format!("✓ {here} and {there}: nets to zero; items compared: {}", items.judged().count()));
+                continue;
+            }
+            Ok((_, items)) => print_open(here, *there, items, printer),
+            Err(why) => printer.line(format!("✗ {here} and {there}: not compared: {why}")),
+        }
+        open.push(there.to_string());
+    }
+    if open.is_empty() { Ok(()) } else { Err(Failure::check(format!("clearing is open with {}", open.join(", ")))) }
+}
+
+async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Result<(ProvinceId, Compared), Failure> {
+    let caller = Caller::new("clearing")?;
+    let urls = vec![arguments.url.trim_end_matches('/').to_owned()];
+    let cluster = journal::get(&caller, &urls, "/v1/cluster").await?;
+    let (here, connected) = provinces(&cluster).ok_or_else(|| journal::not_understood("list of provinces"))?;
+    let since = arguments.since.unwrap_or_default();
+    let from = since.checked_sub(LOOK_BACK).unwrap_or_default().max(Timestamp::UNIX_EPOCH);
+
+    let mut ours = Journal::open(&caller, urls, from).await?;
+    let open = async |(there, urls)| {
+        let opened = Journal::open(&caller, urls, from).await.map(|theirs| {
+            let difference = ours.books.claims_on(there) + theirs.books.claims_on(here);
+            (theirs, Items::new(since, difference))
+        });
+        (there, opened)
+    };
+    let mut others: Compared = futures::future::join_all(connected.into_iter().map(open)).await.into_iter().collect();
+    read_on(here, &mut ours, &mut others, progress).await?;
+    if others.values().flatten().any(|(_, items)| items.open().next().is_some()) {
+        tokio::time::sleep(IN_FLIGHT).await;
+        read_on(here, &mut ours, &mut others, progress).await?;
+    }
+    // One side books a reservation long before the other: only its status tells it from a loss.
+    for (_, items) in others.values_mut().flatten() {
+        let orders: Vec<OrderId> = items.open().filter_map(|(reference, _)| reference.parse().ok()).collect();
+        for order in orders {
+            progress.set_message(format!("looking up {order}"));
+            items.note_status(order.to_string(), ours.status_of(order).await?);
+        }
+    }
+    Ok((here, others))
+}
+
+async fn read_on(
+    here: ProvinceId,
+    ours: &mut Journal,
+    others: &mut Compared,
+    progress: &ProgressBar,
+) -> Result<(), Failure> {
+    let take_ours = |there, posting| {
+        let unknown = || Err(Failure::check(format!("the node has no setting provinces.{there}")));
+        if let Ok((_, items)) = others.entry(there).or_insert_with(unknown) {
+            items.add(Side::Here, posting);
+        }
+    };
+    ours.read_on(progress, take_ours).await?;
+    for other in others.values_mut() {
+        let Ok((theirs, items)) = other else { continue };
+        let take_theirs = |against, posting| {
+            if against == here {
+                items.add(Side::There, posting);
+            }
+        };
+        if let Err(why) = theirs.read_on(progress, take_theirs).await {
+            *other = Err(why);
+        }
+    }
+    Ok(())
+}
+
+/// The province of a node, and the URLs of those it is connected to.
+fn provinces(cluster: &Value) -> Option<(ProvinceId, BTreeMap<ProvinceId, Vec<String>>)> {
+    let code = |of: &Value| of["province"].as_str()?.parse().ok();
+    let connected = |other: &Value| Some((code(other)?, serde_json::from_value(other["http_urls"].clone()).ok()?));
+    let others = cluster["provinces"].as_array().into_iter().flatten().map(connected);
+    Some((code(cluster)?, others.collect::<Option<_>>()?))
+}
+
+fn print_open(here: ProvinceId, there: ProvinceId, items: &Items, printer: &mut Printer) {
+    let (open, all) = (items.open().count(), items.judged().count());
+    let net = yuan(items.open().map(|(_, item)| item.here + item.there).sum());
+    printer.line(format!("✗ {here} and {there}: {open} of {all} items open, net {net} yuan"));
+    let (ours, theirs) = (format!("claim of {here}"), format!("claim of {there}"));
+    let mut table = Table::new(&[
+        ("reference", Align::Left),
+        ("last booked", Align::Left),
+        (&ours, Align::Right),
+        (&theirs, Align::Right),
+        ("order", Align::Left),
+    ]);
+    for (reference, item) in items.open() {
+        table.row([
+            reference.clone(),
+            format!("{:.3}", item.at),
+            yuan(item.here),
+            yuan(item.there),
+            item.status.clone(),
+        ]);
+    }
+    if open > 0 {
+        printer.table(&table);
+    }
+    if items.unexplained() != 0 {
+        printer.line(format!(
+            "  {} yuan of the difference is older: run it again with an earlier --since",
+            yuan(items.unexplained())
+        ));
+    }
+}
