@@ -17,7 +17,7 @@ fn compares_often(options: &mut mpss_cluster::ReplicaOptions) {
     options.digest_interval_entries = 30;
 }
 
-/// Whoever leads by now hands over.
+/// Transfers leadership to `node`, also when an election changes the leader meanwhile.
 async fn give_the_lead_to(group: &MemoryGroup, node: u64) {
     within("leadership", async {
         loop {

@@ -43,7 +43,7 @@ pub(crate) struct PageBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ClearingPosting)]
 pub(crate) struct PostingBody {
-    /// When it was booked.
+    /// Log time of the entry that booked it (RFC 3339), by the clock of this province.
     #[schema(value_type = String, format = DateTime)]
     at: Shown<LogTime>,
     /// The other province.
