@@ -217,7 +217,6 @@ mod tests {
         let router = router
             .route("/panic", get(|| async { panic!("a bug") as &str }).post(|| async { panic!("a bug") as &str }))
             .route("/never", get(std::future::pending::<&str>).post(std::future::pending::<&str>))
-            .route("/echo", post(|body: String| async { body }))
             .route("/good", post(|| async { "done" }))
             .layer(Guard(Arc::new(parts)));
         (router, in_flight)
@@ -253,10 +252,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_slow_body_holds_no_place_and_needs_one_at_its_end() {
-        let (router, in_flight) = guarded(Duration::from_secs(60));
+        let (act, mut acted) = tokio::sync::mpsc::unbounded_channel();
+        let buy = post(async move |body: String| act.send(body).expect("the test listens"));
+        let (router, in_flight) = guard(Router::new().route("/buy", buy), 1, Duration::from_secs(60));
         for (is_full, status) in [(false, 200), (true, 503)] {
             let (pieces, body) = futures::channel::mpsc::unbounded::<Result<&str, Infallible>>();
-            let request = Request::post("/echo").body(Body::from_stream(body)).expect("a request");
+            let request = Request::post("/buy").body(Body::from_stream(body)).expect("a request");
             let mut slow = Box::pin(router.clone().oneshot(request));
             pieces.unbounded_send(Ok("a")).expect("it is read");
             assert!(futures::poll!(&mut slow).is_pending());
@@ -264,6 +265,7 @@ mod tests {
             let other = is_full.then(|| in_flight.enter());
             drop(pieces);
             assert_eq!(slow.await.expect("never fails").status(), status);
+            assert_eq!(acted.try_recv().is_ok(), !is_full, "503 says that nothing happened");
             drop(other);
             assert_eq!(in_flight.count(), 0);
         }
