@@ -8,9 +8,8 @@ use std::time::Duration;
 use mpss_cluster::ReplicaOptions;
 use mpss_cluster::backup::{BackupError, BackupOptions, Point, Reached, restore, verify};
 use mpss_domain::State;
+use mpss_runtime::Disk;
 use mpss_runtime::memory::{Crash, Device};
-use mpss_runtime::real::{OsRandom, TokioClock, TokioSpawner};
-use mpss_runtime::{Disk, Seams};
 use support::memory_group::{MemoryGroup, address};
 use support::{admit, propose, province, quick, until, within};
 
@@ -33,13 +32,7 @@ async fn begin_again(lost: MemoryGroup, from: &Device, to: Point) -> MemoryGroup
     let source: Arc<dyn Disk> = from.open();
     for node in group.founders.keys().copied().collect::<Vec<_>>() {
         let device = Device::default();
-        let seams = Seams {
-            clock: Arc::new(TokioClock::new()),
-            random: Arc::new(OsRandom),
-            spawner: Arc::new(TokioSpawner::new()),
-            disk: device.open(),
-            transport: group.network.transport(&address(node)),
-        };
+        let (seams, _) = group.machine(node, &device, &address(node));
         let options = ReplicaOptions::new(node, province(), group.founders.clone());
         restore(&source, to, &options, &seams, &mut |_| {}).await.expect("restored");
         group.devices.insert(node, device);
@@ -61,7 +54,7 @@ fn sps(state: &State) -> Vec<String> {
     state.sps().map(|sp| sp.name.clone()).collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_group_that_is_lost_begins_again_from_the_backup_of_a_follower() {
     let group = MemoryGroup::start_tuned(3, quick).await;
     let leader = group.leader().await;
@@ -95,7 +88,7 @@ async fn a_group_that_is_lost_begins_again_from_the_backup_of_a_follower() {
     propose(group.replica(leader), admit("after another start")).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_backup_goes_back_to_every_moment_since_its_oldest_snapshot() {
     let group = MemoryGroup::start(1).await;
     let backup = Device::default();
@@ -123,7 +116,7 @@ async fn a_backup_goes_back_to_every_moment_since_its_oldest_snapshot() {
     assert!(matches!(error, BackupError::Unfit(_)), "{error}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn one_folder_that_is_left_is_enough() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -144,7 +137,7 @@ async fn one_folder_that_is_left_is_enough() {
     assert_eq!(group.replica(leader).read(sps), before);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
     let group = MemoryGroup::start(1).await;
     let backup = Device::default();
@@ -154,6 +147,9 @@ async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
         last = propose(group.replica(1), admit(&format!("sp {number}"))).await.index;
     }
     within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
+    // The leader goes on with entries of its own, so the damage is done to a copy, wherever that ends.
+    let backup = backup.copy();
+    let last = check(&backup, Point::Newest).await.expect("it is whole").entry;
     let disk = backup.open();
     let names = disk.list().await.expect("a folder");
     let log = names.iter().rfind(|name| name.starts_with("log-")).expect("a log");
@@ -161,7 +157,7 @@ async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
     let length = file.len().await.expect("a length");
     file.set_len(length - 3).await.expect("cut");
     let torn = check(&backup, Point::Newest).await.expect("the rest is good");
-    assert!(torn.entry < last && torn.entry + 3 > last, "{torn:?} of {last}");
+    assert_eq!(torn.entry, last - 1);
 
     // Another file behind it, so that its end counts.
     let next = disk.open(&format!("log-{:016x}", last + 1)).await.expect("a file");

@@ -97,7 +97,7 @@ async fn everything_acknowledged_is_there_after_all_were_killed_at_once() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn everything_acknowledged_survives_a_power_cut_of_all() {
     let mut group = MemoryGroup::start(3).await;
     for round in 0..4 {
@@ -123,9 +123,9 @@ async fn everything_acknowledged_survives_a_power_cut_of_all() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn leadership_is_handed_over_on_request() {
-    let group = TcpGroup::start(3).await;
+    let group = MemoryGroup::start(3).await;
     let first = group.leader().await;
     propose(group.replica(first), admit("first")).await;
     let to = first % 3 + 1;
@@ -138,7 +138,7 @@ async fn leadership_is_handed_over_on_request() {
     propose(group.replica(first), admit("second")).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_is_cut_off_confirms_no_read_and_the_rest_go_on() {
     let group = MemoryGroup::start_tuned(3, |options| {
         support::quick(options);
@@ -166,7 +166,7 @@ async fn a_leader_that_is_cut_off_confirms_no_read_and_the_rest_go_on() {
 }
 
 /// Its heartbeats and entries arrive, so nobody would stand for election as long as it goes on.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_hears_nobody_makes_way_for_another() {
     let group = MemoryGroup::start_tuned(3, support::quick).await;
     let old = group.leader().await;
@@ -190,7 +190,7 @@ async fn a_leader_that_hears_nobody_makes_way_for_another() {
 
 /// A follower that takes back what it confirmed makes openraft's core panic. The replica must say so and
 /// stop: one that went on would serve, and lead in its own eyes, without replicating anything.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_whose_core_panicked_says_that_it_must_not_go_on() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;

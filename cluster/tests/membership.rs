@@ -7,9 +7,9 @@ use std::time::Duration;
 use mpss_cluster::{MembershipError, Role, StartError};
 use mpss_runtime::memory::{Crash, Device};
 use support::memory_group::{MemoryGroup, address};
-use support::{admit, member, propose, until, within};
+use support::{admit, member, propose, until};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_dead_replica_is_replaced_by_one_with_a_new_number() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -45,7 +45,7 @@ fn impatient(options: &mut mpss_cluster::ReplicaOptions) {
     options.election_max = Duration::from_secs(4);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_change_that_nobody_ended_is_ended_before_the_next_one() {
     let mut group = MemoryGroup::start_tuned(3, impatient).await;
     let leader = group.leader().await;
@@ -61,13 +61,9 @@ async fn a_change_that_nobody_ended_is_ended_before_the_next_one() {
     let both = until(group.replica(leader), "both groups", |status| status.voters.len() == 4).await;
     assert!(both.learners.is_empty());
     group.start_node(5).await.expect("starts and waits");
-    within("the next change", async {
-        // The half that was done may not be committed yet.
-        while group.replica(leader).add_learner(5, member(&address(5))).await.is_err() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    // An entry behind the half that was done commits it.
+    propose(group.replica(leader), admit("between")).await;
+    group.replica(leader).add_learner(5, member(&address(5))).await.expect("the next change");
     let ended = group.replica(leader).watch().borrow().clone();
     assert!(!ended.voters.contains_key(&gone) && !ended.learners.contains_key(&gone), "{ended:?}");
     // A learner is taken out as it came; a voter is not.
@@ -78,7 +74,7 @@ async fn a_change_that_nobody_ended_is_ended_before_the_next_one() {
     assert!(matches!(&refused, Err(MembershipError::Refused(why)) if why.contains("replica 4 votes")), "{refused:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn only_the_leader_changes_the_group() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -89,7 +85,7 @@ async fn only_the_leader_changes_the_group() {
     assert_eq!(refused, Err(MembershipError::NotLeader(Some(member(&address(leader))))));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_founder_that_comes_back_with_an_empty_disk_is_refused_by_name() {
     for wiped in [1, 2] {
         let mut group = MemoryGroup::start(3).await;
@@ -102,17 +98,8 @@ async fn a_founder_that_comes_back_with_an_empty_disk_is_refused_by_name() {
         group.crash(wiped, Crash::Lost);
         group.devices.insert(wiped, Device::default());
         group.start_node(wiped).await.expect("an empty disk can be started with");
-        let reason = within("the refusal", async {
-            loop {
-                if let Some(reason) = group.nodes[&wiped].fatal.lock().clone() {
-                    return reason;
-                }
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        let reason = group.nodes[&wiped].reason().await;
         assert!(reason.contains(&format!("replica {wiped} ")) && reason.contains("new number"), "{reason}");
-        until(group.replica(wiped), "its end", |status| status.role == Role::Stopped).await;
         let others: Vec<u64> = [1, 2, 3].into_iter().filter(|node| *node != wiped).collect();
         let next = group.leader_among(&others).await;
         propose(group.replica(next), admit("after")).await;
@@ -122,7 +109,7 @@ async fn a_founder_that_comes_back_with_an_empty_disk_is_refused_by_name() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_folder_belongs_to_one_replica() {
     let mut group = MemoryGroup::start(1).await;
     group.leader().await;
@@ -135,7 +122,7 @@ async fn a_folder_belongs_to_one_replica() {
     assert!(matches!(&refused, StartError::Foreign(what) if what.contains("replica 1")), "{refused}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_lone_replica_grows_to_three() {
     let mut group = MemoryGroup::start(1).await;
     group.leader().await;

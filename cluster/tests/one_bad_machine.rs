@@ -2,13 +2,11 @@
 
 mod support;
 
-use mpss_cluster::Role;
 use mpss_domain::LogTime;
 use mpss_runtime::Clock;
 use mpss_runtime::memory::Crash;
-use mpss_runtime::real::TokioClock;
 use support::memory_group::{MemoryGroup, address};
-use support::{admit, open_account, propose, quick, until, within};
+use support::{admit, open_account, propose, quick, until};
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -17,21 +15,7 @@ fn compares_often(options: &mut mpss_cluster::ReplicaOptions) {
     options.digest_interval_entries = 30;
 }
 
-/// Transfers leadership to `node`, also when an election changes the leader meanwhile.
-async fn give_the_lead_to(group: &MemoryGroup, node: u64) {
-    within("leadership", async {
-        loop {
-            let leader = group.leader().await;
-            if leader == node || group.replica(leader).transfer_leadership(node).await.is_ok() {
-                return;
-            }
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_computes_something_else_gives_up_and_the_others_go_on() {
     let group = MemoryGroup::start_tuned(3, compares_often).await;
     let leader = group.leader().await;
@@ -40,7 +24,7 @@ async fn a_leader_that_computes_something_else_gives_up_and_the_others_go_on() {
     let number = |last: u64| (18_900_000_000 + last).to_le_bytes();
     group.network.set_damaged(&address(wrong), &number(7), &number(8));
     propose(group.replica(leader), open_account(7)).await;
-    give_the_lead_to(&group, wrong).await;
+    group.replica(leader).transfer_leadership(wrong).await.expect("handed over");
 
     let mut count = 0;
     while group.nodes[&wrong].fatal.lock().is_none() {
@@ -57,7 +41,7 @@ async fn a_leader_that_computes_something_else_gives_up_and_the_others_go_on() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_clock_that_is_ahead_moves_no_time() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -68,23 +52,15 @@ async fn a_clock_that_is_ahead_moves_no_time() {
     group.start_node(ahead).await.expect("starts again");
     let applied = propose(group.replica(leader), admit("while it follows")).await.index;
     until(group.replica(ahead), "the entry", |status| status.applied >= applied).await;
-    give_the_lead_to(&group, ahead).await;
+    group.replica(leader).transfer_leadership(ahead).await.expect("handed over");
     propose(group.replica(ahead), admit("while it leads")).await;
     let now = group.replica(ahead).read(|state| state.now());
-    let right = TokioClock::new().wall_ms();
+    let right = group.clock.wall_ms();
     assert!(now < LogTime(right + DAY_MS), "{now} is log time, {} is right", LogTime(right));
     assert!(group.replica(ahead).contact().clock_ahead_ms > 99 * 86_400_000);
 }
 
-/// Waits until a replica has ended itself, and gives its reason.
-async fn reason(node: &support::Node) -> String {
-    let mut status = node.replica.watch();
-    within("its end", async { status.wait_for(|status| status.role == Role::Stopped).await.expect("runs").clone() })
-        .await;
-    node.fatal.lock().clone().expect("a reason")
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_older_copy_of_a_folder_is_refused_though_the_leader_is_gone() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -103,7 +79,7 @@ async fn an_older_copy_of_a_folder_is_refused_though_the_leader_is_gone() {
     group.devices.insert(back, copy);
     group.start_node(back).await.expect("looks right by itself");
     group.start_node(lagging).await.expect("starts again");
-    let reason = reason(&group.nodes[&back]).await;
+    let reason = group.nodes[&back].reason().await;
     assert!(reason.contains("knows a start of another copy of this folder"), "{reason}");
 
     group.start_node(leader).await.expect("starts again");
@@ -112,7 +88,7 @@ async fn an_older_copy_of_a_folder_is_refused_though_the_leader_is_gone() {
     assert_eq!(sps, 3, "nothing that was acknowledged is gone");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_snapshot_of_a_running_machine_is_refused() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -125,12 +101,12 @@ async fn the_snapshot_of_a_running_machine_is_refused() {
     group.crash(back, Crash::Kept);
     group.devices.insert(back, copy);
     group.start_node(back).await.expect("looks right by itself");
-    let reason = reason(&group.nodes[&back]).await;
+    let reason = group.nodes[&back].reason().await;
     assert!(reason.contains("and its log ends at"), "{reason}");
     propose(group.replica(leader), admit("the others go on")).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn of_two_processes_on_copies_of_a_folder_the_one_at_its_address_stays() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -140,14 +116,14 @@ async fn of_two_processes_on_copies_of_a_folder_the_one_at_its_address_stays() {
     let copy = group.devices[&original].copy();
     let twin = group.start_on(original, &copy, "elsewhere").await.expect("looks right by itself");
     group.start_node(original).await.expect("starts again");
-    let reason = reason(&twin).await;
+    let reason = twin.reason().await;
     assert!(reason.contains("was started from a copy"), "{reason}");
     let applied = propose(group.replica(leader), admit("after")).await.index;
     until(group.replica(original), "the entry", |status| status.applied >= applied).await;
     assert_eq!(*group.nodes[&original].fatal.lock(), None);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_log_without_its_vote_does_not_open() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;

@@ -9,7 +9,7 @@ use futures::future::select_all;
 use mpss_cluster::{ProposeError, ReadError, Role};
 use mpss_domain::{Command, Outcome, Request, Verb};
 use support::memory_group::{MemoryGroup, address};
-use support::{admit, propose, quick, until, within};
+use support::{admit, propose, quick, until};
 
 fn short(options: &mut mpss_cluster::ReplicaOptions) {
     quick(options);
@@ -17,7 +17,7 @@ fn short(options: &mut mpss_cluster::ReplicaOptions) {
     options.queue_commands_max = 8;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn without_a_leader_nothing_happens_and_that_is_said() {
     let mut group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
@@ -33,7 +33,7 @@ async fn without_a_leader_nothing_happens_and_that_is_said() {
     assert_eq!(group.replica(left).read_at(ahead, |_| ()).await, Err(ReadError::Unavailable));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_without_its_followers_does_not_know() {
     let group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
@@ -44,7 +44,7 @@ async fn a_leader_without_its_followers_does_not_know() {
     assert!(matches!(told, Err(ProposeError::Unknown)), "{told:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_answer_that_is_lost_on_the_way_back_is_unknown_and_asked_again_is_the_same() {
     let group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
@@ -64,7 +64,7 @@ async fn an_answer_that_is_lost_on_the_way_back_is_unknown_and_asked_again_is_th
     });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn too_many_at_once_are_refused_and_too_large_ones_hurt_nobody_else() {
     let group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
@@ -99,7 +99,7 @@ async fn too_many_at_once_are_refused_and_too_large_ones_hurt_nobody_else() {
     assert!(matches!(small.outcome, Outcome::Sp(_)));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn many_large_commands_share_entries_without_growing_past_the_bound() {
     let group = MemoryGroup::start_tuned(3, quick).await;
     let leader = group.leader().await;
@@ -118,7 +118,7 @@ async fn many_large_commands_share_entries_without_growing_past_the_bound() {
     assert!(entries.len() >= 6, "6 MB of commands are more than a few entries: {}", entries.len());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stopped_replica_says_so() {
     let group = MemoryGroup::start(1).await;
     group.leader().await;
@@ -129,7 +129,7 @@ async fn a_stopped_replica_says_so() {
     assert_eq!(group.replica(1).read_linearizable(|_| ()).await, Err(ReadError::Stopped));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_failing_disk_ends_the_replica_and_the_others_go_on() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -138,20 +138,13 @@ async fn a_failing_disk_ends_the_replica_and_the_others_go_on() {
     // Who asked may be told that nobody knows; nobody is told of success by this leader alone.
     let told = group.replica(leader).propose(admit("perhaps")).await;
     eprintln!("{told:?}");
-    until(group.replica(leader), "its end", |status| status.role == Role::Stopped).await;
-    within("fatal to be told", async {
-        while group.nodes[&leader].fatal.lock().is_none() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
-    assert!(group.nodes[&leader].fatal.lock().as_ref().is_some_and(|reason| reason.contains("EIO")));
+    assert!(group.nodes[&leader].reason().await.contains("EIO"));
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|node| *node != leader).collect();
     let next = group.leader_among(&others).await;
     propose(group.replica(next), admit("after")).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_computes_something_else_stops() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;

@@ -61,7 +61,7 @@ async fn a_replica_starts_again_from_its_snapshot_and_the_log_behind_it() {
     assert_eq!(records(replica).len(), 30);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn snapshots_come_by_themselves_and_the_log_behind_them_goes() {
     let group = MemoryGroup::start_tuned(1, small).await;
     group.leader().await;
@@ -82,7 +82,7 @@ async fn snapshots_come_by_themselves_and_the_log_behind_them_goes() {
     assert!(snapshots.len() <= 2, "old snapshots are removed: {snapshots:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_lags_too_far_gets_a_snapshot_and_its_history_from_the_others() {
     let mut group = MemoryGroup::start_tuned(3, small).await;
     let leader = group.leader().await;
@@ -162,7 +162,7 @@ async fn a_lost_history_is_rebuilt_from_another_replica() {
     assert_eq!(records(group.replica(lost)), records(group.replica(leader)));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_damaged_snapshot_is_refused_by_name() {
     let mut group = MemoryGroup::start_tuned(1, quick).await;
     group.leader().await;
@@ -185,7 +185,7 @@ async fn a_damaged_snapshot_is_refused_by_name() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_full_disk_takes_no_snapshot_and_harms_nothing() {
     let group = MemoryGroup::start_tuned(1, small).await;
     group.leader().await;

@@ -39,7 +39,7 @@ fn admitted(outcome: Outcome) -> SpId {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_follower_with_a_bad_last_batch_is_put_right_by_the_leader() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -60,7 +60,7 @@ async fn a_follower_with_a_bad_last_batch_is_put_right_by_the_leader() {
     propose(group.replica(leader), admit("after")).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn in_doubt_a_replica_does_not_elect_one_that_lacks_what_it_acknowledged() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -91,7 +91,7 @@ async fn in_doubt_a_replica_does_not_elect_one_that_lacks_what_it_acknowledged()
     settled(&group, acknowledged).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn when_every_replica_has_a_torn_tail_the_group_still_comes_back_with_everything() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -142,7 +142,7 @@ fn tear(group: &MemoryGroup, node: u64) {
     });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_lone_replica_with_a_torn_tail_goes_on() {
     let mut group = MemoryGroup::start(1).await;
     group.leader().await;

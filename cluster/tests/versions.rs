@@ -96,7 +96,7 @@ async fn stop_and_start(group: &mut MemoryGroup, node: u64) {
     group.start_node(node).await.expect("starts again");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_group_of_one_program_is_raised_by_itself() {
     for count in [1, 3] {
         let group = MemoryGroup::start_tuned(count, quick).await;
@@ -107,7 +107,7 @@ async fn a_group_of_one_program_is_raised_by_itself() {
 }
 
 /// An older program would have to stop at an entry that it can not read.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_an_older_program_can_not_read_never_comes_into_the_log() {
     // Digests are compared every so many entries: here nothing else is proposed meanwhile.
     let group = MemoryGroup::start_held(3, &ALL, support::quick).await;
@@ -123,7 +123,7 @@ async fn what_an_older_program_can_not_read_never_comes_into_the_log() {
     assert_eq!(after, before + 1, "something came between the two");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn one_old_program_keeps_the_group_at_its_rules() {
     let mut group = MemoryGroup::start_held(3, &[2], quick).await;
     let known = heard_again(&group, &ALL).await;
@@ -141,7 +141,7 @@ async fn one_old_program_keeps_the_group_at_its_rules() {
     all_equal(&group, &ALL).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_program_that_does_not_know_the_question_counts_as_the_first() {
     let mut group = MemoryGroup::start_held(3, &[3], quick).await;
     if group.leader().await == 3 {
@@ -163,7 +163,7 @@ async fn a_program_that_does_not_know_the_question_counts_as_the_first() {
     until_in_force(&group, &ALL, NEWEST).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_is_down_keeps_the_group_where_it_is() {
     let mut group = MemoryGroup::start_held(3, &ALL, quick).await;
     let leader = group.leader().await;
@@ -184,7 +184,7 @@ async fn a_replica_that_is_down_keeps_the_group_where_it_is() {
     until_in_force(&group, &ALL, NEWEST).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn replicas_are_upgraded_one_by_one_under_load_and_back_down_before_the_last() {
     let mut group = MemoryGroup::start_held(3, &ALL, small).await;
     group.leader().await;
@@ -250,7 +250,7 @@ async fn replicas_are_upgraded_one_by_one_under_load_and_back_down_before_the_la
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_is_too_old_is_not_let_in() {
     let mut group = MemoryGroup::start_held(1, &[2, 3], small).await;
     until_in_force(&group, &[1], NEWEST).await;
@@ -297,7 +297,7 @@ async fn a_replica_that_is_too_old_is_not_let_in() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_does_not_answer_is_not_let_in_above_the_first_version() {
     let group = MemoryGroup::start_tuned(1, quick).await;
     until_in_force(&group, &[1], NEWEST).await;
@@ -309,7 +309,7 @@ async fn a_replica_that_does_not_answer_is_not_let_in_above_the_first_version() 
     assert_eq!(refused, Err(MembershipError::Refused(why)));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_program_that_is_too_old_stops_before_the_entry_and_names_it() {
     let mut group = MemoryGroup::start_held(3, &[3], quick).await;
     let leader = group.leader().await;
@@ -345,7 +345,7 @@ async fn a_program_that_is_too_old_stops_before_the_entry_and_names_it() {
     all_equal(&group, &ALL).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_log_of_a_later_program_asks_for_that_program() {
     let group = MemoryGroup::start_tuned(1, quick).await;
     group.leader().await;
@@ -369,7 +369,7 @@ async fn a_log_of_a_later_program_asks_for_that_program() {
     group.replica(1).read(|state| assert_eq!(state.version(), NEWEST));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_snapshot_of_a_newer_version_is_refused_at_the_start() {
     let mut group = MemoryGroup::start_tuned(1, quick).await;
     until_in_force(&group, &[1], NEWEST).await;

@@ -1,18 +1,18 @@
-//! A group of replicas over a network and disks in memory.
+//! A group of replicas over a network and disks in memory, on virtual time.
 #![allow(dead_code, unreachable_pub, missing_docs)]
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_domain::StateVersion;
 use mpss_runtime::memory::{Crash, Device};
-use mpss_runtime::real::{OsRandom, TokioClock, TokioSpawner};
-use mpss_runtime::{BoxFuture, Clock, Seams};
+use mpss_runtime::real::TokioSpawner;
+use mpss_runtime::{Random, Seams};
 use parking_lot::Mutex;
 
 use super::memory_network::MemoryNetwork;
+use super::virtual_time::{OneThread, Seeded, VirtualClock};
 use super::{Node, keep, leader_of, member, province, quick};
 
 pub struct MemoryGroup {
@@ -25,23 +25,8 @@ pub struct MemoryGroup {
     pub state_version_max: BTreeMap<u64, StateVersion>,
     /// Offsets of the clocks of some machines, in ms.
     pub ahead_ms: BTreeMap<u64, u64>,
-}
-
-/// A clock that is ahead.
-struct Ahead(TokioClock, u64);
-
-impl Clock for Ahead {
-    fn monotonic(&self) -> Duration {
-        self.0.monotonic()
-    }
-
-    fn wall_ms(&self) -> u64 {
-        self.0.wall_ms() + self.1
-    }
-
-    fn sleep_until(&self, deadline: Duration) -> BoxFuture<'static, ()> {
-        self.0.sleep_until(deadline)
-    }
+    pub clock: VirtualClock,
+    pub random: Seeded,
 }
 
 pub fn address(node: u64) -> String {
@@ -68,6 +53,8 @@ impl MemoryGroup {
             tune,
             state_version_max: held.iter().map(|node| (*node, StateVersion::FIRST)).collect(),
             ahead_ms: BTreeMap::new(),
+            clock: VirtualClock::default(),
+            random: Seeded::default(),
         };
         for node in 1..=count {
             group.start_node(node).await.expect("starts");
@@ -87,9 +74,22 @@ impl MemoryGroup {
         Ok(())
     }
 
+    /// The seams of one machine, and the spawner that ends its tasks.
+    pub fn machine(&self, node: u64, device: &Device, address: &str) -> (Seams, Arc<TokioSpawner>) {
+        let spawner = Arc::new(TokioSpawner::new());
+        let seams = Seams {
+            clock: Arc::new(self.clock.ahead_by(self.ahead_ms.get(&node).copied().unwrap_or_default())),
+            random: self.random.fork(address),
+            spawner: Arc::new(OneThread(spawner.clone())),
+            disk: device.open(),
+            transport: self.network.transport(address),
+        };
+        (seams, spawner)
+    }
+
     /// Starts a replica on any device and at any address.
     pub async fn start_on(&self, node: u64, device: &Device, address: &str) -> Result<Node, StartError> {
-        let spawner = Arc::new(TokioSpawner::new());
+        let (seams, spawner) = self.machine(node, device, address);
         let fatal = Arc::new(Mutex::new(None));
         let founders = if self.founders.contains_key(&node) { self.founders.clone() } else { BTreeMap::new() };
         let mut options = ReplicaOptions::new(node, province(), founders);
@@ -97,13 +97,6 @@ impl MemoryGroup {
         if let Some(max) = self.state_version_max.get(&node) {
             options.state_version_max = *max;
         }
-        let seams = Seams {
-            clock: Arc::new(Ahead(TokioClock::new(), self.ahead_ms.get(&node).copied().unwrap_or_default())),
-            random: Arc::new(OsRandom),
-            spawner: spawner.clone(),
-            disk: device.open(),
-            transport: self.network.transport(address),
-        };
         let replica = Replica::start(options, seams, keep(&fatal)).await?;
         Ok(Node { replica, spawner, fatal })
     }

@@ -3,6 +3,7 @@
 
 pub mod memory_group;
 pub mod memory_network;
+pub mod virtual_time;
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -32,6 +33,12 @@ pub struct Node {
 }
 
 impl Node {
+    /// Waits until the replica has ended itself, and gives its reason.
+    pub async fn reason(&self) -> String {
+        until(&self.replica, "its end", |status| status.role == Role::Stopped).await;
+        self.fatal.lock().clone().expect("a reason")
+    }
+
     /// Ends it as SIGKILL would: nothing is finished, nothing is flushed.
     pub fn kill(self) {
         self.spawner.abort_all();
