@@ -3,8 +3,8 @@
 mod support;
 
 use mpss_domain::LogTime;
-use mpss_runtime::Clock;
 use mpss_runtime::memory::Crash;
+use mpss_runtime::{Clock, NodeName};
 use support::memory_group::{MemoryGroup, address};
 use support::{admit, open_account, propose, quick, until};
 
@@ -134,4 +134,22 @@ async fn a_log_without_its_vote_does_not_open() {
     log.sync_dir().await.expect("removed");
     let error = group.start_node(leader).await.expect_err("it would vote twice");
     assert!(error.to_string().starts_with("vote is damaged"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_speaks_as_another_stops_nobody() {
+    let group = MemoryGroup::start(3).await;
+    // A vote in province 44, of any group, from replica 2 to replica 1, on disks that neither has.
+    let mut envelope = vec![1, 2, 44];
+    envelope.extend([0_u64, 2, 7, 1, 7].into_iter().flat_map(u64::to_le_bytes));
+    let send = async |province, number| {
+        let transport = group.network.transport(NodeName { province, number }, "elsewhere");
+        transport.call(1, &address(1), envelope.clone().into(), support::PATIENCE).await
+    };
+    for (province, number) in [(44, 3), (51, 2)] {
+        send(province, number).await.expect_err("an answer would tell the disk");
+    }
+    assert_eq!(*group.nodes[&1].fatal.lock(), None);
+    send(44, 2).await.expect("replica 2 itself is believed");
+    assert!(group.nodes[&1].reason().await.contains("lives on another disk"));
 }

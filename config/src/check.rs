@@ -66,6 +66,14 @@ impl Checked {
         }
     }
 
+    /// The texts of a list that is right; else none.
+    pub(crate) fn texts(&self, path: &str) -> Vec<String> {
+        match self.values.get(path).map(|value| &value.kind) {
+            Some(ValueKind::Array(texts)) => texts.iter().map(ToString::to_string).collect(),
+            _ => Vec::new(),
+        }
+    }
+
     /// The names below a section that have values.
     pub(crate) fn names(&self, section: &str) -> BTreeSet<&str> {
         let below = |path: &'_ String| path.strip_prefix(section).is_some_and(|rest| rest.starts_with('.'));

@@ -9,6 +9,7 @@ use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     number("door.connections_max", 1, 1_000_000, "connections"),
+    number("door.handshakes_max", 1, 65_536, "handshakes"),
     number("door.requests_in_flight_max", 1, 1_000_000, "requests"),
     number("door.body_bytes_max", 1_024, 16_777_216, "bytes"),
     number("door.header_deadline_ms", 10, 60_000, "ms"),
@@ -23,6 +24,8 @@ pub(crate) const KEYS: &[Key] = &[
 pub struct DoorSettings {
     /// Connections at most.
     pub connections_max: usize,
+    /// TLS handshakes under way at most, at each door.
+    pub handshakes_max: usize,
     /// Requests being worked on at most; more are answered 503 at once.
     pub requests_in_flight_max: usize,
     /// Largest body.

@@ -51,6 +51,8 @@ pub(crate) enum Kind {
     BaseUrl,
     /// One or more of them.
     BaseUrls,
+    /// The same, or with `https`.
+    PeerUrls,
     /// `http://host:port/path`, or empty.
     UrlOrEmpty,
     /// `host:port`, or empty.
@@ -154,6 +156,7 @@ impl Kind {
             Self::HostPort => "must be a host and a port such as \"10.44.0.1:8082\"".into(),
             Self::BaseUrl => "must be a URL of the form \"http://host:port\"".into(),
             Self::BaseUrls => format!("must be a list of 1 to {URLS_MAX} URLs of the form \"http://host:port\""),
+            Self::PeerUrls => format!("{} or \"https://host:port\"", Self::BaseUrls.expected()),
             Self::UrlOrEmpty => "must be a URL of the form \"http://host:port/path\", or empty".into(),
             Self::HostPortOrEmpty => "must be a host and a port such as \"10.44.0.9:7001\", or empty".into(),
             Self::Digits { min, max } if min == max => format!("must be {min} digits"),
@@ -192,13 +195,15 @@ impl Kind {
                 ValueKind::String(text) if lenient => text.parse().ok().map(ValueKind::Boolean),
                 _ => None,
             },
-            Self::BaseUrls => {
+            Self::BaseUrls | Self::PeerUrls => {
                 let urls: Vec<&str> = match &value.kind {
                     ValueKind::Array(urls) => urls.iter().map(text_of).collect::<Option<_>>()?,
                     ValueKind::String(text) if lenient => text.split(',').map(str::trim).collect(),
                     _ => return None,
                 };
-                let good = (1..=URLS_MAX).contains(&urls.len()) && urls.iter().all(|url| is_base_url(url));
+                let is_secure = |url| matches!(self, Self::PeerUrls) && has_origin_only(url, "https://");
+                let good =
+                    (1..=URLS_MAX).contains(&urls.len()) && urls.iter().all(|url| is_base_url(url) || is_secure(url));
                 let origin = value.origin().map(str::to_owned);
                 let urls = urls.into_iter().map(|url| Value::new(origin.as_ref(), url)).collect();
                 good.then_some(ValueKind::Array(urls))
@@ -212,7 +217,7 @@ impl Kind {
 
     fn accepts(&self, text: &str) -> bool {
         match self {
-            Self::Number { .. } | Self::BaseUrls | Self::YesOrNo => false,
+            Self::Number { .. } | Self::BaseUrls | Self::PeerUrls | Self::YesOrNo => false,
             Self::Province => text.parse::<ProvinceId>().is_ok(),
             Self::Folder => !text.is_empty() && !text.contains('\0'),
             Self::FolderOrEmpty => !text.contains('\0'),
@@ -254,10 +259,15 @@ fn text_of(value: &Value) -> Option<&str> {
     }
 }
 
-/// `http://host:port`; a slash at the end does no harm. There is no TLS between provinces yet, so
-/// `https` is refused here instead of failing at the first call.
+/// `http://host:port`. Only the door for provinces speaks TLS, so `https` is refused here instead of failing at the
+/// first call.
 fn is_base_url(text: &str) -> bool {
-    text.strip_prefix("http://").is_some_and(|rest| is_host_port(rest.strip_suffix('/').unwrap_or(rest)))
+    has_origin_only(text, "http://")
+}
+
+/// A slash at the end does no harm.
+fn has_origin_only(text: &str, scheme: &str) -> bool {
+    text.strip_prefix(scheme).is_some_and(|rest| is_host_port(rest.strip_suffix('/').unwrap_or(rest)))
 }
 
 fn is_url(text: &str) -> bool {

@@ -19,7 +19,7 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "founders.*.raft_address", kind: Kind::HostPort },
     Key { path: "founders.*.public_url", kind: Kind::BaseUrl },
     Key { path: "provinces.*.public_urls", kind: Kind::BaseUrls },
-    Key { path: "provinces.*.peer_urls", kind: Kind::BaseUrls },
+    Key { path: "provinces.*.peer_urls", kind: Kind::PeerUrls },
 ];
 
 /// Identity of the node.

@@ -14,6 +14,7 @@ pub(crate) fn check(checked: &mut Checked) {
     listeners(checked);
     founders(checked);
     peppers(checked);
+    crate::tls::check(checked);
     crate::rails::check(checked);
     crate::recharge::check(checked);
     crate::upp::check(checked);

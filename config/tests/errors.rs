@@ -246,6 +246,7 @@ fn where_other_provinces_are() {
         told(&with(&many), &[]),
         [format!("provinces.51.public_urls = {}… (file x.toml, line 9): {urls}", &many[..80])]
     );
+    let urls = format!("{urls} or \"https://host:port\"");
     assert_eq!(
         told("[provinces.51]\npublic_urls = [\"http://h:1\"]\n", &[]),
         [format!(
@@ -439,4 +440,16 @@ fn everything_is_told_at_once() {
             "telemetry.format = \"x\" (file x.toml, line 14): must be \"text\" or \"json\"",
         ]
     );
+}
+
+#[test]
+fn provinces_are_called_as_the_tls_settings_allow() {
+    let mixed = "[provinces.51]\npublic_urls = [\"http://h:1\"]\npeer_urls = [\"http://h:1\", \"https://h:2\"]\n";
+    for (environment, why) in [
+        (&[][..], "can have no https with tls.dir = \"\" (default)"),
+        (&[("MPSS__TLS__DIR", "tls")], "must be https with tls.provinces = \"required\" (default)"),
+    ] {
+        let told = told(mixed, environment);
+        assert!(told.len() == 1 && told[0].starts_with("provinces.51.peer_urls") && told[0].ends_with(why), "{told:?}");
+    }
 }

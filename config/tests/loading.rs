@@ -30,7 +30,7 @@ fn the_example_loads() {
     assert_eq!(founders[&2].raft_address, "10.44.0.2:8082");
     let others = settings.other_provinces();
     assert_eq!(others.keys().map(|province| province.code()).collect::<Vec<_>>(), [0, 11, 51]);
-    assert_eq!(others[&ProvinceId::NATIONAL].peer_urls[2], "http://10.0.0.3:8081");
+    assert_eq!(others[&ProvinceId::NATIONAL].peer_urls[2], "https://10.0.0.3:8081");
     assert_eq!(settings.telemetry.format, "json");
 }
 
@@ -106,6 +106,7 @@ fn the_environment_comes_last_and_says_numbers_lists_and_names() {
             ("MPSS__REPLICATION__HEARTBEAT_MS", "50"),
             ("MPSS__TELEMETRY__FORMAT", "text"),
             ("MPSS__NODE__PROVINCE", "44"),
+            ("MPSS__TLS__PROVINCES", "optional"),
             ("MPSS__PROVINCES__51__PEER_URLS", "http://127.0.0.1:1, http://127.0.0.1:2"),
             ("MPSS__PROVINCES__31__PEER_URLS", "http://127.0.0.1:3"),
             ("MPSS__PROVINCES__31__PUBLIC_URLS", "http://127.0.0.1:4"),

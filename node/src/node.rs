@@ -28,8 +28,10 @@ mod doors;
 mod gauges;
 mod parts;
 mod plan;
+mod tls;
 
 pub use doors::Services;
+pub use tls::NodeTls;
 
 /// Time that a stopping leader waits for its successor.
 const HANDOVER_DEADLINE: Duration = Duration::from_secs(2);
@@ -44,6 +46,8 @@ pub struct Listeners {
     pub peer: std::net::TcpListener,
     /// Pages for people, when the settings have them.
     pub portal: Option<std::net::TcpListener>,
+    /// Credentials for other provinces; the same as in the transport of the seams.
+    pub tls: NodeTls,
 }
 
 /// Why a node can not start.
@@ -65,6 +69,20 @@ pub enum NodeError {
         /// The cause.
         #[source]
         source: std::io::Error,
+    },
+    /// A key or an answer of the root can not be used.
+    #[error("setting tls.dir: {0}")]
+    Tls(#[from] mpss_tls::TlsError),
+    /// Anybody on the network could speak as a replica or as a province.
+    #[error(
+        "listen.{door} is open to other machines and tls.dir is empty: name a folder that `mpss ca request` has filled, or \
+         set tls.{mode} = \"optional\" to stay in the clear (docs/TLS.md, Moving over)"
+    )]
+    OpenDoor {
+        /// Its key in `[listen]`.
+        door: &'static str,
+        /// Its key in `[tls]`.
+        mode: &'static str,
     },
     /// The bank can not be spoken with as the settings say.
     #[error(transparent)]
@@ -93,7 +111,7 @@ impl Node {
     /// # Errors
     /// See [`NodeError`].
     pub async fn start(settings: Settings, seams: Seams, listeners: Listeners) -> Result<Self, NodeError> {
-        let outside = parts::outside(&settings, &seams)?;
+        let outside = parts::outside(&settings, &seams, listeners.tls.link())?;
         Self::start_with(settings, seams, listeners, outside).await
     }
 

@@ -196,6 +196,9 @@ const LOOKED_UP: &[(&str, &str)] = &[
 
 /// HELP of the gauges that are set where things happen.
 const GAUGES: &[(&str, &str)] = &[
+    ("mpss_tls_certificate_end_seconds", "Unix time at which the node's certificate or its CA ends; 0 for none"),
+    ("mpss_tls_revocation_list", "Number of the root's revocation list in force; 0 for none"),
+    ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the former ones stay in force"),
     ("mpss_rows", "Rows of the state, by table"),
     ("mpss_state_version", "The state version in force: the rules the log is decided by"),
     ("mpss_state_version_newest", "The newest state version this node executes"),
@@ -225,6 +228,8 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_smpp_lines_ended_total", "Lines to the SMS centre that came down, or could not be made"),
     ("mpss_passwords_sent_total", "Payment passwords sent home with a payment, sealed or in the clear"),
     ("mpss_passwords_taken_total", "Payment passwords that came with a payment, sealed or in the clear"),
+    ("mpss_tls_refused_total", "Connections and messages refused for their certificate, by door and reason"),
+    ("mpss_tls_clear_connections_total", "Connections taken without TLS while it is not required, by door"),
     ("mpss_smpp_unusable_total", "PDUs of the SMS centre that cannot be used"),
     ("mpss_actor_restarts_total", "Actors that failed and were started again, by actor"),
 ];

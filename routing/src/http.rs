@@ -47,6 +47,17 @@ pub trait NodeLink: Send + Sync + 'static {
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>>;
+
+    /// The same for a node of `province`: a link that authenticates sends nothing to anybody else.
+    fn ask_province<'a>(
+        &'a self,
+        _province: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        self.ask(url, call, deadline)
+    }
 }
 
 /// HTTP links to all provinces. Cheap to clone; the clones share connections and addresses.
@@ -134,7 +145,7 @@ impl HttpPeers {
             if left.is_zero() {
                 break;
             }
-            match self.link.ask(&door.urls[node], &call, left).await {
+            match self.link.ask_province(province, &door.urls[node], &call, left).await {
                 // Without a leader, shutting down, too busy: another node may be better off.
                 Ok(reply) if reply.status == 503 && is_not_done(&reply) => not_done = Some(reply),
                 Ok(reply) => {
@@ -159,7 +170,25 @@ impl HttpPeers {
 /// Outside a tokio runtime.
 #[must_use]
 pub fn sockets() -> Arc<dyn NodeLink> {
-    let client = reqwest::Client::builder()
+    sockets_of(client_builder(), Box::new(|_| {}))
+}
+
+/// Told of each request that has got no response.
+pub type OnFailure = Box<dyn Fn(&reqwest::Error) + Send + Sync>;
+
+/// Links over a [`client_builder`] to which something was added.
+///
+/// # Panics
+/// When it was given a configuration of another TLS library than reqwest's.
+#[must_use]
+pub fn sockets_of(builder: reqwest::ClientBuilder, on_failure: OnFailure) -> Arc<dyn NodeLink> {
+    Arc::new(Sockets(builder.build().expect("a client that loads nothing from the machine"), on_failure))
+}
+
+/// A client for calls between nodes. It trusts none of the machine's CAs.
+pub fn client_builder() -> reqwest::ClientBuilder {
+    reqwest::Client::builder()
+        .tls_certs_only([])
         .no_proxy()
         .http1_only()
         .tcp_nodelay(true)
@@ -171,13 +200,10 @@ pub fn sockets() -> Arc<dyn NodeLink> {
         .connect_timeout(CONNECT_DEADLINE)
         .pool_idle_timeout(IDLE_MAX)
         .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
-        .build()
-        .expect("a client without TLS has nothing to load that could fail");
-    Arc::new(Sockets(client))
 }
 
 /// HTTP/1.1 over sockets.
-struct Sockets(reqwest::Client);
+struct Sockets(reqwest::Client, OnFailure);
 
 impl Sockets {
     async fn ask_node(&self, url: &str, call: &PeerCall, deadline: Duration) -> Result<PeerReply, NoReply> {
@@ -194,6 +220,7 @@ impl Sockets {
         }
         let mut response = request.send().await.map_err(|error| {
             tracing::debug!(url, error = &error as &dyn std::error::Error, "no reply");
+            (self.1)(&error);
             if error.is_connect() || error.is_builder() { NoReply::NotSent } else { NoReply::Unknown }
         })?;
         let body = read_body(&mut response).await.map_err(|what| {

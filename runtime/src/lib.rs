@@ -7,6 +7,7 @@ pub mod disk;
 pub mod memory;
 #[cfg(feature = "mutants")]
 pub mod mutant;
+pub mod node_name;
 pub mod random;
 pub mod real;
 pub mod seams;
@@ -15,6 +16,7 @@ pub mod transport;
 
 pub use clock::Clock;
 pub use disk::{Disk, DiskFile};
+pub use node_name::NodeName;
 pub use random::Random;
 pub use seams::Seams;
 pub use spawn::{Spawner, TaskHandle};

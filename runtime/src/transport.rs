@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::BoxFuture;
+use crate::{BoxFuture, NodeName};
 
 /// Why a call has no response, and whether it may have been executed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -22,9 +22,15 @@ pub enum CallError {
 /// were sent, while they stay on one connection; answers may overtake each other. Many calls may be
 /// under way at once.
 pub trait Transport: Send + Sync + 'static {
-    /// Sends `request` to the replica at `address` and waits for its answer. The request is handed
+    /// Sends `request` to replica `to` at `address` and waits for its answer. The request is handed
     /// over in the moment of this call, not when the future is first polled.
-    fn call(&self, address: &str, request: Bytes, deadline: Duration) -> BoxFuture<'static, Result<Bytes, CallError>>;
+    fn call(
+        &self,
+        to: u64,
+        address: &str,
+        request: Bytes,
+        deadline: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, CallError>>;
 
     /// Serves calls that arrive here until the returned guard is dropped.
     ///
@@ -36,8 +42,9 @@ pub trait Transport: Send + Sync + 'static {
 /// Serves calls of other replicas.
 pub trait Handler: Send + Sync + 'static {
     /// Begins to answer `request`. Whatever must keep the order of arrival is done before this
-    /// returns; the rest in the future.
-    fn handle(&self, request: Bytes) -> BoxFuture<'static, Bytes>;
+    /// returns; the rest in the future. `from` is the node that the transport has authenticated, if any.
+    /// `None` ends the connection without an answer.
+    fn handle(&self, from: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>>;
 }
 
 /// Ends serving when dropped.

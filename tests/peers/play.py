@@ -10,6 +10,7 @@ import json
 import os
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -51,9 +52,9 @@ def dies_with_its_parent(number=signal.SIGKILL):
     ctypes.CDLL(None).prctl(pr_set_pdeathsig, number)
 
 
-def json_door(answer):
+def json_door(answer, certificate=None):
     """The address of a door at which JSON is posted: `answer(url, headers, body)` gives a status and what is said. The
-    URL begins with the door's own address, not with the word of whoever asks."""
+    URL begins with the door's own address, not with the word of whoever asks. With a file of certificate and key it speaks HTTPS."""
 
     class Server(http.server.ThreadingHTTPServer):
         def handle_error(self, request, client_address):
@@ -78,7 +79,11 @@ def json_door(answer):
             self.wfile.write(text)
 
     server = Server(("127.0.0.1", 0), Handler)
-    own = f"http://127.0.0.1:{server.server_address[1]}"
+    if certificate:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(certificate)
+        server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+    own = f"{'https' if certificate else 'http'}://127.0.0.1:{server.server_address[1]}"
     threading.Thread(target=server.serve_forever, daemon=True).start()
     return own
 

@@ -17,6 +17,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("mpss-cluster", &["mpss-domain", "mpss-runtime"]),
     // The node, from the ground.
     ("mpss-secrets", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-routing"]),
+    ("mpss-tls", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-routing"]),
     ("mpss-gateways", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-secrets"]),
     ("mpss-simulators", &["mpss-domain", "mpss-runtime", "mpss-secrets", "mpss-gateways"]),
     (
@@ -72,6 +73,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-core",
             "mpss-channels",
             "mpss-portal",
+            "mpss-tls",
         ],
     ),
     // Above everything.
@@ -170,6 +172,7 @@ const SOURCES: &[&str] = &[
     "routing/src",
     "cluster/src",
     "node/secrets/src",
+    "node/tls/src",
     "node/gateways/src",
     "node/core/src",
     "node/channels/src",

@@ -65,7 +65,7 @@ impl Link {
         request: Bytes,
         deadline: Duration,
     ) -> BoxFuture<'static, Result<T, LinkError>> {
-        let sent = self.transport.call(&member.raft_address, request, deadline);
+        let sent = self.transport.call(to, &member.raft_address, request, deadline);
         let link = self.clone();
         Box::pin(async move {
             let bytes = sent.await.map_err(|error| match error {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::{Either, join_all, ready};
-use mpss_runtime::{BoxFuture, Clock, Handler};
+use mpss_runtime::{BoxFuture, Clock, Handler, NodeName};
 use openraft::ReadPolicy;
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, VoteRequest,
@@ -86,15 +86,26 @@ pub(crate) struct Door(pub(crate) Arc<Service>);
 type Answered = BoxFuture<'static, Bytes>;
 
 impl Handler for Door {
-    fn handle(&self, request: Bytes) -> Answered {
+    fn handle(&self, from: Option<NodeName>, mut request: Bytes) -> Option<Answered> {
         let service = &self.0;
-        match service.admit(request) {
-            Ok((envelope, body)) => match service.begin(&envelope, body) {
-                Ok(work) => Box::pin(service.scope.enter(work)),
-                Err(error) => service.refuse(&Refusal::Malformed(error.to_string())),
-            },
-            Err(refusal) => service.refuse(&refusal),
+        let envelope = match wire::take_envelope(&mut request) {
+            Ok(envelope) => envelope,
+            Err(error) => return Some(service.refuse(&malformed(&error))),
+        };
+        // Before anything else in the envelope is believed: a wrong disk in it stops this replica.
+        let claimed = NodeName { province: service.link.province.code(), number: envelope.from };
+        if let Some(proved) = from.filter(|proved| *proved != claimed) {
+            metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "other_replica").increment(1);
+            tracing::warn!(%proved, %claimed, "a node speaks as another: its connection is ended");
+            return None;
         }
+        let begun = service
+            .admit(&envelope)
+            .and_then(|()| service.begin(&envelope, request).map_err(|error| malformed(&error)));
+        Some(match begun {
+            Ok(work) => Box::pin(service.scope.enter(work)),
+            Err(refusal) => service.refuse(&refusal),
+        })
     }
 }
 
@@ -112,8 +123,7 @@ impl Service {
     }
 
     /// Checks that the request is meant for this replica, and comes from one it knows.
-    fn admit(&self, mut request: Bytes) -> Result<(Envelope, Bytes), Refusal> {
-        let envelope = wire::take_envelope(&mut request).map_err(|error| malformed(&error))?;
+    fn admit(&self, envelope: &Envelope) -> Result<(), Refusal> {
         let link = &self.link;
         if envelope.province != link.province || envelope.to != link.node {
             return Err(Refusal::WrongTarget { node: link.node, province: link.province.code() });
@@ -137,7 +147,7 @@ impl Service {
         if link.fatal.is_told() {
             return Err(Refusal::Stopped);
         }
-        Ok((envelope, request))
+        Ok(())
     }
 
     /// Begins the work. What must keep the order of arrival has happened when this returns.

@@ -8,7 +8,7 @@ use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_domain::StateVersion;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::TokioSpawner;
-use mpss_runtime::{Random, Seams};
+use mpss_runtime::{NodeName, Random, Seams};
 use parking_lot::Mutex;
 
 use super::memory_network::MemoryNetwork;
@@ -82,7 +82,7 @@ impl MemoryGroup {
             random: self.random.fork(address),
             spawner: Arc::new(OneThread(spawner.clone())),
             disk: device.open(),
-            transport: self.network.transport(address),
+            transport: self.network.transport(NodeName { province: province().code(), number: node }, address),
         };
         (seams, spawner)
     }

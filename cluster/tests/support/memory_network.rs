@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_runtime::transport::ServeGuard;
-use mpss_runtime::{BoxFuture, CallError, Handler, Transport};
+use mpss_runtime::{BoxFuture, CallError, Handler, NodeName, Transport};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -49,8 +49,8 @@ pub struct MemoryNetwork {
 }
 
 impl MemoryNetwork {
-    pub fn transport(&self, address: &str) -> Arc<dyn Transport> {
-        Arc::new(MemoryTransport { wires: self.wires.clone(), address: address.to_owned() })
+    pub fn transport(&self, name: NodeName, address: &str) -> Arc<dyn Transport> {
+        Arc::new(MemoryTransport { wires: self.wires.clone(), name, address: address.to_owned() })
     }
 
     /// Cuts a replica off, or joins it again.
@@ -125,11 +125,18 @@ const ANSWER_HEADER_BYTES: usize = 10;
 
 struct MemoryTransport {
     wires: Arc<Mutex<Wires>>,
+    name: NodeName,
     address: String,
 }
 
 impl Transport for MemoryTransport {
-    fn call(&self, address: &str, request: Bytes, deadline: Duration) -> BoxFuture<'static, Result<Bytes, CallError>> {
+    fn call(
+        &self,
+        _: u64,
+        address: &str,
+        request: Bytes,
+        deadline: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, CallError>> {
         let link = (self.address.clone(), address.to_owned());
         let (handler, deaf, before_versions) = {
             let wires = self.wires.lock();
@@ -148,7 +155,10 @@ impl Transport for MemoryTransport {
             self.wires.lock().asked_before_versions.send_modify(|times| *times += 1);
             return Box::pin(std::future::ready(Ok(no_kind_of_request())));
         }
-        let answer = tokio::time::timeout(deadline, tokio::spawn(handler.handle(request)));
+        let Some(work) = handler.handle(Some(self.name), request) else {
+            return Box::pin(std::future::ready(Err(CallError::Unknown(address))));
+        };
+        let answer = tokio::time::timeout(deadline, tokio::spawn(work));
         let wires = self.wires.clone();
         Box::pin(async move {
             match answer.await {

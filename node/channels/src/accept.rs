@@ -4,22 +4,28 @@ use std::future::Future;
 use std::io;
 use std::net::IpAddr;
 
+use mpss_runtime::NodeName;
+use mpss_runtime::real::handshake::{Greeter, Stream};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
 /// A listening socket. A type parameter and not an object: what is read and written on a connection
 /// must cost nothing more than on the socket itself.
-pub trait Accept: Send + Sync + 'static {
+pub trait Accept: Send + 'static {
     /// One connection.
     type Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static;
 
     /// The next connection. Dropping the future loses none.
-    fn accept(&self) -> impl Future<Output = io::Result<Self::Stream>> + Send;
+    fn accept(&mut self) -> impl Future<Output = io::Result<(Self::Stream, OtherEnd)>> + Send;
+}
 
-    /// Address of the peer, where that can be known.
-    fn other_end(_: &Self::Stream) -> Option<IpAddr> {
-        None
-    }
+/// The known facts about the other end of a connection. Each request on it has them as extensions.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct OtherEnd {
+    /// Its address.
+    pub address: Option<From>,
+    /// The node that its certificate names.
+    pub node: Option<NodeName>,
 }
 
 /// Who is at the other end of the connection that a request came on; with each request where it is known.
@@ -29,16 +35,21 @@ pub struct From(pub IpAddr);
 impl Accept for TcpListener {
     type Stream = TcpStream;
 
-    async fn accept(&self) -> io::Result<TcpStream> {
-        let (stream, _) = Self::accept(self).await?;
+    async fn accept(&mut self) -> io::Result<(TcpStream, OtherEnd)> {
+        let (stream, address) = Self::accept(self).await?;
         // Without this, small answers wait 40 ms for the caller's acknowledgement.
         if let Err(error) = stream.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was not set");
         }
-        Ok(stream)
+        Ok((stream, OtherEnd { address: Some(From(address.ip())), node: None }))
     }
+}
 
-    fn other_end(stream: &TcpStream) -> Option<IpAddr> {
-        stream.peer_addr().ok().map(|address| address.ip())
+impl Accept for Greeter {
+    type Stream = Box<dyn Stream>;
+
+    async fn accept(&mut self) -> io::Result<(Self::Stream, OtherEnd)> {
+        let (stream, node) = Self::accept(self).await?;
+        Ok((stream, OtherEnd { address: None, node }))
     }
 }

@@ -31,6 +31,6 @@ mod proposals;
 /// The stylesheet of all pages.
 pub const STYLE: &str = include_str!("../templates/style.css");
 
-pub use accept::Accept;
+pub use accept::{Accept, OtherEnd};
 pub use http::TO_LEADER;
 pub use serve::{ServeOptions, serve, serve_on};

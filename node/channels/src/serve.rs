@@ -15,11 +15,12 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use mpss_config::DoorSettings;
 use mpss_runtime::Seams;
+use mpss_runtime::real::handshake::{Greeter, Handshake};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::watch;
 use tower::Service;
 
-use super::accept::{Accept, From};
+use super::accept::{Accept, OtherEnd};
 use super::places::{Begun, Place, Places, Progress};
 use super::unread_body::Shared;
 
@@ -62,9 +63,10 @@ impl ServeOptions {
 }
 
 /// Serves `router` on `listener` until `shutdown` becomes true and what was begun is answered, or
-/// `closing_max` is over. Needs a tokio runtime.
+/// `closing_max` is over; in the clear when there is no `handshake`. Needs a tokio runtime.
 pub async fn serve(
     listener: std::net::TcpListener,
+    handshake: Option<Arc<dyn Handshake>>,
     router: Router,
     options: ServeOptions,
     seams: Seams,
@@ -73,15 +75,18 @@ pub async fn serve(
     // Listening again changes the length of the queue, which is 128 where nobody says so: a caller who finds it full
     // tries again after 1 s, 3 s, 7 s.
     let listening = socket2::SockRef::from(&listener).listen(QUEUE).and_then(|()| listener.set_nonblocking(true));
-    match listening.and_then(|()| tokio::net::TcpListener::from_std(listener)) {
-        Ok(listener) => serve_on(listener, router, options, seams, shutdown).await,
-        Err(error) => tracing::error!(%error, "the door cannot be opened"),
+    match (listening.and_then(|()| tokio::net::TcpListener::from_std(listener)), handshake) {
+        (Ok(listener), Some(handshake)) => {
+            serve_on(Greeter::new(listener, handshake), router, options, seams, shutdown).await
+        }
+        (Ok(listener), None) => serve_on(listener, router, options, seams, shutdown).await,
+        (Err(error), _) => tracing::error!(%error, "the door cannot be opened"),
     }
 }
 
 /// The same, wherever connections come from.
 pub async fn serve_on<A: Accept>(
-    listener: A,
+    mut listener: A,
     router: Router,
     options: ServeOptions,
     seams: Seams,
@@ -110,10 +115,9 @@ pub async fn serve_on<A: Accept>(
                 continue;
             }
         };
-        let from = A::other_end(&stream).map(From);
         let place = places.take(free);
         let connection =
-            connection((stream, from), router.clone(), Arc::clone(&options), seams.clone(), shutdown.clone(), place);
+            connection(stream, router.clone(), Arc::clone(&options), seams.clone(), shutdown.clone(), place);
         seams.spawner.spawn("connection", Box::pin(connection));
     }
     drop(listener);
@@ -132,7 +136,7 @@ async fn closed(shutdown: &mut watch::Receiver<bool>) {
 }
 
 async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
-    (stream, from): (S, Option<From>),
+    (stream, other_end): (S, OtherEnd),
     router: Router,
     options: Arc<ServeOptions>,
     seams: Seams,
@@ -146,7 +150,10 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
         service_fn(move |request: hyper::Request<Incoming>| {
             let begun = Begun::new(&progress);
             let mut request = request;
-            if let Some(from) = from {
+            if let Some(node) = other_end.node {
+                request.extensions_mut().insert(node);
+            }
+            if let Some(from) = other_end.address {
                 request.extensions_mut().insert(from);
             }
             let mut request = request.map(Body::new);

@@ -44,7 +44,7 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> Place {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (shutdown, shut) = watch::channel(false);
-    let served = tokio::spawn(serve(listener, router, options, seams, shut));
+    let served = tokio::spawn(serve(listener, None, router, options, seams, shut));
     Place { address, shutdown, served, _folder: folder }
 }
 
@@ -170,12 +170,16 @@ async fn idle_connections_make_room_and_busy_ones_do_not() {
     begun.notified().await;
     asked.write_all(GET).await.unwrap();
     read_until(&mut asked, "hello").await;
+    // Both newcomers stay, so both idle ones go: they may have fallen idle in the same millisecond.
+    let mut newcomers = Vec::new();
     for _ in 0..2 {
         let mut new = connect(&place).await;
         new.write_all(GET).await.unwrap();
         assert!(read_until(&mut new, "hello").await.starts_with("HTTP/1.1 200"));
+        newcomers.push(new);
     }
     closed(&mut silent).await;
+    closed(&mut asked).await;
     release.notify_one();
     assert!(read_until(&mut busy, "slow").await.starts_with("HTTP/1.1 200"));
 }

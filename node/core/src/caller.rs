@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use mpss_domain::{Msisdn, Request as RequestId, SpId};
+use mpss_domain::{Msisdn, ProvinceId, Request as RequestId, SpId};
 
 /// Identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,8 +24,8 @@ pub enum Who {
     Isag,
     /// A voice gateway, by the name that the settings give it.
     VoiceGateway(String),
-    /// Another province.
-    Province,
+    /// Another province; `None` when it calls in the clear.
+    Province(Option<ProvinceId>),
     /// Somebody of the staff or of a merchant, by name.
     Person(String),
 }
@@ -35,6 +35,8 @@ pub enum Who {
 pub enum Proof {
     /// Nothing: whoever reaches the port may say so.
     Nothing,
+    /// A client certificate.
+    Certificate,
     /// A session that began with a password or a code.
     Session,
     /// A signature with a key of its own (RFC 9421).
@@ -109,11 +111,13 @@ impl fmt::Display for Caller {
             Who::SmsCentre => f.write_str("the SMS centre"),
             Who::Isag => f.write_str("the ISAG"),
             Who::VoiceGateway(name) => write!(f, "voice gateway {name}"),
-            Who::Province => f.write_str("another province"),
+            Who::Province(Some(province)) => write!(f, "province {province}"),
+            Who::Province(None) => f.write_str("another province"),
             Who::Person(name) => write!(f, "{name}"),
         }?;
         f.write_str(match self.proof {
             Proof::Nothing => "",
+            Proof::Certificate => ", by certificate",
             Proof::Session => ", by session",
             Proof::Signature => ", by signature",
             Proof::SharedKey => ", by shared key",

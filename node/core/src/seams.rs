@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mpss_config::Settings;
+use mpss_runtime::real::handshake::Handshake;
 use mpss_runtime::real::{TcpTransport, TokioSpawner, seams_over};
 use mpss_runtime::{Seams, Spawner, Transport};
 
@@ -13,9 +14,9 @@ use crate::context::StartupError;
 ///
 /// # Errors
 /// [`StartupError::Io`] when the folder is in use or the address can not be listened on.
-pub async fn real_seams(settings: &Settings) -> Result<Seams, StartupError> {
+pub async fn real_seams(settings: &Settings, handshake: Arc<dyn Handshake>) -> Result<Seams, StartupError> {
     let address = settings.listen.raft.to_string();
-    let transport = TcpTransport::bind(&address).await.map_err(|source| StartupError::Io {
+    let transport = TcpTransport::bind_with(&address, handshake).await.map_err(|source| StartupError::Io {
         what: format!("setting listen.raft: {address} cannot be listened on"),
         source,
     })?;

@@ -52,15 +52,27 @@ pub enum NoAnswer {
     TooLong,
 }
 
-/// A client for one gateway: no proxy, no redirects (an SP must not send us elsewhere).
+/// A client for one gateway. These have `http` URLs, so the machine's CA certificates are not loaded.
 pub fn client(deadline: Duration) -> Result<reqwest::Client, reqwest::Error> {
+    builder(deadline).tls_certs_only([]).build()
+}
+
+/// A client for SPs, whose `https` URLs are verified by the machine's CA certificates.
+fn sp_client(deadline: Duration) -> Result<reqwest::Client, reqwest::Error> {
+    builder(deadline).build().or_else(|error| {
+        tracing::warn!(?error, "this machine has no CA certificates: SPs with https URLs cannot be reached");
+        client(deadline)
+    })
+}
+
+/// No proxy, no redirects (an SP must not send us elsewhere).
+fn builder(deadline: Duration) -> reqwest::ClientBuilder {
     reqwest::Client::builder()
         .no_proxy()
         .tcp_nodelay(true)
         .redirect(reqwest::redirect::Policy::none())
         .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
         .timeout(deadline)
-        .build()
 }
 
 /// Posts JSON and reads a JSON answer of bounded size.

@@ -169,7 +169,7 @@ impl HttpSpGateway {
     /// # Errors
     /// When the machine can not make an HTTP client.
     pub fn new(deadline: Duration, signing: Option<NoticeSigning>) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::client(deadline)?, signing })
+        Ok(Self { client: super::sp_client(deadline)?, signing })
     }
 
     async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoAnswer> {

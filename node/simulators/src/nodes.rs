@@ -45,7 +45,8 @@ impl Nodes {
     /// # Errors
     /// When the machine can not make an HTTP client.
     pub(super) fn new(urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
-        let client = reqwest::Client::builder().no_proxy().tcp_nodelay(true).timeout(PATIENCE).build()?;
+        let client =
+            reqwest::Client::builder().tls_certs_only([]).no_proxy().tcp_nodelay(true).timeout(PATIENCE).build()?;
         let urls = urls.iter().map(|url| url.trim_end_matches('/').to_owned()).collect();
         Ok(Self { client, urls, last: AtomicUsize::new(0), key })
     }

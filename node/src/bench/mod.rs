@@ -28,11 +28,12 @@ pub(crate) mod proposer;
 mod report;
 mod scale;
 mod shop;
+mod tls_cost;
 mod usage;
 
 use door::Errand;
 use latency::figure;
-use processes::{PROVINCE, Province};
+use processes::{Links, PROVINCE, Province};
 use proposer::{Done, Load, Purchases};
 use report::{Measured, Report};
 use shop::Shop;
@@ -73,7 +74,7 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     report.print_disk(printer);
 
     printer.heading("Starting three replicas of Guangdong as three processes");
-    let province = Province::start(&folder.join("province")).await?;
+    let province = Province::start(&folder.join("province"), Links::Tls).await?;
     let bench = Bench { arguments, province: &province };
     let loaded = bench.load(printer).await?;
     let hot = shop::open(&province, 1).await?;
@@ -100,6 +101,9 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     let proved = proof.check(&province, arguments.connections, &[&hot, &many], PRICE, printer).await;
     report.proof_failed(proved.as_ref().err().map(|failure| failure.what.clone()));
     drop(province);
+    if arguments.tls_rounds > 0 {
+        report.tls_rate_percent = Some(tls_cost::measure(arguments, folder, printer).await?);
+    }
     if arguments.scale_accounts > 0 {
         let scale = scale::measure(&folder.join("scale"), u64::from(arguments.scale_accounts), printer).await?;
         report.scale(scale);

@@ -29,6 +29,13 @@ pub(super) const PROVINCE: u8 = 44;
 /// Settings of the bench's nodes that differ from the defaults: one caller makes all requests.
 const SETTINGS: [&str; 2] = ["door.subscriber_requests_per_second = 0", "telemetry.log = \"warn\""];
 
+/// Kind of the links between replicas.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Links {
+    Tls,
+    Clear,
+}
+
 /// A process of this program.
 pub(super) struct Process {
     name: String,
@@ -110,7 +117,7 @@ pub(super) struct Province {
 
 impl Province {
     /// Starts everything in `folder` and waits until it takes requests.
-    pub(super) async fn start(folder: &Path) -> Result<Self, Failure> {
+    pub(super) async fn start(folder: &Path, links: Links) -> Result<Self, Failure> {
         std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
         let province = ProvinceId::new(PROVINCE).expect("a province");
         let map = Map::open(folder, &[province])?;
@@ -124,10 +131,15 @@ impl Province {
             simulators: vec![sp?, sms?],
             caller: Caller::with_patience(format!("bench-{}", std::process::id()), PATIENCE)?,
         };
+        crate::demo::certificates::issue(folder, &started.map)?;
+        let mut settings = SETTINGS.to_vec();
+        if links == Links::Clear {
+            settings.push("tls.replicas = \"optional\"");
+        }
         let places = started.map.places.clone();
         let mut starting = Vec::new();
         for place in places {
-            started.map.write_settings(folder, &place, &SETTINGS)?;
+            started.map.write_settings(folder, &place, &settings)?;
             starting.push((started.launch(&place)?, Instant::now(), place));
         }
         for (process, begun, place) in starting {

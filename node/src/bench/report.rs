@@ -18,7 +18,7 @@ const HOT_COST_MAX_PERCENT: u64 = 10;
 #[derive(Debug, Serialize)]
 pub(super) struct Measured {
     name: String,
-    purchases_per_second: u64,
+    pub(super) purchases_per_second: u64,
     /// Times the durable write rate of the disk, in tenths.
     disk_ratio_tenths: u64,
     #[serde(flatten)]
@@ -42,6 +42,8 @@ pub(super) struct Report {
     measured: Vec<Measured>,
     /// What one hot SP costs against the mean of the runs with many, in percent; 0 when nothing.
     hot_sp_cost_percent: Option<u64>,
+    /// The rate at the HTTP door with TLS between replicas, in percent of that without.
+    pub(super) tls_rate_percent: Option<u64>,
     /// Discrepancy found by the proof, if any.
     wrong: Option<String>,
     scale: Option<Scale>,
@@ -49,7 +51,14 @@ pub(super) struct Report {
 
 impl Report {
     pub(super) const fn new(durable_writes: DurableWrites) -> Self {
-        Self { durable_writes, measured: Vec::new(), hot_sp_cost_percent: None, wrong: None, scale: None }
+        Self {
+            durable_writes,
+            measured: Vec::new(),
+            hot_sp_cost_percent: None,
+            tls_rate_percent: None,
+            wrong: None,
+            scale: None,
+        }
     }
 
     pub(super) fn print_disk(&self, printer: &mut Printer) {

@@ -7,9 +7,11 @@ use clap::{Args, Parser, ValueEnum};
 use mpss_domain::ProvinceId;
 
 mod backup;
+mod ca;
 mod clearing;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
+pub use ca::{CaSubcommand, CrlSubcommand, JoinSubcommand, RootArguments};
 pub use clearing::ClearingArguments;
 
 const EXIT_CODES: &str = "\
@@ -44,11 +46,18 @@ pub enum Subcommand {
     ///
     /// On this machine, or with --hosts on three. Prints what to type next, up to the first sale.
     Init(InitArguments),
+    /// Make, sign, show and revoke the certificate authorities (CA) of nation and provinces
+    #[command(subcommand)]
+    Ca(CaSubcommand),
+    /// Make this province part of a nation
+    #[command(subcommand)]
+    Join(JoinSubcommand),
     /// Run a node
     ///
     /// Settings are layered: built-in defaults, then --config, then the environment
     /// (MPSS__SECTION__KEY=value). Prints one line when ready. SIGTERM or SIGINT shuts it
-    /// down cleanly: requests in progress are completed, new ones are refused.
+    /// down cleanly: requests in progress are completed, new ones are refused. SIGHUP has tls.dir read
+    /// again and the certificate renewed.
     Serve(ServeArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
@@ -237,7 +246,7 @@ pub struct InitArguments {
     pub province: ProvinceId,
 
     /// Host of each node; this machine for all three when not given
-    #[arg(long, value_name = "HOST", value_delimiter = ',')]
+    #[arg(long, visible_alias = "nodes", value_name = "HOST", value_delimiter = ',')]
     pub hosts: Vec<String>,
 
     /// First of four ports in a row: public API, other provinces, replicas, portals. On one machine the next node's are ten
@@ -571,6 +580,10 @@ pub struct BenchArguments {
     /// time from snapshot; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=20_000_000))]
     pub scale_accounts: u32,
+
+    /// Also measure the HTTP API with and without TLS between replicas, so many times each in turn; 0 skips it
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub tls_rounds: u8,
 
     /// Put the replicas' data here instead of a temporary folder; must be on the disk to be measured
     #[arg(long, value_name = "DIR")]

@@ -13,6 +13,7 @@ use mpss_core::seams::real_seams;
 use mpss_domain::LogTime;
 use mpss_runtime::Disk;
 use mpss_runtime::real::FileDisk;
+use mpss_runtime::real::handshake::Clear;
 
 use super::arguments::{PointArguments, RestoreArguments, VerifyArguments};
 use super::exit::Failure;
@@ -61,7 +62,9 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
     let begun = Instant::now();
     let runtime = super::client_runtime()?;
     let reached = runtime.block_on(async {
-        let seams = real_seams(&settings).await.map_err(|error| Failure::start(crate::demo::told(&error)))?;
+        // A restore calls nobody and serves nothing.
+        let seams =
+            real_seams(&settings, Arc::new(Clear)).await.map_err(|error| Failure::start(crate::demo::told(&error)))?;
         let options = replica_options(&settings, settings.node.province_id());
         let mut tell = |reached| tell(reached, begun);
         restore(&from, to, &options, &seams, &mut tell).await.map_err(|error| match error {

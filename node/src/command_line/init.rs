@@ -26,9 +26,10 @@ struct NodeFile<'a> {
     node: &'a Addresses,
     nodes: &'a [Addresses],
     data_dir: String,
+    tls_dir: String,
     /// 32 bytes each, the same on all nodes.
     secrets: &'a Secrets,
-    /// The nodes are on this machine alone: nobody needs TLS to reach the portals.
+    /// The nodes are on this machine alone: browsers need no TLS to reach the portals.
     is_local: bool,
 }
 
@@ -70,6 +71,8 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
     std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
     let folder = folder.canonicalize().map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
     let nodes = addresses(&arguments.hosts, arguments.port)?;
+    // The national platform has no subscribers.
+    let buyer = (!arguments.province.is_national()).then(|| number_of(arguments.province)).transpose()?;
     let password = pepper()[..16].to_owned();
     let secrets = Secrets {
         pepper: pepper(),
@@ -89,6 +92,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
             node,
             nodes: &nodes,
             data_dir: data_dir.display().to_string(),
+            tls_dir: if is_local { folder.join("tls").display().to_string() } else { "/etc/mpss/tls".to_owned() },
             secrets: &secrets,
             is_local,
         };
@@ -97,10 +101,14 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
     if !is_local {
         write_private(&folder.join("mpss.service"), UNIT)?;
     }
-    let first = &nodes[0];
-    let sale =
-        FirstSale { url: format!("http://{}:{}", first.host, first.ports[0]), msisdn: number_of(arguments.province)? };
-    write(&folder, "first-sale.sh", &sale)?;
+    if let Some(msisdn) = buyer {
+        write(
+            &folder,
+            "first-sale.sh",
+            &FirstSale { url: format!("http://{}:{}", nodes[0].host, nodes[0].ports[0]), msisdn },
+        )?;
+    }
+    super::ca::province::request(arguments.province, &arguments.folder.join("tls"), printer)?;
     tell(arguments, &nodes, &password, printer);
     Ok(())
 }
@@ -134,22 +142,18 @@ fn tell(arguments: &InitArguments, nodes: &[Addresses], password: &str, printer:
     let folder = arguments.folder.display();
     let mut text = format!("{folder}: settings and secrets of {NODES} nodes of province {}.\n\n", arguments.province);
     if arguments.hosts.is_empty() {
-        let _ = write!(
-            text,
-            "Start them, with a shop to sell for, and make the first sale:\n\n  \
-             for n in 1 2 3; do mpss serve --config {folder}/node-$n.toml & done\n  \
-             mpss simulate sp --listen 127.0.0.1:9100 &\n  sh {folder}/first-sale.sh\n\n"
-        );
+        let _ =
+            writeln!(text, "Start them:\n\n  for n in 1 2 3; do mpss serve --config {folder}/node-$n.toml & done\n");
     } else {
-        text.push_str("Copy each file to its host, readable by its owner alone, and start there:\n\n");
+        text.push_str("Copy each file to its host, and tls/ to /etc/mpss/tls on all of them, readable by the\nnode's user alone; start there:\n\n");
         for node in nodes {
             let _ = writeln!(text, "  {}: mpss serve --config node-{}.toml", node.host, node.number);
         }
-        let _ = write!(
-            text,
-            "\n{folder}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n\
-             The first sale is in {folder}/first-sale.sh.\n\n"
-        );
+        let _ = writeln!(text, "\n{folder}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n");
+    }
+    if !arguments.province.is_national() {
+        let shop = "mpss simulate sp --listen 127.0.0.1:9100 &";
+        let _ = writeln!(text, "A shop to sell for, and the first sale:\n\n  {shop}\n  sh {folder}/first-sale.sh\n");
     }
     let first = &nodes[0];
     let _ = write!(
@@ -167,11 +171,11 @@ mod tests {
 
     use super::*;
 
-    fn written(hosts: &[&str]) -> Vec<Settings> {
+    fn written(province: u8, hosts: &[&str]) -> Vec<Settings> {
         let folder = tempfile::tempdir().expect("a folder");
         let arguments = InitArguments {
             folder: folder.path().join("first"),
-            province: ProvinceId::new(52).expect("a province"),
+            province: ProvinceId::new(province).expect("a province"),
             hosts: hosts.iter().map(|host| (*host).to_owned()).collect(),
             port: 8_080,
         };
@@ -184,8 +188,8 @@ mod tests {
 
     #[test]
     fn three_nodes_can_be_started_from_what_is_written() {
-        for hosts in [&[][..], &["10.52.0.1", "10.52.0.2", "10.52.0.3"]] {
-            let nodes = written(hosts);
+        for (province, hosts) in [(0, &[][..]), (52, &[]), (52, &["10.52.0.1", "10.52.0.2", "10.52.0.3"])] {
+            let nodes = written(province, hosts);
             for (node, number) in nodes.iter().zip(1..) {
                 let own = &node.founders_by_number()[&number];
                 assert_eq!((node.node.number, own.raft_address.clone()), (number, node.listen.raft.to_string()));

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 mod arguments;
 mod backup;
+mod ca;
 mod clearing;
 mod exit;
 mod init;
@@ -20,9 +21,10 @@ pub(crate) mod stop_signal;
 mod waiting;
 
 pub use arguments::{
-    Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, ClearingArguments, ConformanceArguments,
-    DemoArguments, PointArguments, RestoreArguments, SandboxArguments, ServeArguments, SimulateArguments, Simulator,
-    StatusArguments, Subcommand, VerifyArguments,
+    Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, CaSubcommand, ClearingArguments,
+    ConformanceArguments, CrlSubcommand, DemoArguments, JoinSubcommand, PointArguments, RestoreArguments,
+    RootArguments, SandboxArguments, ServeArguments, SimulateArguments, Simulator, StatusArguments, Subcommand,
+    VerifyArguments,
 };
 pub use exit::{Exit, Failure};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
@@ -34,6 +36,8 @@ pub fn run(arguments: Arguments) -> ExitCode {
     let done = match arguments.subcommand {
         Subcommand::Demo(arguments) => crate::demo::run(&arguments, &mut printer),
         Subcommand::Init(arguments) => init::run(&arguments, &mut printer),
+        Subcommand::Ca(subcommand) => ca::run(&subcommand, &mut printer),
+        Subcommand::Join(subcommand) => ca::province::join(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut printer),
         Subcommand::Bench(arguments) => crate::bench::run(&arguments, &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),

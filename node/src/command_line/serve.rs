@@ -6,6 +6,7 @@ use std::time::Duration;
 use mpss_config::Settings;
 use mpss_core::seams::real_seams;
 use serde_json::json;
+use tokio::signal::unix::{SignalKind, signal};
 
 use super::arguments::ServeArguments;
 use super::exit::Failure;
@@ -13,7 +14,7 @@ use super::printer::Printer;
 use super::ready_file;
 use super::stop_signal::StopSignal;
 use super::{backup, known_secrets, secrets, waiting};
-use crate::node::{Listeners, Node, NodeError};
+use crate::node::{Listeners, Node, NodeError, NodeTls};
 use crate::telemetry::{LogTarget, NodeMetrics, start_logs};
 
 /// Grace period of a clean shutdown before the process ends all the same.
@@ -43,12 +44,15 @@ pub(super) fn run(arguments: &ServeArguments, printer: &mut Printer) -> Result<(
 
 async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
+    let tls = NodeTls::open(&settings).map_err(failure)?;
+    renew_at_hangup(tls.clone())?;
+    let peer_scheme = if tls.is_on() { "https" } else { "http" };
     let public = bind("listen.public", settings.listen.public)?;
     let peer = bind("listen.peer", settings.listen.peer)?;
     let portal = settings.portal.address().map(|address| bind("portal.listen", address)).transpose()?;
     let portal_address = portal.as_ref().map(address).transpose()?;
     let (public_address, peer_address) = (address(&public)?, address(&peer)?);
-    let seams = real_seams(&settings).await.map_err(|error| failure(error.into()))?;
+    let seams = real_seams(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = settings.listen.raft;
     if portal.is_some() && settings.portal.cookie_secure {
@@ -60,7 +64,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     secrets::check_at_start(&settings).await?;
     known_secrets::check(&settings.node.data_dir, &settings)?;
     let shared = settings.clone();
-    let node = Node::start(settings, seams, Listeners { public, peer, portal }).await.map_err(failure)?;
+    let node = Node::start(settings, seams, Listeners { public, peer, portal, tls }).await.map_err(failure)?;
     let mut folders = vec![shared.node.data_dir.clone()];
     folders.extend(backup::keep(&shared, &node.context().replica)?);
     let _explains = tokio::spawn(waiting::explain(node.context().replica.clone(), shared.clone()));
@@ -72,7 +76,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     if let Some(path) = &arguments.ready_file {
         let mut ready = json!({
             "pid": std::process::id(), "province": province, "node": number,
-            "public_url": format!("http://{public_address}"), "peer_url": format!("http://{peer_address}"),
+            "public_url": format!("http://{public_address}"), "peer_url": format!("{peer_scheme}://{peer_address}"),
             "raft_address": raft_address.to_string(),
         });
         if let Some(address) = portal_address {
@@ -86,7 +90,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     let pages = portal_address.map_or_else(String::new, |address| format!(" portal http://{address}"));
     printer.line(format!(
         "mpss node {number} of province {province} ready: callers http://{public_address} provinces \
-         http://{peer_address} replicas {raft_address}{pages}"
+         {peer_scheme}://{peer_address} replicas {raft_address}{pages}"
     ));
     tokio::select! {
         biased;
@@ -102,6 +106,17 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     }
 }
 
+fn renew_at_hangup(tls: NodeTls) -> Result<(), Failure> {
+    let mut hangup =
+        signal(SignalKind::hangup()).map_err(|error| Failure::start(format!("cannot listen for SIGHUP: {error}")))?;
+    tokio::spawn(async move {
+        while hangup.recv().await.is_some() {
+            tls.renew();
+        }
+    });
+    Ok(())
+}
+
 fn bind(key: &str, address: std::net::SocketAddr) -> Result<TcpListener, Failure> {
     TcpListener::bind(address).map_err(|error| Failure::start(format!("setting {key} = {address}: {error}")))
 }
@@ -113,7 +128,11 @@ fn address(listener: &TcpListener) -> Result<std::net::SocketAddr, Failure> {
 fn failure(error: NodeError) -> Failure {
     let what = crate::demo::told(&error);
     match error {
-        NodeError::Plan(_) | NodeError::Portability(_) | NodeError::Unreadable { .. } => Failure::usage(what),
+        NodeError::Plan(_)
+        | NodeError::Portability(_)
+        | NodeError::Unreadable { .. }
+        | NodeError::Tls(_)
+        | NodeError::OpenDoor { .. } => Failure::usage(what),
         _ => Failure::start(what),
     }
 }

@@ -97,6 +97,7 @@ impl Caller {
     /// A caller who gives one try this long.
     pub(crate) fn with_patience(name: impl Into<String>, try_max: Duration) -> Result<Self, Failure> {
         let http = reqwest::Client::builder()
+            .tls_certs_only([])
             .no_proxy()
             .tcp_nodelay(true)
             .connect_timeout(Duration::from_secs(2))

@@ -24,6 +24,7 @@ use crate::telemetry::{LogTarget, start_logs};
 mod books;
 mod caller;
 mod cast;
+pub(crate) mod certificates;
 mod day;
 mod live;
 pub(crate) mod nation;

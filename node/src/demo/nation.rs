@@ -75,6 +75,7 @@ impl Nation {
         if let Some(upp) = map.upp {
             simulate_upp(&map, upp, &ended)?;
         }
+        super::certificates::issue(folder, &map)?;
         for place in &map.places {
             let outside = map.outside_settings(place);
             let all: Vec<_> = settings.iter().copied().chain(outside.iter().map(String::as_str)).collect();

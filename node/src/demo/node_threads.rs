@@ -12,7 +12,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::place::Place;
 use crate::command_line::Failure;
-use crate::node::{Listeners, Node};
+use crate::node::{Listeners, Node, NodeTls};
 use crate::telemetry::NodeMetrics;
 
 /// Threads of one node. Two, so that a task that holds one for long does not stop heartbeats.
@@ -116,8 +116,9 @@ async fn start(settings: Settings) -> Result<(Node, Arc<TokioSpawner>), Refused>
     let public = bound(settings.listen.public, "listen.public")?;
     let peer = bound(settings.listen.peer, "listen.peer")?;
     let portal = settings.portal.address().map(|address| bound(address, "portal.listen")).transpose()?;
+    let tls = NodeTls::open(&settings).map_err(|error| (Failure::start(told(&error)), false))?;
     let raft = settings.listen.raft;
-    let transport = TcpTransport::bind(&raft.to_string())
+    let transport = TcpTransport::bind_with(&raft.to_string(), tls.with_replicas(&settings))
         .await
         .map_err(|error| (Failure::start(format!("listen.raft = {raft}: {error}")), is_passing(&error)))?;
     let spawner = Arc::new(TokioSpawner::new());
@@ -127,7 +128,7 @@ async fn start(settings: Settings) -> Result<(Node, Arc<TokioSpawner>), Refused>
     };
     let seams = real_seams_over(&settings.node.data_dir, Arc::new(transport), spawner.clone())
         .map_err(|error| refused(error.into()))?;
-    let node = Node::start(settings, seams, Listeners { public, peer, portal }).await.map_err(refused)?;
+    let node = Node::start(settings, seams, Listeners { public, peer, portal, tls }).await.map_err(refused)?;
     Ok((node, spawner))
 }
 

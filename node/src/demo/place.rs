@@ -327,6 +327,7 @@ impl Map {
         line(format!("listen.public = \"{}\"", place.public));
         line(format!("listen.peer = \"{}\"", place.peer));
         line(format!("listen.raft = \"{}\"", place.raft));
+        line(format!("tls.dir = {:?}", super::certificates::dir(folder).display().to_string()));
         line(format!("outbox.sms_url = \"{}/messages\"", self.sms_url()));
         line(format!("password.peppers.1 = \"{}\"", self.peppers[&place.province]));
         for founder in self.of(place.province()) {
@@ -337,16 +338,16 @@ impl Map {
             self.places.iter().map(|other| other.province).filter(|code| *code != place.province).collect();
         for code in others {
             let province = ProvinceId::new(code).expect("checked when the map was opened");
-            let list = |door: fn(&Place) -> SocketAddr| {
+            let list = |scheme: &str, door: fn(&Place) -> SocketAddr| {
                 let mut list = String::new();
                 for other in self.of(province) {
                     let comma = if list.is_empty() { "" } else { ", " };
-                    let _ = write!(list, "{comma}\"http://{}\"", door(other));
+                    let _ = write!(list, "{comma}\"{scheme}://{}\"", door(other));
                 }
                 list
             };
-            line(format!("provinces.{province}.public_urls = [{}]", list(|other| other.public)));
-            line(format!("provinces.{province}.peer_urls = [{}]", list(|other| other.peer)));
+            line(format!("provinces.{province}.public_urls = [{}]", list("http", |other| other.public)));
+            line(format!("provinces.{province}.peer_urls = [{}]", list("https", |other| other.peer)));
         }
         more.iter().for_each(|more| line((*more).to_owned()));
         text

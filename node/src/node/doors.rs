@@ -54,24 +54,28 @@ impl Services {
 pub(super) struct Doors {
     shutdown: watch::Sender<bool>,
     tasks: Vec<(TaskHandle, oneshot::Receiver<()>)>,
+    /// Renews the certificate.
+    keeper: Option<TaskHandle>,
 }
 
 impl Doors {
     /// No doors: whoever started the node brings requests to its [`Services`].
     pub(super) fn none() -> Self {
-        Self { shutdown: watch::channel(false).0, tasks: Vec::new() }
+        Self { shutdown: watch::channel(false).0, tasks: Vec::new(), keeper: None }
     }
 
     /// Opens them.
     pub(super) fn open(context: &Context, services: Services, listeners: Listeners) -> Self {
         let (shutdown, shut) = watch::channel(false);
-        let portal = listeners.portal.zip(services.portal);
-        let tasks = [(listeners.public, services.public), (listeners.peer, services.peer)]
+        let portal = listeners.portal.zip(services.portal).map(|(listener, router)| (listener, None, router));
+        let (tls, seams) = (listeners.tls, &context.seams);
+        let peer = (listeners.peer, tls.with_provinces(&context.settings), services.peer);
+        let tasks = [(listeners.public, None, services.public), peer]
             .into_iter()
             .chain(portal)
-            .map(|(listener, router)| {
+            .map(|(listener, handshake, router)| {
                 let options = ServeOptions::new(&context.settings.door);
-                let door = serve(listener, router, options, context.seams.clone(), shut.clone());
+                let door = serve(listener, handshake, router, options, context.seams.clone(), shut.clone());
                 let (ended, end) = oneshot::channel();
                 let task = async move {
                     door.await;
@@ -81,12 +85,17 @@ impl Doors {
                 (context.seams.spawner.spawn("door", Box::pin(task)), end)
             })
             .collect();
-        Self { shutdown, tasks }
+        let keeper =
+            tls.is_on().then(|| seams.spawner.spawn_dedicated("tls", Box::pin(tls.keep_fresh(seams.clock.clone()))));
+        Self { shutdown, tasks, keeper }
     }
 
     /// Takes nothing new, and waits until what was taken is answered.
     pub(super) async fn close(self) {
         self.shutdown.send_replace(true);
+        if let Some(keeper) = self.keeper {
+            keeper.abort();
+        }
         for (_, end) in self.tasks {
             // A door that is gone has ended too.
             let _ = end.await;
@@ -95,7 +104,7 @@ impl Doors {
 
     /// Ends the doors at once.
     pub(super) fn slam(self) {
-        for (task, _) in self.tasks {
+        for task in self.tasks.into_iter().map(|(task, _)| task).chain(self.keeper) {
             task.abort();
         }
     }

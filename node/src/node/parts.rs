@@ -22,7 +22,7 @@ use mpss_gateways::sp::HttpSpGateway;
 use mpss_gateways::upp::HttpUppNotices;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
 use mpss_routing::HttpPeers;
-use mpss_routing::http::ProvinceUrls;
+use mpss_routing::http::{NodeLink, ProvinceUrls};
 use mpss_runtime::Seams;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::card_cipher::CardCipher;
@@ -83,7 +83,7 @@ fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
 ///
 /// # Errors
 /// [`StartupError::Io`] when the machine can not make an HTTP client.
-pub(super) fn outside(settings: &Settings, seams: &Seams) -> Result<Outside, NodeError> {
+pub(super) fn outside(settings: &Settings, seams: &Seams, nodes: Arc<dyn NodeLink>) -> Result<Outside, NodeError> {
     let provinces = settings.other_provinces().into_iter().map(|(province, urls)| {
         (province, ProvinceUrls { public: urls.public_urls.clone(), peer: urls.peer_urls.clone() })
     });
@@ -99,7 +99,6 @@ pub(super) fn outside(settings: &Settings, seams: &Seams) -> Result<Outside, Nod
     })?;
     let signing = signer.map(|signer| NoticeSigning::new(signer, seams.clone()));
     let sps = Arc::new(HttpSpGateway::new(deadline, signing).map_err(StartupError::no_client)?);
-    let nodes = mpss_routing::http::sockets();
     let peers = HttpPeers::over(nodes.clone(), Arc::new(TokioClock::new()), provinces.collect());
     let rails = rails(settings, seams)?;
     let centre = centre_of(settings).map_err(StartupError::no_client)?;

@@ -4,6 +4,7 @@
 
 pub mod clock;
 pub mod disk;
+pub mod handshake;
 pub mod random;
 pub mod spawner;
 pub mod tcp;

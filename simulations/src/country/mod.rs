@@ -10,7 +10,7 @@ use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
 use mpss_node::node::Node;
 use mpss_routing::HttpPeers;
 use mpss_runtime::memory::{Crash, Device, Pace};
-use mpss_runtime::{Clock, Random, Seams};
+use mpss_runtime::{Clock, NodeName, Random, Seams};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -379,6 +379,7 @@ impl Country {
             machine.starts += 1;
             machine.started = machine.program;
             let clock: Arc<dyn Clock> = Arc::new(machine.clock.seen_by(spawner.gate()));
+            self.network().certify(name, NodeName { province: machine.province.code(), number: machine.number });
             self.parts.disks.read(name, &machine.device);
             let seams = Seams {
                 clock: clock.clone(),

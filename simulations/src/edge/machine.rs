@@ -263,7 +263,7 @@ fn urls(province: ProvinceId) -> ProvinceUrls {
 struct Alone;
 
 impl Transport for Alone {
-    fn call(&self, address: &str, _: Bytes, _: Duration) -> BoxFuture<'static, Result<Bytes, CallError>> {
+    fn call(&self, _: u64, address: &str, _: Bytes, _: Duration) -> BoxFuture<'static, Result<Bytes, CallError>> {
         let unreachable = CallError::Unreachable(address.to_owned());
         Box::pin(async { Err(unreachable) })
     }

@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use axum::http::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::TokioIo;
-use mpss_channels::Accept;
+use mpss_channels::{Accept, OtherEnd};
 use mpss_routing::http::CONNECT_DEADLINE;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};
@@ -35,8 +35,8 @@ impl Listener {
 impl Accept for Listener {
     type Stream = TcpStream;
 
-    async fn accept(&self) -> io::Result<TcpStream> {
-        self.0.accept().await.map(|(stream, _)| stream)
+    async fn accept(&mut self) -> io::Result<(TcpStream, OtherEnd)> {
+        self.0.accept().await.map(|(stream, _)| (stream, OtherEnd::default()))
     }
 }
 

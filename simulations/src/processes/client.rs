@@ -158,6 +158,7 @@ impl Client {
     #[must_use]
     pub fn with_deadline(try_deadline: Duration) -> Self {
         let http = reqwest::Client::builder()
+            .tls_certs_only([])
             .no_proxy()
             .tcp_nodelay(true)
             .connect_timeout(Duration::from_secs(2))

@@ -121,6 +121,8 @@ edge_codes! {
     BillNotFound = 154 "bill_not_found" 422 never "There is no bill with this number" "账单不存在";
     /// The lottery has had no draw.
     DrawNotFound = 156 "draw_not_found" 404 never "This lottery has no draw" "该彩票没有期次";
+    /// A province speaks in the name of another, or about an id that another has issued.
+    NotYourProvince = 157 "not_your_province" 403 never "The certificate is that of another province" "证书与请求所属省份不符";
     /// One caller asks too often; nothing happened.
     TooManyRequests = 160 "too_many_requests" 429 retry "Too many requests for one subscriber" "请求过于频繁，请稍后再试";
     /// The node has too much to do; nothing happened.

@@ -12,6 +12,9 @@
 //! | `POST /peer/v1/payment-codes` | whose is a code that somebody presents | code_of, refused |
 //! | `GET /peer/v1/seal-key` | what are passwords sealed to | seal_key |
 //!
+//! Under mutual TLS a province speaks for itself alone: `serving` and the issuer of every id must be the province of its
+//! certificate, else 403 `not_your_province`.
+//!
 //! Every message names what it is about, so sending it again does no harm. A refusal is an answer; a
 //! problem says either that surely nothing happened (429, 503) or that nobody knows (504). The two
 //! must never be confused: the other province decides by them whether to ask again or to reverse.
@@ -44,6 +47,7 @@ use mpss_routing::wire::{
     self, AwardMessage, CaptureMessage, CodeMessage, CodeOwnerMessage, MESSAGE_BYTES_MAX, PaymentFate, PaymentMessage,
     PeerAnswer, PeerResult, RefundMessage, ReversalMessage, TransferMessage,
 };
+use mpss_runtime::NodeName;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
 use mpss_secrets::seal::{Binding, NotOpened};
@@ -136,7 +140,13 @@ impl FromRequest<PeerDoor> for Message {
         let id = params.iter().next().map_or_else(String::new, |(_, value)| value.to_owned());
         let bounds = BodyBounds { bytes_max: MESSAGE_BYTES_MAX, deadline: door.body_deadline };
         let body = whole_body(&parts.headers, body, &bounds, &*door.context.seams.clock).await?;
-        let caller = Caller::new(Who::Province, Proof::Nothing);
+        let caller = match parts.extensions.get::<NodeName>() {
+            Some(node) => {
+                let province = ProvinceId::new(node.province).ok_or(EdgeCode::NotYourProvince)?;
+                Caller::new(Who::Province(Some(province)), Proof::Certificate)
+            }
+            None => Caller::new(Who::Province(None), Proof::Nothing),
+        };
         caller.record();
         Ok(Self { body, id, caller })
     }
@@ -147,8 +157,40 @@ impl Message {
         json::parse(&self.body)
     }
 
-    fn id<T: std::str::FromStr<Err = IdError>>(&self) -> Result<T, Problem> {
-        field::id("id", &self.id)
+    /// The payment in the path.
+    fn id(&self) -> Result<PaymentId, Problem> {
+        self.own_id("id", &self.id)
+    }
+
+    /// Reads an id that the caller must have issued.
+    fn own_id<T: IssuedId + std::str::FromStr<Err = IdError>>(
+        &self,
+        name: &'static str,
+        text: &str,
+    ) -> Result<T, Problem> {
+        let id: T = field::id(name, text)?;
+        self.speaks_for(name, id.province()).map(|()| id)
+    }
+
+    /// Reads the province that the caller claims to be.
+    fn serving(&self, code: &str) -> Result<ProvinceId, Problem> {
+        let serving = field::province("serving", code)?;
+        self.speaks_for("serving", Some(serving)).map(|()| serving)
+    }
+
+    fn speaks_for(&self, name: &'static str, claimed: Option<ProvinceId>) -> Result<(), Problem> {
+        match self.caller.who {
+            Who::Province(Some(proved)) if claimed != Some(proved) => {
+                metrics::counter!("mpss_tls_refused_total", "door" => "peer", "reason" => "not_your_province")
+                    .increment(1);
+                Err(Problem::field(
+                    EdgeCode::NotYourProvince,
+                    name,
+                    format!("the certificate is that of province {proved}"),
+                ))
+            }
+            _ => Ok(()),
+        }
     }
 }
 
@@ -172,7 +214,7 @@ fn positive_fen(name: &'static str, fen: i64) -> Result<Money, Problem> {
 /// Debits for an order taken elsewhere.
 async fn pay(State(door): State<PeerDoor>, message: Message) -> Answer {
     let ask: PaymentMessage = message.read()?;
-    let serving: ProvinceId = field::province("serving", &ask.serving)?;
+    let serving: ProvinceId = message.serving(&ask.serving)?;
     let account = match (&ask.account_id, &ask.account_kind) {
         (Some(id), None) => AccountSelector::Id(field::id("account_id", id)?),
         (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind)?),
@@ -183,8 +225,8 @@ async fn pay(State(door): State<PeerDoor>, message: Message) -> Answer {
     };
     let scopes = [(Scope::Roaming.name(), Scope::Roaming), (Scope::National.name(), Scope::National)];
     let pay = PayRequest {
-        payment: issued_by("payment_id", field::id::<PaymentId>("payment_id", &ask.payment_id)?, serving)?,
-        order: issued_by("order_id", field::id::<OrderId>("order_id", &ask.order_id)?, serving)?,
+        payment: issued_by("payment_id", message.own_id::<PaymentId>("payment_id", &ask.payment_id)?, serving)?,
+        order: issued_by("order_id", message.own_id::<OrderId>("order_id", &ask.order_id)?, serving)?,
         serving,
         msisdn: field::msisdn("msisdn", &ask.msisdn)?,
         epoch: ask.epoch,
@@ -238,7 +280,7 @@ fn bill_customer(digits: &str) -> Result<BillCustomer, Problem> {
 /// Finds the account behind a payment code that is presented in another province.
 async fn whose(State(door): State<PeerDoor>, message: Message) -> Answer {
     let ask: CodeMessage = message.read()?;
-    let serving: ProvinceId = field::province("serving", &ask.serving)?;
+    let serving: ProvinceId = message.serving(&ask.serving)?;
     let code = door.code(&ask.payment_code)?;
     let log_index = door.context.replica.read(mpss_domain::State::index);
     match door.home.whose_code(&message.caller, Presenter::Province(serving), &code).await {
@@ -278,7 +320,7 @@ async fn fate(State(door): State<PeerDoor>, message: Message) -> Answer {
 async fn capture(State(door): State<PeerDoor>, message: Message) -> Answer {
     let payment: PaymentId = message.id()?;
     let ask: CaptureMessage = message.read()?;
-    let serving = field::province("serving", &ask.serving)?;
+    let serving = message.serving(&ask.serving)?;
     let payment = issued_by("id", payment, serving)?;
     let amount = ask.amount_fen.map(|fen| positive_fen("amount_fen", fen)).transpose()?;
     tracing::Span::current().record("payment_id", tracing::field::display(payment));
@@ -289,10 +331,10 @@ async fn capture(State(door): State<PeerDoor>, message: Message) -> Answer {
 async fn reverse(State(door): State<PeerDoor>, message: Message) -> Answer {
     let payment: PaymentId = message.id()?;
     let ask: ReversalMessage = message.read()?;
-    let serving = field::province("serving", &ask.serving)?;
+    let serving = message.serving(&ask.serving)?;
     let payment = issued_by("id", payment, serving)?;
-    let reversal = issued_by("reversal_id", field::id::<ReversalId>("reversal_id", &ask.reversal_id)?, serving)?;
-    let order = issued_by("order_id", field::id::<OrderId>("order_id", &ask.order_id)?, serving)?;
+    let reversal = issued_by("reversal_id", message.own_id::<ReversalId>("reversal_id", &ask.reversal_id)?, serving)?;
+    let order = issued_by("order_id", message.own_id::<OrderId>("order_id", &ask.order_id)?, serving)?;
     let span = tracing::Span::current();
     span.record("order_id", tracing::field::display(order));
     span.record("payment_id", tracing::field::display(payment));
@@ -303,9 +345,9 @@ async fn reverse(State(door): State<PeerDoor>, message: Message) -> Answer {
 async fn refund(State(door): State<PeerDoor>, message: Message) -> Answer {
     let payment: PaymentId = message.id()?;
     let ask: RefundMessage = message.read()?;
-    let serving = field::province("serving", &ask.serving)?;
+    let serving = message.serving(&ask.serving)?;
     let payment = issued_by("id", payment, serving)?;
-    let refund = issued_by("refund_id", field::id::<RefundId>("refund_id", &ask.refund_id)?, serving)?;
+    let refund = issued_by("refund_id", message.own_id::<RefundId>("refund_id", &ask.refund_id)?, serving)?;
     let amount = positive_fen("amount_fen", ask.amount_fen)?;
     tracing::Span::current().record("payment_id", tracing::field::display(payment));
     door.answer(door.home.refund_payment(message.caller, payment, refund, amount).await)
@@ -314,7 +356,7 @@ async fn refund(State(door): State<PeerDoor>, message: Message) -> Answer {
 /// Credits a transfer that another province has debited.
 async fn credit(State(door): State<PeerDoor>, message: Message) -> Answer {
     let ask: TransferMessage = message.read()?;
-    let transfer: TransferId = field::id("transfer_id", &ask.transfer_id)?;
+    let transfer: TransferId = message.own_id("transfer_id", &ask.transfer_id)?;
     let payer = field::msisdn("payer", &ask.payer)?;
     let payee = field::msisdn("payee", &ask.payee)?;
     let amount = positive_fen("amount_fen", ask.amount_fen)?;
@@ -325,11 +367,11 @@ async fn credit(State(door): State<PeerDoor>, message: Message) -> Answer {
 /// Takes a prize that another province gives to a subscriber of ours.
 async fn award(State(door): State<PeerDoor>, message: Message) -> Answer {
     let ask: AwardMessage = message.read()?;
-    let award: AwardId = field::id("award_id", &ask.award_id)?;
+    let award: AwardId = message.own_id("award_id", &ask.award_id)?;
     let serving = award.province().unwrap_or(ProvinceId::NATIONAL);
     let prize = PrizeToTake {
         award,
-        order: issued_by("order_id", field::id::<OrderId>("order_id", &ask.order_id)?, serving)?,
+        order: issued_by("order_id", message.own_id::<OrderId>("order_id", &ask.order_id)?, serving)?,
         msisdn: field::msisdn("msisdn", &ask.msisdn)?,
         amount: positive_fen("amount_fen", ask.amount_fen)?,
         wanted: field::account_kind("account_kind", &ask.account_kind)?,

@@ -507,3 +507,39 @@ async fn where_passwords_must_be_sealed_one_in_the_clear_is_not_judged() {
     done(&border.post(PAYMENTS, &sealed_payment(&border, 300, |_| {}).await).await);
     assert_eq!(border.balance(), 700);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_province_speaks_for_itself_alone() {
+    let mut border = Border::open().await;
+    let door = border.router.clone();
+    let called_by = |province| door.clone().layer(axum::Extension(NodeName { province, number: 1 }));
+    border.router = called_by(51);
+    let payment = border.payment(300);
+    done(&border.post(PAYMENTS, &payment).await);
+    let (order, msisdn) = (&payment["order_id"], local(1).to_string());
+    let mut as_itself = border.payment(100);
+    as_itself["serving"] = json!("11");
+    let transfer =
+        json!({"transfer_id": border.id('T'), "payer": "13300000001", "payee": msisdn, "amount_fen": 9, "epoch": 1});
+    let award = json!({
+        "award_id": AwardId::issue(LogTime(1_790_000_000_000), sichuan(), 1).to_string(), "order_id": order,
+        "msisdn": msisdn, "amount_fen": 9, "account_kind": "virtual", "epoch": 1,
+    });
+    border.router = called_by(11);
+    for (method, path, body) in [
+        ("POST", PAYMENTS, border.payment(100)),
+        ("POST", PAYMENTS, as_itself),
+        ("GET", PAYMENT, Value::Null),
+        ("POST", CAPTURE, json!({"serving": "51"})),
+        ("POST", REVERSAL, json!({"reversal_id": border.id('V'), "order_id": order, "serving": "51"})),
+        ("POST", REFUNDS, json!({"refund_id": border.id('R'), "amount_fen": 100, "serving": "51"})),
+        ("POST", TRANSFERS, transfer),
+        ("POST", AWARDS, award),
+        ("POST", CODES, json!({"payment_code": "514400000000000000", "serving": "51"})),
+    ] {
+        let path = path.replace("{id}", payment["payment_id"].as_str().unwrap());
+        let (status, _, problem) = border.send(method, &path, body.to_string()).await;
+        assert_eq!((status, &problem["code"]), (403, &json!("not_your_province")), "{path}: {problem}");
+    }
+    assert_eq!(border.balance(), 700);
+}

@@ -89,6 +89,7 @@ impl Start {
 impl Site {
     pub(super) fn new(map: Map, cast: &Cast, view: Shared, kills: mpsc::Sender<()>) -> Result<Self, Failure> {
         let http = reqwest::Client::builder()
+            .tls_certs_only([])
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .timeout(std::time::Duration::from_secs(10))

@@ -13,13 +13,14 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use super::frame::{self, FRAME_BYTES_MAX, Frame, FrameReader, Kind};
+use crate::real::handshake::{Handshake, Stream};
 use crate::{BoxFuture, CallError};
 
 /// Calls that wait to be written at most, for one peer.
 const QUEUE_CALLS_MAX: usize = 16_384;
 /// Time to open a connection.
 const CONNECT_DEADLINE: Duration = Duration::from_millis(1_000);
-/// Pause after a connection that could not be opened: first, and at most.
+/// Pause after a connection that could not be opened, or the second without an answer: first, and at most.
 const BACK_OFF_MIN: Duration = Duration::from_millis(20);
 const BACK_OFF_MAX: Duration = Duration::from_millis(1_000);
 
@@ -38,7 +39,9 @@ struct Call {
 
 /// One peer.
 pub(super) struct Peer {
+    number: u64,
     address: String,
+    handshake: Arc<dyn Handshake>,
     runtime: Handle,
     next_id: AtomicU32,
     closed: AtomicBool,
@@ -54,9 +57,11 @@ struct Link {
 }
 
 impl Peer {
-    pub(super) fn new(address: &str, runtime: Handle) -> Arc<Self> {
+    pub(super) fn new(number: u64, address: &str, handshake: Arc<dyn Handshake>, runtime: Handle) -> Arc<Self> {
         Arc::new(Self {
+            number,
             address: address.to_owned(),
+            handshake,
             runtime,
             next_id: AtomicU32::new(1),
             closed: AtomicBool::new(false),
@@ -147,23 +152,27 @@ impl Peer {
         Ok(())
     }
 
+    async fn connect(&self) -> std::io::Result<Box<dyn Stream>> {
+        let socket = TcpStream::connect(&self.address).await?;
+        // Small frames wait up to 40 ms for company otherwise.
+        socket.set_nodelay(true)?;
+        self.handshake.connect(socket, self.number).await
+    }
+
     /// Connects and carries calls until the connection breaks.
-    async fn run(self: Arc<Self>, calls: mpsc::Receiver<Call>) {
-        let connected = tokio::time::timeout(CONNECT_DEADLINE, super::connect(&self.address)).await;
-        match connected {
-            Ok(Ok(stream)) => {
-                self.link.lock().unwrap_or_else(PoisonError::into_inner).back_off = BACK_OFF_MIN;
-                carry(stream, calls).await;
-            }
-            Ok(Err(_)) | Err(_) => {
-                let mut link = self.link.lock().unwrap_or_else(PoisonError::into_inner);
-                link.queue = None;
-                link.retry_at = Some(Instant::now() + link.back_off);
-                link.back_off = (link.back_off * 2).min(BACK_OFF_MAX);
-                // Dropping the queue tells every caller in it; none was sent.
-                drop(calls);
-            }
-        }
+    async fn run(self: Arc<Self>, mut calls: mpsc::Receiver<Call>) {
+        let connected = tokio::time::timeout(CONNECT_DEADLINE, self.connect()).await;
+        // In TLS 1.3 a client is connected before the server has judged it, so only an answer shows that the peer is there.
+        let (was_open, was_answered) = match connected {
+            Ok(Ok(stream)) => (true, carry(stream, &mut calls).await),
+            Ok(Err(_)) | Err(_) => (false, false),
+        };
+        let mut link = self.link.lock().unwrap_or_else(PoisonError::into_inner);
+        // Dropping `calls` tells every caller in the queue; none was sent.
+        link.queue = None;
+        let is_mishap = was_answered || was_open && link.back_off == BACK_OFF_MIN;
+        link.retry_at = (!is_mishap).then(|| Instant::now() + link.back_off);
+        link.back_off = if was_answered { BACK_OFF_MIN } else { (link.back_off * 2).min(BACK_OFF_MAX) };
     }
 }
 
@@ -175,10 +184,11 @@ struct Waiting {
 }
 
 /// Moves frames both ways until either way ends. Calls that were written get `Unknown` when their
-/// sender is dropped here, calls that were not get `Unreachable`.
-async fn carry(stream: TcpStream, mut calls: mpsc::Receiver<Call>) {
+/// sender is dropped here, calls that were not get `Unreachable`. True when any answer came.
+async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> bool {
+    let mut was_answered = false;
     let waiting: Mutex<HashMap<u32, Waiting>> = Mutex::new(HashMap::new());
-    let (reader, writer) = stream.into_split();
+    let (reader, writer) = tokio::io::split(stream);
     let admit = |call: Call| {
         if call.place.compare_exchange(QUEUED, SENT, Ordering::AcqRel, Ordering::Acquire).is_err() {
             return None;
@@ -194,12 +204,13 @@ async fn carry(stream: TcpStream, mut calls: mpsc::Receiver<Call>) {
         waiting.insert(call.id, Waiting { answer: call.answer, sum: frame.sum });
         Some(frame)
     };
-    let writing = frame::write_all(writer, &mut calls, admit);
+    let writing = frame::write_all(writer, calls, admit);
     let reading = async {
         let mut frames = FrameReader::new(reader);
         // A broken connection and a closed one are the same to the callers.
         while let Ok(Some(frame)) = frames.next().await {
             if frame.kind == Kind::Response {
+                was_answered = true;
                 let caller = waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&frame.id);
                 let Some(caller) = caller else { continue };
                 // A program that makes no sums sends back the one of the request.
@@ -216,4 +227,5 @@ async fn carry(stream: TcpStream, mut calls: mpsc::Receiver<Call>) {
         () = reading => {}
         _ = writing => {}
     }
+    was_answered
 }

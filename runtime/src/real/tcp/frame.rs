@@ -202,6 +202,8 @@ where
             writer.write_all(&buffer).await?;
             buffer.clear();
         }
+        // TLS keeps back what the socket did not take at once.
+        writer.flush().await?;
     }
     Ok(())
 }

@@ -20,12 +20,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 pub use frame::{FRAME_BYTES_MAX, framed, unframed};
 
+use super::handshake::{Clear, Greeter, Handshake};
 use crate::transport::ServeGuard;
 use crate::{BoxFuture, CallError, Handler, Transport};
 
@@ -38,7 +39,9 @@ pub struct TcpTransport {
     listener: Mutex<Option<TcpListener>>,
     /// Listeners at the address: one at most.
     listening: watch::Sender<u32>,
-    peers: Mutex<HashMap<String, Arc<client::Peer>>>,
+    handshake: Arc<dyn Handshake>,
+    /// By number and address: a replica that replaces another at its address has another name to prove.
+    peers: Mutex<HashMap<(u64, String), Arc<client::Peer>>>,
 }
 
 /// Listens, until it is dropped.
@@ -58,17 +61,26 @@ impl Drop for Listening {
 }
 
 impl TcpTransport {
-    /// Binds `address`; port 0 lets the machine choose one.
+    /// Binds `address`, for calls in the clear; port 0 lets the machine choose one.
     ///
     /// # Errors
     /// When the address can not be listened on.
     pub async fn bind(address: &str) -> io::Result<Self> {
+        Self::bind_with(address, Arc::new(Clear)).await
+    }
+
+    /// The same, with `handshake` at the start of every connection.
+    ///
+    /// # Errors
+    /// When the address can not be listened on.
+    pub async fn bind_with(address: &str, handshake: Arc<dyn Handshake>) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         Ok(Self {
             runtime: Handle::current(),
             local: listener.local_addr()?,
             listener: Mutex::new(Some(listener)),
             listening: watch::Sender::default(),
+            handshake,
             peers: Mutex::new(HashMap::new()),
         })
     }
@@ -89,14 +101,10 @@ impl TcpTransport {
         }
     }
 
-    fn peer(&self, address: &str) -> Arc<client::Peer> {
+    fn peer(&self, to: u64, address: &str) -> Arc<client::Peer> {
         let mut peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(peer) = peers.get(address) {
-            return peer.clone();
-        }
-        let peer = client::Peer::new(address, self.runtime.clone());
-        peers.insert(address.to_owned(), peer.clone());
-        peer
+        let new = || client::Peer::new(to, address, self.handshake.clone(), self.runtime.clone());
+        peers.entry((to, address.to_owned())).or_insert_with(new).clone()
     }
 
     async fn listen(&self) -> io::Result<TcpListener> {
@@ -127,13 +135,19 @@ impl Drop for TcpTransport {
 }
 
 impl Transport for TcpTransport {
-    fn call(&self, address: &str, request: Bytes, deadline: Duration) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        self.peer(address).call(request, deadline)
+    fn call(
+        &self,
+        to: u64,
+        address: &str,
+        request: Bytes,
+        deadline: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, CallError>> {
+        self.peer(to, address).call(request, deadline)
     }
 
     fn serve(&self, handler: Arc<dyn Handler>) -> BoxFuture<'_, io::Result<ServeGuard>> {
         Box::pin(async move {
-            let listener = self.listen().await?;
+            let listener = Greeter::new(self.listen().await?, self.handshake.clone());
             let listening = Listening::begin(&self.listening);
             let serving = self.runtime.spawn(async move {
                 // Told after the listener is gone: this goes last.
@@ -143,21 +157,6 @@ impl Transport for TcpTransport {
             Ok(ServeGuard::new(move || serving.abort()))
         })
     }
-}
-
-/// Opens a connection. The one place where an outgoing connection becomes a stream: mutual TLS
-/// wraps it here.
-async fn connect(address: &str) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect(address).await?;
-    // Small frames wait up to 40 ms for company otherwise.
-    stream.set_nodelay(true)?;
-    Ok(stream)
-}
-
-/// Takes an incoming connection; mutual TLS wraps it here.
-fn accepted(stream: TcpStream) -> io::Result<TcpStream> {
-    stream.set_nodelay(true)?;
-    Ok(stream)
 }
 
 #[cfg(test)]

@@ -4,12 +4,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 
 use super::frame::{self, Frame, FrameReader, Kind};
 use crate::Handler;
+use crate::real::handshake::{Greeted, Greeter};
 
 /// Connections at most.
 const CONNECTIONS_MAX: usize = 256;
@@ -19,7 +19,7 @@ const IN_FLIGHT_MAX: usize = 4_096;
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Accepts connections until it is aborted, which ends them too.
-pub(super) async fn accept(listener: TcpListener, handler: Arc<dyn Handler>) {
+pub(super) async fn accept(mut listener: Greeter, handler: Arc<dyn Handler>) {
     let mut connections = JoinSet::new();
     loop {
         while connections.try_join_next().is_some() {}
@@ -28,11 +28,11 @@ pub(super) async fn accept(listener: TcpListener, handler: Arc<dyn Handler>) {
             continue;
         }
         match listener.accept().await {
-            Ok((stream, _)) => {
+            Ok(greeted) => {
                 let handler = handler.clone();
                 connections.spawn(async move {
                     // A broken connection is the caller's to notice.
-                    let _ = answer(stream, handler).await;
+                    let _ = answer(greeted, handler).await;
                 });
             }
             Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
@@ -40,9 +40,8 @@ pub(super) async fn accept(listener: TcpListener, handler: Arc<dyn Handler>) {
     }
 }
 
-async fn answer(stream: TcpStream, handler: Arc<dyn Handler>) -> io::Result<()> {
-    let stream = super::accepted(stream)?;
-    let (reader, writer) = stream.into_split();
+async fn answer((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Result<()> {
+    let (reader, writer) = tokio::io::split(stream);
     let (answers, mut answered) = mpsc::channel::<Frame>(IN_FLIGHT_MAX);
     let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let mut tasks = JoinSet::new();
@@ -59,7 +58,7 @@ async fn answer(stream: TcpStream, handler: Arc<dyn Handler>) -> io::Result<()> 
             }
             let permit = in_flight.clone().acquire_owned().await.map_err(io::Error::other)?;
             // The order of arrival is kept by calling `handle` here and only waiting elsewhere.
-            let work = handler.handle(frame.payload);
+            let work = handler.handle(from, frame.payload).ok_or(io::ErrorKind::PermissionDenied)?;
             let answers = answers.clone();
             while tasks.try_join_next().is_some() {}
             tasks.spawn(async move {

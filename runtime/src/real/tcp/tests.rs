@@ -1,17 +1,19 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::sync::{mpsc, oneshot};
 
 use super::*;
+use crate::NodeName;
 
 const LONG: Duration = Duration::from_secs(20);
 
 struct Echo;
 
 impl Handler for Echo {
-    fn handle(&self, request: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(async move { request })
+    fn handle(&self, _: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>> {
+        Some(Box::pin(async move { request }))
     }
 }
 
@@ -32,7 +34,7 @@ async fn calls_are_answered_many_at_once() {
             let size = if number % 10 == 0 { 100_000 } else { 4 };
             let mut request = vec![0_u8; size];
             request[..4].copy_from_slice(&number.to_le_bytes());
-            (request.clone(), client.call(&address, Bytes::from(request), LONG))
+            (request.clone(), client.call(1, &address, Bytes::from(request), LONG))
         })
         .collect();
     for (request, call) in calls {
@@ -47,15 +49,15 @@ struct Overtaking {
 }
 
 impl Handler for Overtaking {
-    fn handle(&self, request: Bytes) -> BoxFuture<'static, Bytes> {
+    fn handle(&self, _: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>> {
         self.arrived.send(request[0]).expect("the test listens");
         let held = self.release.lock().expect("no panic").take();
-        Box::pin(async move {
+        Some(Box::pin(async move {
             if let Some(held) = held {
                 held.await.expect("released");
             }
             request
-        })
+        }))
     }
 }
 
@@ -67,7 +69,8 @@ async fn requests_start_in_order_and_answers_may_overtake() {
     let handler = Overtaking { arrived, release: Mutex::new(Some(held)) };
     let _serving = server.serve(Arc::new(handler)).await.expect("serves");
     let (client, _) = transport().await;
-    let mut calls: Vec<_> = (0..100_u8).map(|number| client.call(&address, Bytes::from(vec![number]), LONG)).collect();
+    let mut calls: Vec<_> =
+        (0..100_u8).map(|number| client.call(1, &address, Bytes::from(vec![number]), LONG)).collect();
     let first = calls.remove(0);
     for call in calls {
         call.await.expect("answered although the first is not");
@@ -84,11 +87,11 @@ async fn nobody_there_is_unreachable_and_the_peer_is_found_when_it_comes() {
     let (server, address) = transport().await;
     drop(server);
     let (client, _) = transport().await;
-    assert!(matches!(client.call(&address, Bytes::new(), LONG).await, Err(CallError::Unreachable(_))));
+    assert!(matches!(client.call(1, &address, Bytes::new(), LONG).await, Err(CallError::Unreachable(_))));
     let server = TcpTransport::bind(&address).await.expect("binds the same port");
     let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
     loop {
-        match client.call(&address, Bytes::from_static(b"x"), LONG).await {
+        match client.call(1, &address, Bytes::from_static(b"x"), LONG).await {
             Ok(answer) => break assert_eq!(answer, "x"),
             // Refused while it backs off, which is bounded.
             Err(CallError::Unreachable(_)) => tokio::time::sleep(Duration::from_millis(1)).await,
@@ -102,7 +105,7 @@ async fn a_connection_that_breaks_after_sending_is_unknown() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
     let (client, _) = transport().await;
-    let call = client.call(&address, Bytes::from_static(b"debit"), LONG);
+    let call = client.call(1, &address, Bytes::from_static(b"debit"), LONG);
     let (mut stream, _) = listener.accept().await.expect("connects");
     let mut request = [0_u8; frame::HEADER_BYTES + 5];
     stream.read_exact(&mut request).await.expect("the request arrives");
@@ -116,7 +119,7 @@ async fn a_silent_peer_is_unknown_at_the_deadline() {
     let address = listener.local_addr().expect("bound").to_string();
     let (client, _) = transport().await;
     // The first call makes sure the connection stands, so the second is surely written.
-    let first = client.call(&address, Bytes::from_static(b"1"), Duration::from_millis(300));
+    let first = client.call(1, &address, Bytes::from_static(b"1"), Duration::from_millis(300));
     let (mut stream, _) = listener.accept().await.expect("connects");
     let mut request = [0_u8; frame::HEADER_BYTES + 1];
     stream.read_exact(&mut request).await.expect("the request arrives");
@@ -124,7 +127,7 @@ async fn a_silent_peer_is_unknown_at_the_deadline() {
     // An answer nobody waits for is dropped without harm.
     request[4] = 2;
     stream.write_all(&request).await.expect("the late answer goes out");
-    let second = client.call(&address, Bytes::from_static(b"2"), Duration::from_millis(100));
+    let second = client.call(1, &address, Bytes::from_static(b"2"), Duration::from_millis(100));
     assert!(matches!(second.await, Err(CallError::Unknown(_))));
 }
 
@@ -133,9 +136,9 @@ async fn a_request_that_is_too_large_is_refused_before_it_is_sent() {
     let (server, address) = transport().await;
     let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
     let (client, _) = transport().await;
-    let refused = client.call(&address, Bytes::from(vec![0_u8; FRAME_BYTES_MAX + 1]), LONG).await;
+    let refused = client.call(1, &address, Bytes::from(vec![0_u8; FRAME_BYTES_MAX + 1]), LONG).await;
     assert!(refused.is_err_and(|error| error.to_string().contains("the most is")));
-    assert_eq!(client.call(&address, Bytes::from_static(b"ok"), LONG).await.expect("goes on"), "ok");
+    assert_eq!(client.call(1, &address, Bytes::from_static(b"ok"), LONG).await.expect("goes on"), "ok");
 }
 
 #[tokio::test]
@@ -149,15 +152,15 @@ async fn rubbish_ends_its_connection_and_no_other() {
     let _ = stream.read_to_end(&mut rest).await;
     assert!(rest.is_empty());
     let (client, _) = transport().await;
-    assert_eq!(client.call(&address, Bytes::from_static(b"ok"), LONG).await.expect("goes on"), "ok");
+    assert_eq!(client.call(1, &address, Bytes::from_static(b"ok"), LONG).await.expect("goes on"), "ok");
 }
 
 struct Counting(Arc<AtomicUsize>);
 
 impl Handler for Counting {
-    fn handle(&self, request: Bytes) -> BoxFuture<'static, Bytes> {
+    fn handle(&self, _: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>> {
         self.0.fetch_add(1, Ordering::SeqCst);
-        Box::pin(async move { request })
+        Some(Box::pin(async move { request }))
     }
 }
 
@@ -167,11 +170,11 @@ async fn serving_ends_with_its_guard_and_can_begin_again() {
     let count = Arc::new(AtomicUsize::new(0));
     let serving = server.serve(Arc::new(Counting(count.clone()))).await.expect("serves");
     let (client, _) = transport().await;
-    client.call(&address, Bytes::new(), LONG).await.expect("answered");
+    client.call(1, &address, Bytes::new(), LONG).await.expect("answered");
     drop(serving);
-    while client.call(&address, Bytes::new(), Duration::from_millis(50)).await.is_ok() {}
+    while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_ok() {}
     let _serving = server.serve(Arc::new(Counting(count.clone()))).await.expect("serves again");
-    while client.call(&address, Bytes::new(), Duration::from_millis(50)).await.is_err() {}
+    while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_err() {}
     assert!(count.load(Ordering::SeqCst) >= 2);
 }
 
@@ -194,7 +197,7 @@ async fn a_program_that_knows_no_checksums_is_answered_and_understood() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
     let (client, _) = transport().await;
-    let call = client.call(&address, Bytes::from_static(b"debit"), LONG);
+    let call = client.call(1, &address, Bytes::from_static(b"debit"), LONG);
     let (mut stream, _) = listener.accept().await.expect("connects");
     let mut request = [0_u8; frame::HEADER_BYTES + 5];
     stream.read_exact(&mut request).await.expect("the request arrives");
@@ -230,7 +233,25 @@ async fn a_message_that_was_changed_on_its_way_reaches_nobody() {
         let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
         let (client, _) = transport().await;
         let address = turns_a_bit(address, of_the_request).await;
-        let told = client.call(&address, Bytes::from_static(b"debit"), LONG).await;
+        let told = client.call(1, &address, Bytes::from_static(b"debit"), LONG).await;
         assert!(matches!(told, Err(CallError::Unknown(_))), "{told:?}");
     }
+}
+
+#[tokio::test]
+async fn a_peer_that_hangs_up_on_every_call_is_left_alone_for_a_while() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
+    let address = listener.local_addr().expect("bound").to_string();
+    tokio::spawn(async move {
+        while let Ok((mut socket, _)) = listener.accept().await {
+            let _ = socket.read_u8().await;
+        }
+    });
+    let (client, _) = transport().await;
+    for _ in 0..50 {
+        if let Err(CallError::Unreachable(_)) = client.call(1, &address, Bytes::new(), LONG).await {
+            return;
+        }
+    }
+    panic!("every call has had a connection of its own");
 }

@@ -133,9 +133,9 @@ impl Network {
         spawner.gate().open().await;
         exchanges.arrived(number, clock.elapsed_ms());
         if way.doubled {
-            drop(self.serve(&spawner, router.clone(), &request));
+            drop(self.serve(from, &spawner, router.clone(), &request));
         }
-        let reply = self.serve(&spawner, router, &request).await.map_err(|_| NoReply::Unknown)?;
+        let reply = self.serve(from, &spawner, router, &request).await.map_err(|_| NoReply::Unknown)?;
         let sent_ms = clock.elapsed_ms();
         let back = self.fate(address, from);
         if let Fate::Arrives(Way { after, .. }) = back {
@@ -160,11 +160,14 @@ impl Network {
         self.inner.state.lock().sites.get(address).cloned()
     }
 
-    fn serve(&self, spawner: &SimSpawner, router: Router, ask: &HttpAsk) -> oneshot::Receiver<HttpReply> {
+    fn serve(&self, from: &str, spawner: &SimSpawner, router: Router, ask: &HttpAsk) -> oneshot::Receiver<HttpReply> {
         let (sender, reply) = oneshot::channel();
         self.inner.trace.mark(2, ask.path.as_bytes());
         self.inner.trace.mark(2, &ask.body);
-        let request = ask.request();
+        let mut request = ask.request();
+        if let Some(node) = self.certificate(from) {
+            request.extensions_mut().insert(node);
+        }
         let trace = self.inner.trace.clone();
         spawner.spawn(
             "request",

@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::Router;
 use bytes::Bytes;
 use mpss_routing::http::NodeLink;
-use mpss_runtime::{Clock, Random, Transport};
+use mpss_runtime::{Clock, NodeName, Random, Transport};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
@@ -66,6 +66,8 @@ struct Line {
 
 #[derive(Default)]
 struct State {
+    /// The node that each machine can prove to be, as by its certificate.
+    certificates: BTreeMap<String, NodeName>,
     replicas: BTreeMap<String, Serving>,
     sites: BTreeMap<String, (SimSpawner, Router)>,
     lines: BTreeMap<(String, String), Line>,
@@ -150,6 +152,15 @@ impl Network {
     #[must_use]
     pub fn passed(&self) -> Passed {
         self.inner.state.lock().passed
+    }
+
+    /// Everything that `machine` sends from now on is known to come from `node`. No TLS is spoken.
+    pub fn certify(&self, machine: &str, node: NodeName) {
+        self.inner.state.lock().certificates.insert(machine.to_owned(), node);
+    }
+
+    fn certificate(&self, address: &str) -> Option<NodeName> {
+        self.inner.state.lock().certificates.get(machine(address)).copied()
     }
 
     /// Replication's way for the process on `address`.

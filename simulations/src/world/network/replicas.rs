@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_runtime::transport::ServeGuard;
-use mpss_runtime::{BoxFuture, CallError, Clock, Handler, Spawner, Transport};
+use mpss_runtime::{BoxFuture, CallError, Clock, Handler, NodeName, Spawner, Transport};
 use tokio::sync::{mpsc, oneshot};
 
 use super::{Fate, Network, machine};
@@ -17,6 +17,7 @@ use crate::world::SimSpawner;
 
 /// A request on its way.
 pub(super) struct Delivery {
+    pub(super) from: Option<NodeName>,
     pub(super) to: String,
     pub(super) request: Bytes,
     pub(super) answer: oneshot::Sender<Bytes>,
@@ -28,7 +29,7 @@ impl Delivery {
     /// The same request, with an answer that goes nowhere.
     pub(super) fn copied(&self) -> Self {
         let (to, request) = (self.to.clone(), self.request.clone());
-        Self { to, request, answer: oneshot::channel().0, broken: Arc::default() }
+        Self { from: self.from, to, request, answer: oneshot::channel().0, broken: Arc::default() }
     }
 }
 
@@ -68,9 +69,9 @@ impl Network {
             return;
         }
         self.inner.trace.mark(1, &delivery.request);
-        let Delivery { to, request, answer, broken } = delivery;
+        let Delivery { from, to, request, answer, broken } = delivery;
         // The order of arrival is kept by beginning here.
-        let work = handler.handle(request.clone());
+        let Some(work) = handler.handle(from, request.clone()) else { return };
         let eavesdropper = self.inner.eavesdropper.clone();
         spawner.spawn(
             "call",
@@ -97,7 +98,13 @@ struct SimTransport {
 }
 
 impl Transport for SimTransport {
-    fn call(&self, address: &str, request: Bytes, deadline: Duration) -> BoxFuture<'static, Result<Bytes, CallError>> {
+    fn call(
+        &self,
+        _: u64,
+        address: &str,
+        request: Bytes,
+        deadline: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, CallError>> {
         let (network, from, to) = (self.network.clone(), self.address.clone(), address.to_owned());
         if self.spawner.is_ended() {
             return Box::pin(async { Err(CallError::Unreachable(to)) });
@@ -119,7 +126,13 @@ impl Transport for SimTransport {
                 } else {
                     request
                 };
-                let delivery = Delivery { to: to.clone(), request, answer, broken: Arc::default() };
+                let delivery = Delivery {
+                    from: network.certificate(&from),
+                    to: to.clone(),
+                    request,
+                    answer,
+                    broken: Arc::default(),
+                };
                 network.send(&from, way, delivery);
             }
             Fate::Cut if network.inner.random.happens(500_000) => {

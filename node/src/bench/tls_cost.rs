@@ -1,0 +1,39 @@
+//! The cost of TLS between replicas: two provinces, one with it and one without, measured in turn at the HTTP door.
+
+use std::path::Path;
+
+use super::latency::figure;
+use super::processes::{Links, Province};
+use super::proof::Acknowledged;
+use super::{Bench, PRICE, shop};
+use crate::command_line::{BenchArguments, Failure, Printer};
+
+/// The rate with TLS, in percent of that without.
+pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: &mut Printer) -> Result<u64, Failure> {
+    printer.heading("HTTP door with and without TLS between replicas");
+    let mut sides = Vec::new();
+    for (name, links) in [("tls", Links::Tls), ("clear", Links::Clear)] {
+        let province = Province::start(&folder.join(name), links).await?;
+        let buyers = Bench { arguments, province: &province }.load(printer).await?;
+        let shop = shop::open(&province, arguments.sps).await?;
+        sides.push((name, province, buyers, shop, Acknowledged::default()));
+    }
+    let (mut sums, mut key) = ([0; 2], 1);
+    for round in 0..usize::from(arguments.tls_rounds) {
+        // Each goes first in turn, so that a machine that gets slower favours neither.
+        for side in [round % 2, 1 - round % 2] {
+            let (name, province, buyers, shop, proof) = &mut sides[side];
+            let bench = Bench { arguments, province };
+            let rate = bench.at_the_door(name, shop, buyers, &mut key, proof).await?.purchases_per_second;
+            printer.line(format!("  {name}: {} purchases/s", figure(rate)));
+            sums[side] += rate;
+            bench.rest(printer).await?;
+        }
+    }
+    for (_, province, _, shop, proof) in sides {
+        proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
+    }
+    let percent = sums[0] * 100 / sums[1].max(1);
+    printer.line(format!("  with TLS: {percent} % of the rate without"));
+    Ok(percent)
+}

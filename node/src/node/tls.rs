@@ -1,0 +1,144 @@
+//! Mutual TLS of a node as its settings name it, and the task that keeps it fresh.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_config::{Settings, TlsMode};
+use mpss_routing::http::{NodeLink, sockets};
+use mpss_runtime::Clock;
+use mpss_runtime::real::TokioClock;
+use mpss_runtime::real::handshake::{Clear, Handshake, HandshakeBounds};
+use mpss_tls::folder::Folder;
+use mpss_tls::{Credentials, DAY, ProvinceLink, TlsDoor};
+use tokio::sync::Notify;
+
+use super::NodeError;
+
+/// Time between two looks at `tls.dir`.
+const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
+/// The end of the province's CA is logged daily from so many days before it.
+const WARNING_DAYS: i64 = 180;
+
+/// A node's credentials; by default none, and everything in the clear. Cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub struct NodeTls {
+    credentials: Option<Arc<Credentials>>,
+    renew: Arc<Notify>,
+}
+
+impl NodeTls {
+    /// Reads `tls.dir`.
+    ///
+    /// # Errors
+    /// When a file cannot be used, or a door that other machines reach would be open without the settings saying so.
+    pub fn open(settings: &Settings) -> Result<Self, NodeError> {
+        let (tls, listen) = (&settings.tls, &settings.listen);
+        let Some(dir) = tls.dir() else {
+            let doors =
+                [("raft", listen.raft, "replicas", tls.replicas), ("peer", listen.peer, "provinces", tls.provinces)];
+            let open = doors
+                .into_iter()
+                .find(|(_, address, _, mode)| !address.ip().is_loopback() && *mode != TlsMode::Optional);
+            return open
+                .map_or_else(|| Ok(Self::default()), |(door, _, mode, _)| Err(NodeError::OpenDoor { door, mode }));
+        };
+        let folder = Folder::new(dir, settings.node.province_id());
+        let credentials = Credentials::open(folder, settings.node.number, Arc::new(TokioClock::new()))?;
+        if credentials.answer().is_none() && !settings.other_provinces().is_empty() {
+            tracing::warn!("no other province knows this node's certificate before `mpss join nation`");
+        }
+        Ok(Self { credentials: Some(credentials), renew: Arc::default() })
+    }
+
+    /// The handshake of replication.
+    #[must_use]
+    pub fn with_replicas(&self, settings: &Settings) -> Arc<dyn Handshake> {
+        match self.credentials.clone() {
+            Some(credentials) => Arc::new(TlsDoor::for_replicas(credentials, settings.tls.replicas, bounds(settings))),
+            None => Arc::new(Clear),
+        }
+    }
+
+    /// The handshake of the door for provinces.
+    pub(super) fn with_provinces(&self, settings: &Settings) -> Option<Arc<dyn Handshake>> {
+        Some(Arc::new(TlsDoor::for_provinces(self.credentials.clone()?, settings.tls.provinces, bounds(settings))))
+    }
+
+    pub(super) fn link(&self) -> Arc<dyn NodeLink> {
+        self.credentials.clone().map_or_else(sockets, |credentials| Arc::new(ProvinceLink::new(credentials)))
+    }
+
+    /// Has the files read and a new certificate issued now.
+    pub fn renew(&self) {
+        self.renew.notify_one();
+    }
+
+    /// Refreshes the credentials for as long as the node runs. Reads files, so it needs a thread of its own.
+    pub(super) fn keep_fresh(self, clock: Arc<dyn Clock>) -> impl Future<Output = ()> {
+        // Registered here: in the demo only the node's own threads know whose metrics they count.
+        let ends = ["node", "province"].map(|of| metrics::gauge!("mpss_tls_certificate_end_seconds", "of" => of));
+        let (list, unusable) =
+            (metrics::gauge!("mpss_tls_revocation_list"), metrics::gauge!("mpss_tls_files_unusable"));
+        async move {
+            let Some(credentials) = self.credentials else { return };
+            let mut warned_days = WARNING_DAYS + 1;
+            loop {
+                ends[0].set(credentials.certificate().not_after as f64);
+                if let Some(answer) = credentials.answer() {
+                    ends[1].set(answer.ca.not_after as f64);
+                    list.set(answer.revoked.number as f64);
+                    let days = (answer.ca.not_after - clock.wall_ms().cast_signed() / 1_000) / DAY;
+                    if days <= WARNING_DAYS && days != warned_days {
+                        warned_days = days;
+                        tracing::warn!(
+                            days,
+                            "the province's CA ends, and roaming with it: have the root sign a request"
+                        );
+                    }
+                }
+                let renew = tokio::select! {
+                    biased;
+                    () = self.renew.notified() => true,
+                    () = clock.sleep(REFRESH_INTERVAL) => false,
+                };
+                let refreshed = credentials.refresh(renew);
+                unusable.set(u8::from(refreshed.is_err()));
+                match refreshed {
+                    Ok(true) => tracing::info!("a new certificate is in force"),
+                    Ok(false) => {}
+                    Err(error) => tracing::error!(%error, "tls.dir cannot be used; the former files stay in force"),
+                }
+            }
+        }
+    }
+
+    /// True when `tls.dir` is set.
+    #[must_use]
+    pub const fn is_on(&self) -> bool {
+        self.credentials.is_some()
+    }
+}
+
+fn bounds(settings: &Settings) -> HandshakeBounds {
+    let door = &settings.door;
+    HandshakeBounds { deadline: Duration::from_millis(door.header_deadline_ms), pending_max: door.handshakes_max }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_door_is_open_to_the_network_only_where_the_settings_say_so() {
+        let mut settings = mpss_test_province::settings("unused".as_ref(), ([127, 0, 0, 1], 1).into());
+        let refusal =
+            |settings: &Settings| NodeTls::open(settings).err().map(|error| error.to_string()[..11].to_owned());
+        assert_eq!(refusal(&settings), None);
+        (settings.listen.raft, settings.listen.peer) = (([0, 0, 0, 0], 1).into(), ([10, 44, 0, 1], 2).into());
+        assert_eq!(refusal(&settings).as_deref(), Some("listen.raft"));
+        settings.tls.replicas = TlsMode::Optional;
+        assert_eq!(refusal(&settings).as_deref(), Some("listen.peer"));
+        settings.tls.provinces = TlsMode::Optional;
+        assert_eq!(refusal(&settings), None);
+    }
+}

@@ -1,0 +1,126 @@
+//! X.509 certificates: the fields that all of ours have, and those that people ask about.
+
+use mpss_domain::ProvinceId;
+use mpss_runtime::Random;
+use mpss_runtime::node_name::DOMAIN;
+use mpss_runtime::real::OsRandom;
+use rcgen::{BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, KeyUsagePurpose};
+use rustls::pki_types::CertificateDer;
+use sha2::{Digest, Sha256};
+use time::OffsetDateTime;
+use x509_parser::prelude::{X509Certificate, X509Name};
+
+use crate::{DAY, TlsError};
+
+/// Certificates begin this long before they are issued: the clock of the issuer or of the reader may be wrong.
+const BACKDATED: i64 = 2 * DAY;
+
+/// A certificate that could be read; nothing in it is verified by that.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Certificate {
+    /// Common name of the subject.
+    pub subject: String,
+    /// Common name of the issuer.
+    pub issuer: String,
+    /// Its last second.
+    pub not_after: i64,
+    /// SHA-256 of the public key, in hex: the same for a key, its request and each of its certificates.
+    pub fingerprint: String,
+    pub(crate) der: CertificateDer<'static>,
+}
+
+impl Certificate {
+    /// All certificates of a PEM text; at least one.
+    ///
+    /// # Errors
+    /// When there is none, or one is damaged.
+    pub fn all_in(text: &str) -> Result<Vec<Self>, TlsError> {
+        blocks(text, "CERTIFICATE")?.iter().map(|der| Self::from_der(der)).collect()
+    }
+
+    pub(crate) fn from_der(der: &[u8]) -> Result<Self, TlsError> {
+        // Whatever is accepted here must be readable in a handshake too.
+        webpki::anchor_from_trusted_cert(&der.into())
+            .map_err(|error| TlsError::new(format!("a certificate is damaged: {error}")))?;
+        let (_, read) = x509_parser::parse_x509_certificate(der)
+            .map_err(|error| TlsError::new(format!("a certificate is damaged: {error}")))?;
+        Ok(Self {
+            subject: common_name(read.subject()),
+            issuer: common_name(read.issuer()),
+            not_after: read.validity().not_after.timestamp(),
+            fingerprint: fingerprint(read.public_key().raw),
+            der: der.to_vec().into(),
+        })
+    }
+
+    /// The certificate as a file has it.
+    #[must_use]
+    pub fn to_pem(&self) -> String {
+        block("CERTIFICATE", &self.der)
+    }
+
+    /// The province whose CA this is.
+    #[must_use]
+    pub fn province(&self) -> Option<ProvinceId> {
+        province_of(&self.subject)
+    }
+
+    pub(crate) fn fields(&self) -> X509Certificate<'_> {
+        x509_parser::parse_x509_certificate(&self.der).expect("read before").1
+    }
+}
+
+/// `44.mpss.internal`: the subtree of a province's CA, and the name that all its nodes answer to.
+pub(crate) fn domain_of(province: ProvinceId) -> String {
+    format!("{province}.{DOMAIN}")
+}
+
+pub(crate) fn province_of(domain: &str) -> Option<ProvinceId> {
+    domain.strip_suffix(DOMAIN)?.strip_suffix('.')?.parse().ok()
+}
+
+pub(crate) fn fingerprint(subject_public_key_info: &[u8]) -> String {
+    hex::encode(Sha256::digest(subject_public_key_info))
+}
+
+fn common_name(name: &X509Name<'_>) -> String {
+    name.iter_common_name().find_map(|name| name.as_str().ok()).unwrap_or_default().to_owned()
+}
+
+/// The contents of all PEM blocks with this label; at least one.
+pub(crate) fn blocks(text: &str, label: &str) -> Result<Vec<Vec<u8>>, TlsError> {
+    let all = pem::parse_many(text).map_err(|error| TlsError::new(format!("it is no PEM file: {error}")))?;
+    let found: Vec<_> = all.into_iter().filter(|block| block.tag() == label).map(pem::Pem::into_contents).collect();
+    if found.is_empty() { Err(TlsError::new(format!("it has no block BEGIN {label}"))) } else { Ok(found) }
+}
+
+pub(crate) fn block(label: &str, der: &[u8]) -> String {
+    pem::encode_config(&pem::Pem::new(label, der), pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF))
+}
+
+pub(crate) fn moment(seconds: i64) -> Result<OffsetDateTime, TlsError> {
+    OffsetDateTime::from_unix_timestamp(seconds).map_err(TlsError::new)
+}
+
+/// Name, validity and a new serial number.
+pub(crate) fn params(name: &str, now: i64, days: u16) -> Result<CertificateParams, TlsError> {
+    let mut params = CertificateParams::default();
+    params.distinguished_name = DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, name);
+    params.not_before = moment(now - BACKDATED)?;
+    params.not_after = moment(now + i64::from(days) * DAY)?;
+    // A fixed first byte keeps the number positive and its encoding the same everywhere.
+    let mut serial = [0x40; 17];
+    OsRandom.fill(&mut serial[1..]);
+    params.serial_number = Some(serial.to_vec().into());
+    params.use_authority_key_identifier_extension = true;
+    Ok(params)
+}
+
+/// The same for a CA with so many levels of CAs below it.
+pub(crate) fn ca_params(name: &str, now: i64, days: u16, levels: u8) -> Result<CertificateParams, TlsError> {
+    let mut params = params(name, now, days)?;
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(levels));
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    Ok(params)
+}

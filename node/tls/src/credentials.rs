@@ -1,0 +1,194 @@
+//! A node's certificate and its trust in others, exchanged while it runs.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use mpss_runtime::{Clock, NodeName};
+use rustls::client::{Resumption, WebPkiServerVerifier};
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::time_provider::TimeProvider;
+use rustls::version::TLS13;
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use tokio::sync::Notify;
+
+use crate::folder::Folder;
+use crate::verifier::NodeVerifier;
+use crate::{Answer, Certificate, DAY, ProvinceKey, TlsError};
+
+/// Age at which a node renews its certificate, in seconds; ten days are left then.
+const RENEWED_AFTER: i64 = 20 * DAY;
+
+/// The credentials of one node.
+pub struct Credentials {
+    pub(crate) name: NodeName,
+    pub(crate) clock: Arc<dyn Clock>,
+    folder: Folder,
+    pub(crate) current: ArcSwap<Generation>,
+    /// Rises with each refresh.
+    pub(crate) refreshes: AtomicU64,
+    /// Wakes standing connections at each refresh, to verify their other end again.
+    pub(crate) refreshed: Arc<Notify>,
+}
+
+/// One certificate of the node, with the trust that goes with it.
+pub(crate) struct Generation {
+    key: Arc<ProvinceKey>,
+    answer: Option<Answer>,
+    issued: i64,
+    certificate: Certificate,
+    chains: Arc<dyn ClientCertVerifier>,
+    pub(crate) for_replicas: Arc<ServerConfig>,
+    pub(crate) for_provinces: Arc<ServerConfig>,
+    pub(crate) client: Arc<ClientConfig>,
+}
+
+impl Credentials {
+    /// Reads the folder and issues the certificate of replica `number`.
+    ///
+    /// # Errors
+    /// Names the file that cannot be used.
+    pub fn open(folder: Folder, number: u64, clock: Arc<dyn Clock>) -> Result<Arc<Self>, TlsError> {
+        let key = folder.read_key()?;
+        let answer = folder.read_answer(&key)?;
+        let name = NodeName { province: key.province.code(), number };
+        let current = ArcSwap::from_pointee(Generation::new(name, Arc::new(key), answer, &clock)?);
+        Ok(Arc::new(Self { name, clock, folder, current, refreshes: AtomicU64::new(0), refreshed: Arc::default() }))
+    }
+
+    /// Reads the folder again. Issues a new certificate when the files have changed, when it is due, or when `renew` says so;
+    /// true when it did.
+    ///
+    /// # Errors
+    /// Names a file that cannot be used. The former files stay in force then, and the certificate is renewed by them.
+    pub fn refresh(&self, renew: bool) -> Result<bool, TlsError> {
+        let old = self.current.load_full();
+        // A negative age: the clock was ahead, and has been set right.
+        let is_due = renew || !(0..RENEWED_AFTER).contains(&(seconds(&*self.clock) - old.issued));
+        let put_in_force = |(key, answer): (Arc<ProvinceKey>, Option<Answer>)| {
+            let renews = is_due || answer != old.answer || key.fingerprint() != old.key.fingerprint();
+            if renews {
+                self.current.store(Arc::new(Generation::new(self.name, key, answer, &self.clock)?));
+            }
+            Ok(renews)
+        };
+        let renewed = self.read(&old).and_then(put_in_force);
+        let renewed = renewed.or_else(|error| put_in_force((old.key.clone(), old.answer.clone())).and(Err(error)));
+        self.refreshes.fetch_add(1, Ordering::Release);
+        self.refreshed.notify_waiters();
+        renewed
+    }
+
+    fn read(&self, old: &Generation) -> Result<(Arc<ProvinceKey>, Option<Answer>), TlsError> {
+        let key = self.folder.read_key()?;
+        let mut answer = self.folder.read_answer(&key)?;
+        match (&mut answer, &old.answer) {
+            (Some(new), Some(old)) if new.root.fingerprint == old.root.fingerprint => new.keep_newer(&old.revoked),
+            (_, Some(_)) => {
+                let what = "it is gone or has another root; a node leaves its nation only by a restart";
+                return Err(TlsError::new(what).in_file(&self.folder.answer));
+            }
+            (_, None) => {}
+        }
+        Ok((Arc::new(key), answer))
+    }
+
+    /// The node's certificate in force.
+    #[must_use]
+    pub fn certificate(&self) -> Certificate {
+        self.current.load().certificate.clone()
+    }
+
+    /// The root's answer in force; `None` before the province has joined a nation.
+    #[must_use]
+    pub fn answer(&self) -> Option<Answer> {
+        self.current.load().answer.clone()
+    }
+
+    /// Verifies the chain of a standing connection by the trust and the time of now.
+    pub(crate) fn verify(&self, chain: &[CertificateDer<'_>]) -> Result<(), rustls::Error> {
+        let (certificate, intermediates) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
+        self.current.load().chains.verify_client_cert(certificate, intermediates, unix_time(&*self.clock)).map(drop)
+    }
+}
+
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Credentials({})", self.name)
+    }
+}
+
+impl Generation {
+    fn new(
+        name: NodeName,
+        key: Arc<ProvinceKey>,
+        answer: Option<Answer>,
+        clock: &Arc<dyn Clock>,
+    ) -> Result<Self, TlsError> {
+        let issued = seconds(&**clock);
+        let (certificate, secret) = key.issue_to(name, issued)?;
+        let (mut chain, mut anchors, mut lists) = (vec![certificate.der.clone()], RootCertStore::empty(), Vec::new());
+        anchors.add(key.anchor(issued)?.der).map_err(TlsError::new)?;
+        if let Some(answer) = &answer {
+            chain.push(answer.ca.der.clone());
+            anchors.add(answer.root.der.clone()).map_err(TlsError::new)?;
+            lists.push(answer.revoked.der.clone());
+        }
+        let (anchors, provider) = (Arc::new(anchors), Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
+        let time = Arc::new(NodeTime(clock.clone()));
+        // Only the root has a list: the status of a node's certificate is always unknown.
+        let chains = WebPkiClientVerifier::builder_with_provider(anchors.clone(), provider.clone())
+            .with_crls(lists.clone())
+            .allow_unknown_revocation_status()
+            .build()
+            .map_err(TlsError::new)?;
+        let servers = WebPkiServerVerifier::builder_with_provider(anchors, provider.clone())
+            .with_crls(lists)
+            .allow_unknown_revocation_status()
+            .build()
+            .map_err(TlsError::new)?;
+        // No resumption on either side: a resumed session would skip verification.
+        let server = |province| -> Result<_, rustls::Error> {
+            let mut config = ServerConfig::builder_with_details(provider.clone(), time.clone())
+                .with_protocol_versions(&[&TLS13])?
+                .with_client_cert_verifier(Arc::new(NodeVerifier { chains: chains.clone(), province }))
+                .with_single_cert(chain.clone(), secret.clone_key())?;
+            config.send_tls13_tickets = 0;
+            Ok(Arc::new(config))
+        };
+        let for_replicas = server(Some(name.province)).map_err(TlsError::new)?;
+        let for_provinces = server(None).map_err(TlsError::new)?;
+        let mut client = ClientConfig::builder_with_details(provider, time)
+            .with_protocol_versions(&[&TLS13])
+            .and_then(|config| config.with_webpki_verifier(servers).with_client_auth_cert(chain, secret))
+            .map_err(TlsError::new)?;
+        client.resumption = Resumption::disabled();
+        Ok(Self { key, answer, issued, certificate, chains, for_replicas, for_provinces, client: Arc::new(client) })
+    }
+}
+
+fn unix_time(clock: &dyn Clock) -> UnixTime {
+    UnixTime::since_unix_epoch(Duration::from_millis(clock.wall_ms()))
+}
+
+fn seconds(clock: &dyn Clock) -> i64 {
+    unix_time(clock).as_secs().cast_signed()
+}
+
+/// The node's clock, for rustls.
+struct NodeTime(Arc<dyn Clock>);
+
+impl TimeProvider for NodeTime {
+    fn current_time(&self) -> Option<UnixTime> {
+        Some(unix_time(&*self.0))
+    }
+}
+
+impl std::fmt::Debug for NodeTime {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("NodeTime")
+    }
+}

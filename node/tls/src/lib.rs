@@ -1,0 +1,52 @@
+//! Certificate authorities, and mutual TLS between replicas and provinces (source §12).
+//!
+//! ```text
+//!  national root, offline, 15 years                      Root
+//!    └─ CA of a province, 3 years, *.44.mpss.internal    ProvinceKey, signed in an Answer
+//!         └─ n1.44.mpss.internal, 30 days, in memory     Credentials: each node issues its own
+//! ```
+//!
+//! Times are seconds since 1970.
+
+mod answer;
+mod certificate;
+mod credentials;
+mod door;
+pub mod folder;
+mod link;
+mod province_key;
+mod rechecked;
+mod refusal;
+mod root;
+mod verifier;
+
+pub use answer::{Answer, RevocationList};
+pub use certificate::Certificate;
+pub use credentials::Credentials;
+pub use door::TlsDoor;
+pub use link::ProvinceLink;
+pub use province_key::{ProvinceKey, Request};
+pub use root::{CA_DAYS, Root};
+
+/// Seconds of a day.
+pub const DAY: i64 = 86_400;
+
+/// A key, certificate or list that cannot be used, in one sentence for an operator.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct TlsError(String);
+
+impl TlsError {
+    fn new(what: impl std::fmt::Display) -> Self {
+        Self(what.to_string())
+    }
+
+    /// The same error, naming its file.
+    #[must_use]
+    pub fn in_file(self, path: &std::path::Path) -> Self {
+        Self(format!("{}: {self}", path.display()))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,308 @@
+//! Nodes of a small nation over real sockets, on a clock that the test moves.
+
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use mpss_config::TlsMode::{self, Optional, Preferred, Required};
+use mpss_domain::ProvinceId;
+use mpss_routing::PeerCall;
+use mpss_routing::http::{NoReply, NodeLink};
+use mpss_runtime::real::TcpTransport;
+use mpss_runtime::real::handshake::{Clear, Greeter, Handshake, HandshakeBounds};
+use mpss_runtime::transport::ServeGuard;
+use mpss_runtime::{BoxFuture, CallError, Clock, Handler, NodeName, Transport};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+
+use super::folder::{Folder, write};
+use super::*;
+
+const START: i64 = 1_790_000_000;
+const PATIENCE: Duration = Duration::from_mins(1);
+/// No handshake ends by its deadline while a test waits.
+const BOUNDS: HandshakeBounds = HandshakeBounds { deadline: Duration::from_hours(1), pending_max: 4 };
+
+/// Days since [`START`].
+#[derive(Default)]
+struct Calendar(AtomicI64);
+
+impl Clock for Calendar {
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn wall_ms(&self) -> u64 {
+        (START + self.0.load(Ordering::SeqCst) * DAY).cast_unsigned() * 1_000
+    }
+
+    fn sleep_until(&self, _: Duration) -> BoxFuture<'static, ()> {
+        Box::pin(std::future::pending())
+    }
+}
+
+struct Nation {
+    root: Root,
+    dir: tempfile::TempDir,
+    calendar: Arc<Calendar>,
+}
+
+impl Nation {
+    fn new() -> Self {
+        let root = Root::generate("中国电信", START).unwrap();
+        Self { root, dir: tempfile::tempdir().unwrap(), calendar: Arc::default() }
+    }
+
+    /// A new CA of a province, signed.
+    fn province(&self, code: u8) -> Folder {
+        let key = ProvinceKey::generate(ProvinceId::new(code).unwrap()).unwrap();
+        let folder = Folder::new(&self.dir.path().join(key.fingerprint()), key.province);
+        let answer = self.root.sign(&Request::from_pem(&key.request().unwrap()).unwrap(), START, CA_DAYS).unwrap();
+        write(&folder.key, &key.to_pem()).unwrap();
+        write(&folder.answer, &answer.to_pem()).unwrap();
+        folder
+    }
+
+    fn node(&self, folder: &Folder, number: u64) -> Arc<Credentials> {
+        Credentials::open(folder.clone(), number, self.calendar.clone()).unwrap()
+    }
+
+    /// Revokes the CA of `revoked`, and gives the list to the node `told` with this folder.
+    fn revoke(&mut self, revoked: &Credentials, folder: &Folder, told: &Credentials) {
+        self.root.revoke(&[revoked.answer().unwrap().ca], START, START).unwrap();
+        let answer = Answer { revoked: self.root.revoked.clone(), ..told.answer().unwrap() };
+        write(&folder.answer, &answer.to_pem()).unwrap();
+        assert_eq!(told.refresh(false), Ok(true));
+    }
+
+    fn go_to_day(&self, day: i64) {
+        self.calendar.0.store(day, Ordering::SeqCst);
+    }
+}
+
+fn door(node: &Arc<Credentials>, mode: TlsMode) -> Arc<dyn Handshake> {
+    Arc::new(TlsDoor::for_replicas(node.clone(), mode, BOUNDS))
+}
+
+/// Answers with the name of the caller, then the request.
+struct Names;
+
+impl Handler for Names {
+    fn handle(&self, from: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>> {
+        let name = from.map_or_else(|| "nobody".to_owned(), |from| from.to_string());
+        Some(Box::pin(async move { [name.as_bytes(), &request].concat().into() }))
+    }
+}
+
+struct Replica {
+    transport: TcpTransport,
+    _serving: ServeGuard,
+}
+
+impl Replica {
+    async fn start(door: Arc<dyn Handshake>) -> Self {
+        let transport = TcpTransport::bind_with("127.0.0.1:0", door).await.unwrap();
+        Self { _serving: transport.serve(Arc::new(Names)).await.unwrap(), transport }
+    }
+
+    /// Calls `other` as replica 1, and again while a stalled machine misses the deadline for connecting.
+    async fn ask(&self, other: &Self, request: Bytes) -> Result<Bytes, CallError> {
+        let address = other.transport.local_addr().to_string();
+        let asked = async {
+            loop {
+                match self.transport.call(1, &address, request.clone(), PATIENCE).await {
+                    Err(CallError::Unreachable(_)) => tokio::task::yield_now().await,
+                    answered => return answered,
+                }
+            }
+        };
+        tokio::time::timeout(PATIENCE, asked).await.expect("a connection")
+    }
+}
+
+type Connection = Box<dyn mpss_runtime::real::handshake::Stream>;
+
+/// One handshake with `server` as replica 1: both ends, or the reason of the side that refused.
+async fn meet(client: &Arc<Credentials>, server: &Arc<Credentials>) -> Result<(Connection, Connection), &'static str> {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let (client, server) = (door(client, Required), door(server, Required));
+    match tokio::join!(client.connect(socket, 1), server.accept(listener.accept().await.unwrap().0)) {
+        (Ok(out), Ok((accepted, _))) => Ok((out, accepted)),
+        (Err(error), _) | (_, Err(error)) => Err(refusal::reason(refusal::cause(&error).unwrap())),
+    }
+}
+
+async fn carries(from: &mut Connection, to: &mut Connection) -> bool {
+    from.write_all(b"x").await.is_ok() && from.flush().await.is_ok() && to.read_u8().await.is_ok()
+}
+
+#[tokio::test]
+async fn replicas_know_each_other_before_the_root_has_answered() {
+    let nation = Nation::new();
+    let folder = nation.province(44);
+    std::fs::remove_file(&folder.answer).unwrap();
+    let one = Replica::start(door(&nation.node(&folder, 1), Required)).await;
+    let two = Replica::start(door(&nation.node(&folder, 2), Required)).await;
+    // More than a socket takes at once.
+    let answer = two.ask(&one, vec![7; 8 << 20].into()).await.unwrap();
+    assert_eq!((&answer[..19], answer.len()), (&b"n2.44.mpss.internal"[..], 19 + (8 << 20)));
+}
+
+#[tokio::test]
+async fn nothing_is_sent_to_another_than_the_replica_that_was_meant() {
+    let (nation, elsewhere) = (Nation::new(), Nation::new());
+    let folder = nation.province(44);
+    let two = nation.node(&folder, 2);
+    assert_eq!(meet(&two, &nation.node(&folder, 3)).await.err(), Some("other_server"));
+    assert_eq!(meet(&two, &nation.node(&nation.province(51), 1)).await.err(), Some("other_server"));
+    assert_eq!(meet(&two, &elsewhere.node(&elsewhere.province(44), 1)).await.err(), Some("unknown_issuer"));
+}
+
+#[tokio::test]
+async fn a_group_moves_to_tls_one_node_at_a_time() {
+    let nation = Nation::new();
+    let node = nation.node(&nation.province(44), 1);
+    let mut steps = vec![(Replica::start(Arc::new(Clear)).await, "nobody")];
+    for (mode, name) in [(Optional, "nobody"), (Preferred, "n1.44.mpss.internal"), (Required, "n1.44.mpss.internal")] {
+        steps.push((Replica::start(door(&node, mode)).await, name));
+    }
+    for pair in steps.windows(2) {
+        for ((from, name), (to, _)) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
+            assert_eq!(from.ask(to, Bytes::new()).await.unwrap(), name);
+        }
+    }
+    assert!(steps[0].0.ask(&steps[3].0, Bytes::new()).await.is_err(), "the last step takes nothing in the clear");
+}
+
+#[tokio::test]
+async fn silent_strangers_make_room_for_a_replica() {
+    let nation = Nation::new();
+    let folder = nation.province(44);
+    let one = Replica::start(door(&nation.node(&folder, 1), Required)).await;
+    let mut strangers = Vec::new();
+    for _ in 0..3 * BOUNDS.pending_max {
+        strangers.push(TcpStream::connect(one.transport.local_addr()).await.unwrap());
+    }
+    let two = Replica::start(door(&nation.node(&folder, 2), Required)).await;
+    assert_eq!(two.ask(&one, Bytes::new()).await.unwrap(), "n2.44.mpss.internal");
+    tokio::time::timeout(PATIENCE, strangers[0].read_u8()).await.expect("the oldest was closed").unwrap_err();
+}
+
+#[tokio::test]
+async fn a_revoked_ca_loses_its_standing_connections_and_no_old_file_brings_it_back() {
+    let mut nation = Nation::new();
+    let (old, new) = (nation.province(44), nation.province(44));
+    let (thief, one) = (nation.node(&old, 2), nation.node(&new, 1));
+    let before = one.answer().unwrap();
+    let (mut out, mut accepted) = meet(&thief, &one).await.unwrap();
+    assert_eq!(one.refresh(true), Ok(true));
+    assert!(carries(&mut out, &mut accepted).await, "a renewal breaks nothing");
+
+    let waits_for_the_silent_thief = tokio::spawn(async move { accepted.read_u8().await });
+    tokio::task::yield_now().await;
+    nation.revoke(&thief, &new, &one);
+    tokio::time::timeout(PATIENCE, waits_for_the_silent_thief).await.expect("it is woken").unwrap().unwrap_err();
+    assert_eq!(meet(&one, &nation.node(&old, 1)).await.err(), Some("revoked"), "as a server too");
+    write(&new.answer, &before.to_pem()).unwrap();
+    assert_eq!(one.refresh(false), Ok(false));
+    assert_eq!(meet(&thief, &one).await.err(), Some("revoked"));
+}
+
+#[tokio::test]
+async fn a_node_renews_its_certificate_even_while_its_files_are_damaged() {
+    let nation = Nation::new();
+    let folder = nation.province(44);
+    let [one, two, forgotten] = [1, 2, 3].map(|number| nation.node(&folder, number));
+    nation.go_to_day(19);
+    assert_eq!(one.refresh(false), Ok(false));
+    nation.go_to_day(20);
+    assert_eq!(one.refresh(false), Ok(true));
+    write(&folder.key, "").unwrap();
+    assert!(two.refresh(false).unwrap_err().to_string().ends_with("44.key: it is no private key in PEM"));
+    nation.go_to_day(31);
+    assert_eq!(meet(&two, &one).await.err(), None);
+    assert_eq!(meet(&forgotten, &one).await.err(), Some("expired"));
+}
+
+#[tokio::test]
+async fn a_province_outlives_its_answer_and_a_clock_that_was_wrong() {
+    let nation = Nation::new();
+    let folder = nation.province(44);
+    nation.go_to_day(i64::from(CA_DAYS) + 1);
+    let two = nation.node(&folder, 2);
+    assert_eq!(meet(&two, &nation.node(&folder, 1)).await.err(), None);
+    nation.go_to_day(0);
+    let one = nation.node(&folder, 1);
+    assert_eq!(meet(&two, &one).await.err(), Some("not_yet_valid"));
+    assert_eq!(two.refresh(false), Ok(true));
+    assert_eq!(meet(&two, &one).await.err(), None);
+}
+
+/// A peer door that answers every request with the name of the caller, and keeps its connections.
+async fn peer_door(node: Arc<Credentials>) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("https://{}", listener.local_addr().unwrap());
+    let mut greeter = Greeter::new(listener, Arc::new(TlsDoor::for_provinces(node, Required, BOUNDS)));
+    tokio::spawn(async move {
+        while let Ok((stream, from)) = greeter.accept().await {
+            let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: 19\r\n\r\n{}", from.unwrap());
+            let mut lines = BufReader::new(stream).lines();
+            tokio::spawn(async move {
+                while let Ok(Some(line)) = lines.next_line().await {
+                    if line.is_empty() {
+                        lines.get_mut().write_all(answer.as_bytes()).await.unwrap();
+                    }
+                }
+            });
+        }
+    });
+    url
+}
+
+#[tokio::test]
+async fn a_wrong_address_cuts_a_province_off_and_deceives_nobody() {
+    let mut nation = Nation::new();
+    let folder = nation.province(44);
+    let (guangdong, sichuan) = (nation.node(&folder, 3), nation.node(&nation.province(51), 2));
+    let (url, link) = (peer_door(sichuan.clone()).await, ProvinceLink::new(guangdong.clone()));
+    let call = PeerCall { method: "GET".into(), path: "/".into(), headers: Vec::new(), body: Bytes::new() };
+    // A stalled machine may miss the deadline for connecting, so each outcome but a reply is seen several times.
+    let ask = async |code| {
+        for _ in 0..10 {
+            match link.ask_province(ProvinceId::new(code).unwrap(), &url, &call, PATIENCE).await {
+                Err(NoReply::NotSent) => {}
+                reply => return Some(reply.unwrap().body),
+            }
+        }
+        None
+    };
+    assert_eq!(ask(51).await.unwrap(), "n3.44.mpss.internal");
+    assert_eq!(ask(11).await, None);
+    nation.revoke(&sichuan, &folder, &guangdong);
+    assert_eq!(ask(51).await, None, "not by the connection in the pool either");
+}
+
+#[test]
+fn an_answer_that_was_put_together_is_refused() {
+    let (nation, elsewhere) = (Nation::new(), Nation::new());
+    let folder = nation.province(44);
+    let answer = |folder: &Folder| nation.node(folder, 1).answer().unwrap();
+    let (mut padded_list, mut padded_ca) = (answer(&folder), answer(&folder));
+    padded_list.revoked.der = [&padded_list.revoked.der[..], &[0]].concat().into();
+    padded_ca.ca.der = [&padded_ca.ca.der[..], &[0]].concat().into();
+    for (wrong, why) in [
+        (padded_list, "the revocation list is damaged"),
+        (padded_ca, "a certificate is damaged"),
+        (answer(&nation.province(51)), "it is for 51.mpss.internal, and this is province 44"),
+        (answer(&nation.province(44)), "it is for key "),
+        (Answer { root: elsewhere.root.certificate, ..answer(&folder) }, "the CA in it is not signed"),
+        (Answer { revoked: elsewhere.root.revoked, ..answer(&folder) }, "the revocation list is not signed"),
+    ] {
+        let error = Answer::from_pem(&wrong.to_pem(), &folder.read_key().unwrap()).unwrap_err().to_string();
+        assert!(error.starts_with(why), "{error}");
+    }
+}

@@ -1,0 +1,71 @@
+//! Verification of a client: the chain by webpki, then the name.
+
+use std::sync::Arc;
+
+use mpss_runtime::NodeName;
+use rustls::client::danger::HandshakeSignatureValid;
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
+
+use crate::refusal::WrongName;
+
+/// The node that a certificate names. Only DNS names count, because a province's CA is constrained in no others.
+pub(crate) fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeName, WrongName> {
+    let certificate = webpki::EndEntityCert::try_from(certificate).map_err(|_| WrongName::NotANode)?;
+    let mut nodes = certificate.valid_dns_names().filter_map(NodeName::parse);
+    match (nodes.next(), nodes.next()) {
+        (Some(node), None) => Ok(node),
+        _ => Err(WrongName::NotANode),
+    }
+}
+
+/// Admits nodes and nothing else that the same CAs issue.
+#[derive(Debug)]
+pub(crate) struct NodeVerifier {
+    pub(crate) chains: Arc<dyn ClientCertVerifier>,
+    /// Code of the one province that is admitted; `None` for all.
+    pub(crate) province: Option<u8>,
+}
+
+impl ClientCertVerifier for NodeVerifier {
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &[]
+    }
+
+    fn verify_client_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        let verified = self.chains.verify_client_cert(certificate, intermediates, now)?;
+        let node = node_of(certificate)?;
+        if self.province.is_some_and(|province| province != node.province) {
+            return Err(WrongName::OtherProvince.into());
+        }
+        Ok(verified)
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.chains.verify_tls12_signature(message, certificate, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.chains.verify_tls13_signature(message, certificate, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.chains.supported_verify_schemes()
+    }
+}

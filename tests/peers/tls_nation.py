@@ -1,0 +1,169 @@
+"""A nation set up by the commands of `docs/TLS.md`, for `tls_peer.py`. Everything happens in the current folder."""
+
+import json
+import os
+import random
+import re
+import signal
+import socket
+import subprocess
+import urllib.error
+import urllib.request
+import uuid
+from pathlib import Path
+
+from play import Wrong, dies_with_its_parent, until
+
+# An upper bound for everything that is waited for, in s.
+SOON = 90
+AT_ROOT = "--dir root --passphrase-file passphrase"
+# All nodes share this machine, which may stall, and one subscriber buys everything.
+SETTINGS = """
+[replication]
+segment_bytes = 8388608
+heartbeat_ms = 500
+election_min_ms = 3000
+election_max_ms = 4000
+[door]
+subscriber_requests_per_second = 0
+request_deadline_ms = 60000
+[dispatch]
+try_deadline_ms = 20000
+payment_deadline_ms = 50000
+circuit_failures = 1000
+"""
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def command(*words, typed="", codes=(0,)):
+    """The output of a program that has to end with one of `codes`."""
+    done = subprocess.run(words, input=typed, capture_output=True, text=True, timeout=SOON)
+    if done.returncode not in codes:
+        raise Wrong(f"{' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
+    return done.stdout + done.stderr
+
+
+def free_ports(count):
+    """The first of so many in a row, below those that outgoing connections get."""
+    while True:
+        first = random.randrange(10_240, 30_000)
+        try:
+            for port in range(first, first + count):
+                socket.create_server(("127.0.0.1", port)).close()
+            return first
+        except OSError:
+            continue
+
+
+class Node:
+    def __init__(self, province, number, port):
+        self.config, self.log = f"{province}/node-{number}.toml", f"{province}/node-{number}.log"
+        self.url, self.ports = f"http://127.0.0.1:{port}", {"peer": port + 1, "raft": port + 2}
+        self.process = None
+
+    def start(self, program, environment):
+        with open(self.log, "a") as log:
+            words = [program, "serve", "--config", self.config]
+            environment = {**os.environ, **environment}
+            self.process = subprocess.Popen(words, stdout=log, stderr=log, env=environment, preexec_fn=dies_with_its_parent)
+
+    def ask(self, path, body=None, key=""):
+        """Status and text; status 0 without an answer."""
+        headers = {"content-type": "application/json", "idempotency-key": key} if key else {}
+        request = urllib.request.Request(self.url + path, None if body is None else json.dumps(body).encode(), headers)
+        try:
+            with DIRECT.open(request, timeout=SOON) as answer:
+                return answer.status, answer.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
+        except OSError as error:
+            return 0, str(error)
+
+    def must(self, path, body=None, tries=None):
+        """Asks with one request id until the outcome is known; the status of each try is added to `tries`."""
+        key = uuid.uuid4().hex
+
+        def once():
+            status, text = self.ask(path, body, key)
+            if tries is not None:
+                tries.append(status)
+            if 400 <= status < 500:
+                raise Wrong(f"{path}: {text}")
+            return 200 <= status < 300 and json.loads(text)
+
+        return until(f"an answer to {path}", SOON, once)
+
+    def metric(self, name, **labels):
+        lines = [line for line in self.ask("/metrics")[1].splitlines() if line.startswith(name)]
+        wanted = [line for line in lines if all(f'{label}="{value}"' in line for label, value in labels.items())]
+        return sum(float(line.split()[-1]) for line in wanted)
+
+    def reload(self, awaited="a new certificate is in force"):
+        before = Path(self.log).read_text().count(awaited)
+        self.process.send_signal(signal.SIGHUP)
+        until(f"{self.log}: {awaited}", SOON, lambda: Path(self.log).read_text().count(awaited) > before)
+
+
+class Nation:
+    def __init__(self, program, codes):
+        self.program, self.commands = program, 0
+        first = free_ports(30 * len(codes))
+        self.nodes = {}
+        Path("passphrase").write_text("correct horse battery staple\n")
+        self.mpss(f"ca init --nation 中国电信 {AT_ROOT}")
+        for place, code in enumerate(codes):
+            port = first + 30 * place
+            self.mpss(f"init {code} --province {code} --port {port}")
+            self.nodes[code] = [Node(code, number + 1, port + 10 * number) for number in range(3)]
+        addresses = "".join(
+            f"[provinces.{code}]\npublic_urls = {[node.url for node in nodes]}\n"
+            f"peer_urls = {['https://127.0.0.1:%d' % node.ports['peer'] for node in nodes]}\n"
+            for code, nodes in self.nodes.items()
+        )
+        for node in self.all():
+            with open(node.config, "a") as file:
+                file.write(SETTINGS + addresses)
+
+    def all(self):
+        return [node for nodes in self.nodes.values() for node in nodes]
+
+    def mpss(self, line, **more):
+        self.commands += 1
+        return command(self.program, *line.split(), **more)
+
+    def start(self, environment):
+        for node in self.all():
+            node.start(self.program, environment)
+        until("all nodes are ready", SOON, lambda: all(node.ask("/readyz")[0] == 200 for node in self.all()))
+
+    def join(self):
+        requests = " ".join(f"{code}/tls/{code}.request" for code in self.nodes)
+        os.mkdir("post")
+        command("cp", *requests.split(), "post")
+        requests = " ".join(f"post/{code}.request" for code in self.nodes)
+        root = self.mpss(f"ca sign {requests} {AT_ROOT}", typed="y\n" * len(self.nodes)).split()[-1]
+        self.everywhere("join nation post/{code}.answer --root " + root)
+
+    def everywhere(self, line):
+        """Runs a command in each province, whose nodes share their folder, and has the nodes take its effect."""
+        for code, nodes in self.nodes.items():
+            self.mpss(f"{line.format(code=code)} --config {nodes[0].config}")
+            for node in nodes:
+                node.reload()
+
+    def new_ca(self, folder, at_root=AT_ROOT):
+        """Another CA of 44, signed; its path without the ending."""
+        self.mpss(f"ca request --province 44 --dir {folder}")
+        self.mpss(f"ca sign {folder}/44.request --yes {at_root}")
+        return f"{folder}/44"
+
+    def revoke(self, ca):
+        fingerprint = re.search(r"SHA-256 (\w+)", self.mpss(f"ca show {ca}.answer"))[1]
+        self.mpss(f"ca revoke 44 --since 2024-01-01T00:00:00Z --only {fingerprint} {AT_ROOT}", typed="y\n")
+        self.everywhere("ca crl import root/revoked.crl")
+
+    def end(self):
+        for node in self.all():
+            if node.process:
+                node.process.kill()
+                node.process.wait()
