@@ -1,11 +1,14 @@
 //! Invariants of text messages.
 
-use crate::sms::{PartStatus, SmsStatus, digest_of_message};
+use crate::sms::{PartStatus, SmsStatus};
 use crate::state::State;
 use crate::state::effect::Effect;
 
 /// A text's words are in the outbox exactly as long as some of it is to be sent; at most one part of a number is
-/// asked; whatever the centre has a name for is found by it; what is counted is there.
+/// asked; what is counted is there.
+///
+/// A part need not be in the index of message ids: a centre may give an id twice, the newer part takes the entry, and
+/// may be forgotten first.
 pub(crate) fn check_texts(state: &State) -> Result<(), String> {
     let texts = &state.doors.texts;
     let mut counted = [0_u64; 6];
@@ -46,12 +49,6 @@ pub(crate) fn check_texts(state: &State) -> Result<(), String> {
                     return Err(format!("part {at} of text {} was delivered without a name", id.0));
                 }
                 _ => {}
-            }
-            // A centre that gives one name twice is found by the newer.
-            if let Some(message) = &part.message
-                && texts.messages.get(&digest_of_message(message)).is_none()
-            {
-                return Err(format!("part {at} of text {} is not found by its name", id.0));
             }
         }
     }
