@@ -26,7 +26,7 @@ impl ProvinceKey {
     /// A new key.
     ///
     /// # Errors
-    /// When the machine has no randomness.
+    /// A failure of aws-lc, which draws the key from the operating system.
     pub fn generate(province: ProvinceId) -> Result<Self, TlsError> {
         Ok(Self { province, key: KeyPair::generate().map_err(TlsError::new)? })
     }
@@ -55,7 +55,7 @@ impl ProvinceKey {
     /// The text of `44.request`: PKCS #10.
     ///
     /// # Errors
-    /// When the key cannot sign.
+    /// A failure of aws-lc in signing; the request proves possession of the key.
     pub fn request(&self) -> Result<String, TlsError> {
         let mut params = CertificateParams::default();
         params.distinguished_name = subject(self.province, &self.key);

@@ -28,7 +28,7 @@ impl Root {
     /// A new root that has revoked nothing.
     ///
     /// # Errors
-    /// When the machine has no randomness.
+    /// A failure of aws-lc, which draws the key from the operating system.
     pub fn generate(nation: &str, now: i64) -> Result<Self, TlsError> {
         let key = KeyPair::generate().map_err(TlsError::new)?;
         let params = certificate::ca_params(&format!("{nation} MPSS root"), now, ROOT_DAYS, 1)?;
@@ -62,7 +62,7 @@ impl Root {
     /// The text of `root.key`: PKCS #8 under scrypt and AES-256.
     ///
     /// # Errors
-    /// When the key cannot be encoded.
+    /// A failure of DER encoding. Any passphrase is taken: the caller checks its length.
     pub fn encrypted_key(&self, passphrase: &str) -> Result<String, TlsError> {
         let (mut salt, mut iv) = ([0; 16], [0; 16]);
         OsRandom.fill(&mut salt);
@@ -77,7 +77,7 @@ impl Root {
     /// Signs the CA of a province.
     ///
     /// # Errors
-    /// When it would outlive the root.
+    /// Refuses more `days` than the root has left, and names both figures.
     pub fn sign(&self, request: &Request, now: i64, days: u16) -> Result<Answer, TlsError> {
         let left = (self.certificate.not_after - now) / DAY;
         if i64::from(days) > left {
@@ -91,7 +91,7 @@ impl Root {
     /// Makes the next list: all that was revoked before, and these CAs as of `since`.
     ///
     /// # Errors
-    /// When the root has expired.
+    /// A list ends with its root, so `now` has to be before that end.
     pub fn revoke(&mut self, cas: &[Certificate], since: i64, now: i64) -> Result<(), TlsError> {
         let mut entries = self.revoked.entries.clone();
         for ca in cas {

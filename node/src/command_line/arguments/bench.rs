@@ -1,0 +1,69 @@
+//! Arguments of `mpss bench`.
+
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+
+/// Purchases per second, durable, beside the disk's own speed.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  mpss bench                                      everything, about two minutes
+  mpss bench --seconds 3 --accounts 1000          a quick look
+  mpss bench --scale-accounts 1000000             also memory per account and start-up time
+  mpss bench --json bench.json                    figures for a program")]
+pub struct BenchArguments {
+    /// Number of buying accounts
+    #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    pub accounts: u32,
+
+    /// Length of each measurement, in seconds
+    #[arg(long, value_name = "S", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    pub seconds: u64,
+
+    /// Warm-up before each measurement, in seconds
+    #[arg(long, value_name = "S", default_value_t = 2, value_parser = clap::value_parser!(u64).range(0..=600))]
+    pub warm_up_seconds: u64,
+
+    /// HTTP connections; each has one purchase in flight
+    #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=4_096))]
+    pub connections: u32,
+
+    /// Commands in flight at the proposer
+    #[arg(long, value_name = "N", default_value_t = 1_024, value_parser = clap::value_parser!(u32).range(1..=16_384))]
+    pub in_flight: u32,
+
+    /// Nodes that the connections go to
+    #[arg(long, value_enum, default_value_t = BenchTarget::Leader)]
+    pub target: BenchTarget,
+
+    /// Number of SPs in the measurement with many
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(2..=1_000))]
+    pub sps: u32,
+
+    /// Also load this many accounts and measure memory per account and per open order, and start-up
+    /// time from snapshot; 0 skips it
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=20_000_000))]
+    pub scale_accounts: u32,
+
+    /// Also measure the HTTP API with and without TLS between replicas, so many times each in turn; 0 skips it
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub tls_rounds: u8,
+
+    /// Put the replicas' data here instead of a temporary folder; must be on the disk to be measured
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: Option<PathBuf>,
+
+    /// Write the figures as JSON
+    #[arg(long, value_name = "FILE")]
+    pub json: Option<PathBuf>,
+}
+
+/// Nodes that the benchmark's connections go to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum BenchTarget {
+    /// All to the leader
+    Leader,
+    /// Spread over the three nodes; followers forward purchases
+    Spread,
+}
