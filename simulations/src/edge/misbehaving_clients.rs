@@ -2,12 +2,14 @@
 //! answered within its deadline, to the millisecond, and nothing is done twice for it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::base::ids::IssuedId as _;
 use mpss_domain::{LogTime, OrderId, PaymentId, ProvinceId, ReversalId};
 use mpss_routing::wire::{DEADLINE_HEADER, NOT_DONE_HEADER};
 use mpss_runtime::Random as _;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
@@ -29,7 +31,8 @@ const SLACK: Duration = Duration::from_millis(30);
 /// How long a request that is well formed may take, whatever is wrong.
 const ANSWER_MAX: Duration = Duration::from_secs(9);
 /// How long a new caller may wait for a place and an answer while all places are taken by connections that are silent:
-/// less than the crowd stays from then on, though other crowds may be before it in the queue.
+/// for each crowd at the machine. The queue is served in order and a place is freed every 20 ms, so a whole crowd that came
+/// just before takes 960 ms. With one crowd this is less than the crowd stays.
 const NEW_CALLER_MAX: Duration = Duration::from_secs(1);
 /// Duration of a connection flood.
 const CROWD_STAYS: Duration = Duration::from_secs(3);
@@ -53,6 +56,8 @@ pub struct Rude {
     pub selves: BTreeMap<ProvinceId, (Person, Goods)>,
     /// States known to all subscribers.
     pub book: Book,
+    /// The crowds of all rude callers: at which province, until when.
+    pub crowds: Arc<Mutex<Vec<(ProvinceId, Duration)>>>,
 }
 
 /// Outcome of a flood's request.
@@ -325,6 +330,7 @@ impl Rude {
     async fn crowd(&self, machine: &Machine, key: &str) -> Option<()> {
         let until = now() + CROWD_STAYS;
         self.caller.scene.trouble(until);
+        self.crowds.lock().push((machine.province, until));
         let mut crowd = JoinSet::new();
         for _ in 0..CONNECTIONS_MAX + 8 {
             let machine = machine.clone();
@@ -345,11 +351,14 @@ impl Rude {
         // A process that is only starting accepts nobody yet.
         machine.held()?;
         let asked = now();
+        let crowds =
+            self.crowds.lock().iter().filter(|(at, until)| *at == machine.province && *until + SLACK >= asked).count();
+        let bound = NEW_CALLER_MAX * crowds.max(1) as u32;
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         raw.write(HEALTH).await;
         let reply = raw.reply(SLACK).await;
-        let right = reply.is_some_and(|reply| reply.status == 200) && now().saturating_sub(asked) <= NEW_CALLER_MAX;
-        let what = format!("no answer within {} ms {when}", ms(NEW_CALLER_MAX));
+        let right = reply.is_some_and(|reply| reply.status == 200) && now().saturating_sub(asked) <= bound;
+        let what = format!("no answer within {} ms {when}", ms(bound));
         self.expect(&raw, "silent connections make room", key, right, &what)
     }
 

@@ -287,12 +287,13 @@ fn annoy(
     let (scene, selves, book, ended) = (scene.clone(), founded.selves.clone(), book.clone(), ended.clone());
     sim.client(RUDE_HOST, async move {
         let http = Http::new(scene.clone());
+        let crowds = Arc::default();
         let lives: Vec<_> = (0..RUDE_CALLERS)
             .map(|number| {
                 let random = scene.random.named(&format!("rude {number}"));
                 let caller = Caller { http: http.clone(), scene: scene.clone(), random };
                 let (machines, selves, book) = (machines.clone(), selves.clone(), book.clone());
-                tokio::spawn(Rude { caller, machines, selves, book }.live(number))
+                tokio::spawn(Rude { caller, machines, selves, book, crowds: Arc::clone(&crowds) }.live(number))
             })
             .collect();
         for life in lives {
