@@ -15,6 +15,7 @@ pub(crate) fn check(checked: &mut Checked) {
     founders(checked);
     peppers(checked);
     crate::tls::check(checked);
+    crate::access::check(checked);
     crate::rails::check(checked);
     crate::recharge::check(checked);
     crate::upp::check(checked);

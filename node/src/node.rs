@@ -26,33 +26,41 @@ use tokio::sync::watch;
 
 mod doors;
 mod gauges;
+mod listeners;
 mod parts;
 mod plan;
 mod tls;
 
 pub use doors::Services;
+pub use listeners::Listeners;
 pub use tls::NodeTls;
 
 /// Time that a stopping leader waits for its successor.
 const HANDOVER_DEADLINE: Duration = Duration::from_secs(2);
 
-/// The doors of a node, bound already, so that a port chosen by the machine can be told to others
-/// before the node starts.
-#[derive(Debug)]
-pub struct Listeners {
-    /// Callers.
-    pub public: std::net::TcpListener,
-    /// Other provinces.
-    pub peer: std::net::TcpListener,
-    /// Pages for people, when the settings have them.
-    pub portal: Option<std::net::TcpListener>,
-    /// Credentials for other provinces; the same as in the transport of the seams.
-    pub tls: NodeTls,
-}
-
 /// Why a node can not start.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
+    /// The settings lack something for the proof that callers are to give.
+    #[error(
+        "door.callers = \"{mode}\" needs {needs}; \"trusted\" serves as older programs did (docs/ACCESS.md, Moving over)"
+    )]
+    Callers {
+        /// The value of `door.callers`.
+        mode: &'static str,
+        /// The missing part.
+        needs: &'static str,
+    },
+    /// An address cannot be listened at.
+    #[error("setting {setting} = {address}")]
+    Listen {
+        /// Its key.
+        setting: String,
+        /// Its value.
+        address: std::net::SocketAddr,
+        /// The cause.
+        source: std::io::Error,
+    },
     /// The number plan file can not be used.
     #[error("setting number_plan.file: {0}")]
     Plan(#[from] PlanFileError),

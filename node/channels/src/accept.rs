@@ -49,7 +49,7 @@ impl Accept for Greeter {
     type Stream = Box<dyn Stream>;
 
     async fn accept(&mut self) -> io::Result<(Self::Stream, OtherEnd)> {
-        let (stream, node) = Self::accept(self).await?;
-        Ok((stream, OtherEnd { address: None, node }))
+        let ((stream, node), address) = self.accept_from().await?;
+        Ok((stream, OtherEnd { address: Some(From(address.ip())), node }))
     }
 }

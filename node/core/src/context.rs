@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_config::Settings;
-use mpss_domain::{Command, ProvinceId, Refusal, Reply, StateVersion, Verb};
+use mpss_domain::{ProvinceId, Refusal, Reply, StateVersion, Verb};
 use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_routing::http::NodeLink;
@@ -82,13 +82,13 @@ pub struct Context {
 
 impl Context {
     /// Brings a change that a caller asks for into the log. What a node does of its own accord goes to the replica as
-    /// [`Command::internal`].
+    /// [`mpss_domain::Command::internal`].
     ///
     /// # Errors
     /// See [`RequestError`]; a refusal is part of the reply.
     pub async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, verb = verb.name(), "a caller's change is proposed");
-        Ok(self.replica.propose(Command { request: request.id, verb }).await?)
+        Ok(self.replica.propose(request.command(verb)).await?)
     }
 
     /// Whether every replica can read what came with a state version, for whoever has work to do before it proposes.

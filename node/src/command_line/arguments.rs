@@ -10,6 +10,7 @@ mod backup;
 mod bench;
 mod ca;
 mod clearing;
+pub(super) mod staff;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
 pub use bench::{BenchArguments, BenchTarget};
@@ -54,6 +55,9 @@ pub enum Subcommand {
     /// Make this province part of a nation
     #[command(subcommand)]
     Join(JoinSubcommand),
+    /// People, tokens, acts and the audit log
+    #[command(flatten)]
+    Staff(staff::StaffSubcommand),
     /// Run a node
     ///
     /// Settings are layered: built-in defaults, then --config, then the environment
@@ -128,6 +132,15 @@ pub struct DemoArguments {
     /// this file once everything is ready
     #[arg(long, value_name = "PATH")]
     pub ready_file: Option<PathBuf>,
+
+    /// Have every door as in production: TLS, proved callers, the second person. The ready file gets the CA, the doors, people
+    /// of every role and tokens
+    #[arg(long, requires = "ready_file", conflicts_with_all = ["once", "data_dir"])]
+    pub secure: bool,
+
+    /// One more setting of every node, in TOML; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", requires = "secure")]
+    pub set: Vec<String>,
 
     /// Keep state (and ports) in this folder; without it a temporary folder is used and removed
     #[arg(long, value_name = "DIR")]

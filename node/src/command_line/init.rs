@@ -57,6 +57,7 @@ struct Secrets {
     tickets: String,
     sessions: String,
     notices: String,
+    audit: String,
     /// Hash of the reviewer's password.
     reviewer: String,
 }
@@ -81,6 +82,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
         tickets: pepper(),
         sessions: pepper(),
         notices: pepper(),
+        audit: pepper(),
         reviewer: long_password::hash(&password, &OsRandom),
     };
     let is_local = arguments.hosts.is_empty();
@@ -101,7 +103,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
     if !is_local {
         write_private(&folder.join("mpss.service"), UNIT)?;
     }
-    if let Some(msisdn) = buyer {
+    if let Some(msisdn) = buyer.filter(|_| is_local) {
         write(
             &folder,
             "first-sale.sh",
@@ -150,6 +152,11 @@ fn tell(arguments: &InitArguments, nodes: &[Addresses], password: &str, printer:
             let _ = writeln!(text, "  {}: mpss serve --config node-{}.toml", node.host, node.number);
         }
         let _ = writeln!(text, "\n{folder}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n");
+        text.push_str(
+            "Then, on any of them, invite two security officers; they add everybody else (docs/ACCESS.md):\n\n",
+        );
+        text.push_str("  mpss person first NAME --config /etc/mpss/node.toml\n");
+        return printer.text(&text);
     }
     if !arguments.province.is_national() {
         let shop = "mpss simulate sp --listen 127.0.0.1:9100 &";

@@ -4,6 +4,7 @@
 use std::process::ExitCode;
 
 mod arguments;
+mod audit;
 mod backup;
 mod ca;
 mod clearing;
@@ -16,6 +17,8 @@ pub(crate) mod ready_file;
 mod secrets;
 mod serve;
 mod simulate;
+mod staff;
+mod staff_link;
 mod status;
 pub(crate) mod stop_signal;
 mod waiting;
@@ -38,6 +41,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
         Subcommand::Init(arguments) => init::run(&arguments, &mut printer),
         Subcommand::Ca(subcommand) => ca::run(&subcommand, &mut printer),
         Subcommand::Join(subcommand) => ca::province::join(&subcommand, &mut printer),
+        Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut printer),
         Subcommand::Bench(arguments) => crate::bench::run(&arguments, &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),

@@ -85,7 +85,9 @@ fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
 /// [`StartupError::Io`] when the machine can not make an HTTP client.
 pub(super) fn outside(settings: &Settings, seams: &Seams, nodes: Arc<dyn NodeLink>) -> Result<Outside, NodeError> {
     let provinces = settings.other_provinces().into_iter().map(|(province, urls)| {
-        (province, ProvinceUrls { public: urls.public_urls.clone(), peer: urls.peer_urls.clone() })
+        let public =
+            if settings.door.callers == mpss_config::Callers::Proved { Vec::new() } else { urls.public_urls.clone() };
+        (province, ProvinceUrls { public, peer: urls.peer_urls.clone() })
     });
     let outbox = &settings.outbox;
     let deadline = ms(outbox.request_deadline_ms);

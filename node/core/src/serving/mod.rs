@@ -299,6 +299,7 @@ fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
         Err(RequestError::Malformed { code, .. }) => code,
         Err(RequestError::Busy { .. }) => "busy",
         Err(RequestError::Unavailable(_)) => "unavailable",
+        Err(RequestError::Waiting { .. }) => "waiting",
         Err(RequestError::SealKey(_)) => "seal_key_unavailable",
         Err(RequestError::Unknown) => "unknown",
     }
