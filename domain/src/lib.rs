@@ -20,6 +20,7 @@
 pub mod accounts;
 pub mod audit;
 pub mod base;
+pub mod directory;
 #[cfg(test)]
 mod frozen;
 pub mod fulfilment;

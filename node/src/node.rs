@@ -24,6 +24,7 @@ use mpss_routing::PlanFileError;
 use mpss_runtime::Seams;
 use tokio::sync::watch;
 
+mod directory;
 mod doors;
 mod gauges;
 mod listeners;
@@ -109,6 +110,7 @@ pub struct Node {
     doors: doors::Doors,
     actors: Tree,
     _gauges: Task,
+    _directory: Option<Task>,
     fatal: watch::Receiver<Option<String>>,
 }
 
@@ -119,8 +121,10 @@ impl Node {
     /// # Errors
     /// See [`NodeError`].
     pub async fn start(settings: Settings, seams: Seams, listeners: Listeners) -> Result<Self, NodeError> {
-        let outside = parts::outside(&settings, &seams, listeners.tls.link())?;
-        Self::start_with(settings, seams, listeners, outside).await
+        let (outside, peers) = parts::outside(&settings, &seams, listeners.tls.link())?;
+        let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
+        let node = Self::start_with(settings, seams, listeners, outside).await?;
+        Ok(Self { _directory: tls.map(|tls| directory::keep(&node.context, peers, tls)), ..node })
     }
 
     /// Starts a node with these links to the outside.
@@ -163,7 +167,7 @@ impl Node {
         let actors = Tree::start(&context, &outside, hook).await?;
         let services = Services::new(&context, home, serving);
         let gauges = gauges::keep(&context);
-        Ok((Self { context, doors: doors::Doors::none(), actors, _gauges: gauges, fatal }, services))
+        Ok((Self { context, doors: doors::Doors::none(), actors, _gauges: gauges, _directory: None, fatal }, services))
     }
 
     /// Dependencies of the node's parts.

@@ -3,7 +3,7 @@
 
 usage: access_peer.py MPSS [--bits N] [--screenshots FOLDER]
 
-MPSS is the built program; `mpss demo --secure` is started, and then a province from `mpss init`. Needs openssl, Chromium and
+MPSS is the built program; `mpss demo --secure` is started, and then a province and a nation from `mpss init`. Needs openssl, Chromium and
 its driver. The libraries are installed into a virtual environment of their own; nothing is left behind.
 
 Exit codes: 0 all as it must be, 1 something is not, 2 the command line cannot be used.
@@ -21,6 +21,7 @@ import browser_peer
 from access_audit import Audit
 from access_client import Demo, mpss
 from access_founding import founding
+from access_nation import nation
 from access_people import Company, People
 from access_rights import Rights
 from play import Report, expect, play
@@ -58,6 +59,7 @@ def run(arguments, folder):
         rights, people, audit = Rights(demo), People(demo, company, arguments.screenshots), Audit(demo)
         report.line("strangers", rights.strangers)
         report.line("owners", rights.owners)
+        report.line("partners", rights.partners)
         report.line("two people", people.two_people)
         report.line("desks", people.desks)
         report.line("a phone of 240 pixels", lambda: people.in_a_browser(ending, 240, "zh-CN"))
@@ -71,6 +73,7 @@ def run(arguments, folder):
         report.line("without a node", audit.without_a_node)
         report.line("tampering", lambda: audit.tampered(arguments.bits))
         report.line("a new province", lambda: founding(arguments.mpss, ending))
+    report.line("a new nation", lambda: nation(arguments.mpss))
     return report.end()
 
 

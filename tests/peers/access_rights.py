@@ -1,7 +1,11 @@
 """Strangers, owners, and every operation against every kind of caller. Used by `access_peer.py`."""
 
+import base64
+import hmac
 import json
 import re
+import time
+import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date, timedelta
 
@@ -84,6 +88,23 @@ class Rights:
         demo.public.must(f"PATCH /v1/accounts/{account}", None, {"payment_password": PASSWORD, "new_payment_password": "918273"})
         expect("a session after a new password", demo.door("public", node=2).ask("GET /v1/sessions/current", session).status, 401)
         return "own rows in three provinces and on the pages; somebody else's are answered as rows that do not exist"
+
+    def partners(self):
+        demo, door, sp = self.demo, self.demo.door("sp"), self.demo.people["zhu"]["sp_id"]
+        demo.by("zhu", f"POST /v1/sps/{sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32}, "an")
+        path = f"/v1/sp/orders/{self.order}"
+        terms = f'("@method" "@target-uri");created={int(time.time())};keyid="{sp}/k";alg="hmac-sha256";nonce="{time.time_ns()}"'
+        base = f'"@method": GET\n"@target-uri": {door.url}{path}\n"@signature-params": {terms}'
+        signature = base64.b64encode(hmac.digest(b"\xab" * 32, base.encode(), "sha256")).decode()
+        door.must(f"GET {path}", headers={"signature-input": f"s={terms}", "signature": f"s=:{signature}:"})
+        wsdl = "GET /isag/services/AmountCharging?wsdl"
+        expect("the ISAG's description", (f"{door.url}/isag" in door.must(wsdl), demo.public.ask(wsdl).status), (True, 404))
+        key, now = bytes.fromhex(tomllib.loads((demo.folder / "00-1.toml").read_text())["upp"]["door_key"]), time.time_ns() // 10**6
+        payer = {"msisdn": self.other[0], "account_kind": "virtual", "payment_password": PASSWORD}
+        body = json.dumps(payer | {"order_number": "U1", "amount_fen": 100, "title": "tea"})
+        signature = hmac.digest(key, f"{now}\nPOST\n/v1/upp/payments\n{body}".encode(), "sha256").hex()
+        demo.door("sp", "00").must("POST /v1/upp/payments", None, body, {"mpss-signature": f"t={now},v1={signature}"})
+        return "an SP signs its https URL, the ISAG is told one, and the UPP pays in 44 by way of 00"
 
     def matrix(self):
         """Changes are sent with a body that is no JSON, so a door that lets them pass is told from one that does not, and

@@ -43,7 +43,7 @@
 //! | 6 | what the bank or customer service has frozen is unfrozen by them alone | `accounts/office_freeze.rs` |
 //! | 6 | an SP is sold no more than it can deliver in time | `sps/delivery_line.rs` |
 //! | 6 | after a prize, bets on a lottery without draws stand like those on a draw that has closed | `fulfilment/lottery/draws.rs` |
-//! | 7 | people, tokens, acts with a second person, and the audit log | `staff/`, `audit/`, `state/rows_v7.rs` |
+//! | 7 | people, tokens, acts with a second person, the audit log, the directory | `staff/`, `audit/`, `directory/`, `state/rows_v7.rs` |
 
 use std::fmt;
 

@@ -27,6 +27,7 @@ pub use crate::audit::NoteActs;
 pub use crate::audit::witness::{Checkpoint, WitnessTree};
 use crate::base::refusal::Refusal;
 use crate::base::version::StateVersion;
+pub use crate::directory::DirectoryChange;
 pub use crate::fulfilment::bills::{BillPolicy, PayBill, PayForBill};
 pub use crate::fulfilment::lottery::awards::AwardPolicy;
 pub use crate::fulfilment::lottery::awards::ask::{AskAward, DecideAward, FundPool, RecordAward};
@@ -84,7 +85,7 @@ pub use crate::staff::sign_in::{Enrol, SignIn};
 pub use crate::staff::tokens::{EndToken, MakeToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::{accounts, audit, fulfilment, machine, number_plan, orders, products, rails, sms, sps, staff};
+use crate::{accounts, audit, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps, staff};
 
 /// The result of a rule: some can not refuse.
 trait Decided {
@@ -253,6 +254,7 @@ commands! {
     108 since 7 NoteActs(NoteActs) => audit::note_acts;
     109 since 7 RecordCheckpoint(Checkpoint) => audit::witness::record_checkpoint;
     110 since 7 WitnessTree(Box<WitnessTree>) => audit::witness::witness_tree;
+    111 since 7 ChangeDirectory(Box<DirectoryChange>) => directory::change_directory;
 }
 
 impl Verb {

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::audit::AuditRows;
+use crate::directory::Directory;
 use crate::staff::StaffRows;
 
 /// The rows of state version 7.
@@ -10,4 +11,5 @@ use crate::staff::StaffRows;
 pub(crate) struct RowsV7 {
     pub(crate) staff: StaffRows,
     pub(crate) audit: AuditRows,
+    pub(crate) directory: std::sync::Arc<Directory>,
 }

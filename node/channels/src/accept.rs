@@ -32,6 +32,10 @@ pub struct OtherEnd {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct From(pub IpAddr);
 
+/// With each request at a door that speaks TLS alone: its URLs begin with `https`.
+#[derive(Debug, Clone, Copy)]
+pub struct OverTls;
+
 impl Accept for TcpListener {
     type Stream = TcpStream;
 

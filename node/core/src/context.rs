@@ -1,5 +1,6 @@
 //! What every part of a node depends on, put together from its settings. Settings are checked when they are loaded.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -81,6 +82,35 @@ pub struct Context {
 }
 
 impl Context {
+    /// True when the settings or the directory say where `province` is.
+    #[must_use]
+    pub fn is_connected(&self, province: ProvinceId) -> bool {
+        self.settings.provinces.contains_key(&province.to_string())
+            || self.settings.nation.has_directory()
+                && self.replica.read(|state| state.directory().provinces.contains_key(&province))
+    }
+
+    /// Peer doors of all other provinces: those of the directory, then those that the settings have besides.
+    #[must_use]
+    pub fn peer_urls(&self) -> BTreeMap<ProvinceId, Vec<String>> {
+        let directory = self.replica.read(|state| state.directory().clone());
+        let listed = directory
+            .provinces
+            .iter()
+            .filter(|(other, _)| **other != self.province && self.settings.nation.has_directory());
+        let mut all: BTreeMap<_, Vec<_>> =
+            listed.map(|(other, nodes)| (*other, nodes.values().cloned().collect())).collect();
+        for (other, settings) in self.settings.other_provinces() {
+            let urls = all.entry(other).or_default();
+            for url in &settings.peer_urls {
+                if !urls.contains(url) {
+                    urls.push(url.clone());
+                }
+            }
+        }
+        all
+    }
+
     /// Brings a change that a caller asks for into the log. What a node does of its own accord goes to the replica as
     /// [`mpss_domain::Command::internal`].
     ///

@@ -21,7 +21,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use mpss_channels::STYLE;
 use mpss_channels::guard::{Guard, GuardParts};
-use mpss_channels::http::{Door, InProcessClient, Rates};
+use mpss_channels::http::{Door, InProcessClient, Rates, with_browser_headers};
 use mpss_channels::in_flight::InFlight;
 use mpss_channels::pacer::Pacer;
 use mpss_channels::route_metrics::RouteMetrics;
@@ -179,6 +179,11 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         .layer(guard)
         .layer(axum::middleware::map_response(with_headers))
         .with_state(Portal(Arc::new(parts)));
+    let router = if site == Site::Everybody {
+        router
+    } else {
+        router.layer(axum::middleware::map_response(with_browser_headers))
+    };
     Some((router, in_flight))
 }
 

@@ -27,6 +27,8 @@ struct NodeFile<'a> {
     nodes: &'a [Addresses],
     data_dir: String,
     tls_dir: String,
+    /// Hosts of the national platform.
+    national: &'a [String],
     /// 32 bytes each, the same on all nodes.
     secrets: &'a Secrets,
     /// The nodes are on this machine alone: browsers need no TLS to reach the portals.
@@ -96,6 +98,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
             data_dir: data_dir.display().to_string(),
             tls_dir: if is_local { folder.join("tls").display().to_string() } else { "/etc/mpss/tls".to_owned() },
             secrets: &secrets,
+            national: &arguments.national,
             is_local,
         };
         write(&folder, &format!("node-{}.toml", node.number), &file)?;
@@ -184,6 +187,7 @@ mod tests {
             folder: folder.path().join("first"),
             province: ProvinceId::new(province).expect("a province"),
             hosts: hosts.iter().map(|host| (*host).to_owned()).collect(),
+            national: Vec::new(),
             port: 8_080,
         };
         run(&arguments, &mut Printer::stdout()).expect("files are written");

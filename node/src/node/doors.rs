@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::Router;
+use mpss_channels::accept::OverTls;
 use mpss_channels::http::Door;
 use mpss_channels::in_flight::InFlight;
 use mpss_channels::{ServeOptions, http, isag, peer, serve};
@@ -49,7 +50,7 @@ impl Services {
             (public.clone(), public, Vec::new())
         } else {
             let proved = vec![
-                (Door::Sp, inside.door(Door::Sp).merge(at_isag.clone())),
+                (Door::Sp, inside.door(Door::Sp).merge(at_isag.clone()).layer(axum::Extension(OverTls))),
                 (Door::Operator, mpss_portal::operator_door(context.clone(), &inside)),
                 (Door::Metrics, inside.door(Door::Metrics)),
             ];

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use mpss_channels::http::Door;
 use mpss_config::{Callers, Settings, TlsMode};
+use mpss_domain::directory::Revoked;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
@@ -90,6 +91,21 @@ impl NodeTls {
     pub(crate) fn link(&self) -> Arc<dyn NodeLink> {
         let Some(link) = self.credentials.clone().map(ProvinceLink::new) else { return sockets() };
         Arc::new(if self.is_for_callers { link.to_own_nodes_too() } else { link })
+    }
+
+    /// The revocation list in force.
+    pub(super) fn list(&self) -> Revoked {
+        let answer = self.credentials.as_ref().and_then(|credentials| credentials.answer());
+        answer.map(|answer| Revoked { number: answer.revoked.number, pem: answer.revoked.to_pem() }).unwrap_or_default()
+    }
+
+    /// Puts the directory's list in force, when it is the root's and newer.
+    pub(super) fn offer_list(&self, list: &Revoked) {
+        if list.number > self.list().number
+            && self.credentials.as_ref().is_some_and(|known| known.offer_list(&list.pem))
+        {
+            self.renew();
+        }
     }
 
     /// Has the files read and a new certificate issued now.

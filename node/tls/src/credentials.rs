@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use mpss_runtime::{Clock, NodeName};
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -19,7 +19,7 @@ use crate::callers_door::{ByName, ServerCertificate, certified};
 use crate::certificate::domain_of;
 use crate::folder::Folder;
 use crate::verifier::NodeVerifier;
-use crate::{Answer, Certificate, DAY, ProvinceKey, TlsError};
+use crate::{Answer, Certificate, DAY, ProvinceKey, RevocationList, TlsError};
 
 /// Age at which a node renews its certificate, in seconds; ten days are left then.
 const RENEWED_AFTER: i64 = 20 * DAY;
@@ -30,6 +30,8 @@ pub struct Credentials {
     pub(crate) clock: Arc<dyn Clock>,
     folder: Folder,
     server: ServerCertificate,
+    /// A list that came with the directory.
+    offered: ArcSwapOption<RevocationList>,
     pub(crate) current: ArcSwap<Generation>,
     /// Rises with each refresh.
     pub(crate) refreshes: AtomicU64,
@@ -68,6 +70,7 @@ impl Credentials {
             folder,
             server,
             current,
+            offered: ArcSwapOption::empty(),
             refreshes: AtomicU64::new(0),
             refreshed: Arc::default(),
         }))
@@ -82,7 +85,10 @@ impl Credentials {
         let old = self.current.load_full();
         // A negative age: the clock was ahead, and has been set right.
         let is_due = renew || !(0..RENEWED_AFTER).contains(&(seconds(&*self.clock) - old.issued));
-        let put_in_force = |(key, answer): (Arc<ProvinceKey>, Option<Answer>)| {
+        let put_in_force = |(key, mut answer): (Arc<ProvinceKey>, Option<Answer>)| {
+            if let Some((answer, list)) = answer.as_mut().zip(self.offered.load_full()) {
+                answer.keep_newer(&list);
+            }
             let renews = is_due || answer != old.answer || key.fingerprint() != old.key.fingerprint();
             if renews {
                 self.current.store(Arc::new(Generation::new(self.name, key, answer, &self.clock, &self.server)?));
@@ -109,6 +115,14 @@ impl Credentials {
             (_, None) => {}
         }
         Ok((Arc::new(key), answer))
+    }
+
+    /// Keeps a revocation list for the next refresh; false unless the root has signed it and it is newer than the one in force.
+    pub fn offer_list(&self, pem: &str) -> bool {
+        let newer = |answer: Answer| {
+            RevocationList::from_pem(pem, &answer.root).ok().filter(|list| list.number > answer.revoked.number)
+        };
+        self.answer().and_then(newer).map(|list| self.offered.store(Some(Arc::new(list)))).is_some()
     }
 
     /// The node's certificate in force.

@@ -134,8 +134,12 @@ impl ClusterBody {
     /// The group as this node's replica sees it.
     pub(crate) fn new(api: &ApiState) -> Self {
         let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
-        let provinces = api.context.settings.other_provinces().into_iter().map(|(province, settings)| {
-            ConnectedProvince { province: Shown(province), http_urls: settings.public_urls.clone() }
+        let provinces = api.context.peer_urls().into_keys().map(|province| {
+            let settings = api.context.settings.provinces.get(&province.to_string());
+            ConnectedProvince {
+                province: Shown(province),
+                http_urls: settings.map(|known| known.public_urls.clone()).unwrap_or_default(),
+            }
         });
         let status = &replica.watch().borrow().clone();
         let (versions, contact) = (replica.versions(), replica.contact());

@@ -92,7 +92,7 @@ mod webhooks;
 #[cfg(test)]
 mod tests;
 
-pub use access::Door;
+pub use access::{Door, with_browser_headers};
 pub use api_state::{HttpOptions, MetricsText};
 pub use in_process_client::{ApiProblem, InProcessClient, encoded};
 pub use leader::TO_LEADER;

@@ -61,6 +61,7 @@ use crate::pacer::Pacer;
 use crate::route_metrics::RouteMetrics;
 use crate::whole_body::{BodyBounds, whole_body};
 
+pub mod directory;
 pub mod forwarded;
 mod witness;
 
@@ -99,6 +100,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (CODES, Method::POST),
         (SEAL_KEY, Method::GET),
         (checkpoints::PATH, Method::POST),
+        (directory::PATH, Method::POST),
+        (directory::PROBE_PATH, Method::POST),
     ];
     let in_flight = InFlight::new(door.requests_in_flight_max);
     let guard = Guard(Arc::new(GuardParts {
@@ -121,6 +124,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(CODES, post(whose))
         .route(SEAL_KEY, get(seal_key))
         .route(checkpoints::PATH, post(witness::cosign))
+        .route(directory::PATH, post(directory::announce))
+        .route(directory::PROBE_PATH, post(directory::probe))
         .fallback(|| async { Problem::edge(EdgeCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::edge(EdgeCode::MethodNotAllowed) })
         .layer(guard)

@@ -219,7 +219,7 @@ impl Serving {
     }
 
     fn is_connected(&self, home: ProvinceId) -> bool {
-        self.context.settings.provinces.contains_key(&home.to_string())
+        self.context.is_connected(home)
     }
 
     /// Finds the buyer's home province by this replica's number plan.

@@ -61,10 +61,10 @@ impl Actor for Checkpointer {
         let (report, seams) = (Report::new(myself, ()), context.seams.clone());
         let work = async move {
             let _report = report;
-            let witnesses = witnesses_of(context.province, context.settings.other_provinces().into_keys().collect());
             let lacking = Lacking(metrics::gauge!("mpss_audit_not_witnessed"));
             loop {
                 context.seams.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
+                let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
                 lacking.0.set(checkpoint(&context, &term, &key, &witnesses).await as f64);
             }
         };

@@ -10,7 +10,9 @@
 use std::net::IpAddr;
 
 use axum::extract::{MatchedPath, Request, State};
-use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, WWW_AUTHENTICATE};
+use axum::http::header::{
+    AUTHORIZATION, CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, WWW_AUTHENTICATE, X_FRAME_OPTIONS, X_XSS_PROTECTION,
+};
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
@@ -92,7 +94,15 @@ pub(super) async fn admit(
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    response.headers_mut().insert(STRICT_TRANSPORT_SECURITY, HeaderValue::from_static("max-age=31536000"));
+    with_browser_headers(response).await
+}
+
+/// Tells browsers to keep to TLS, to show no answer in a frame, and to leave off the XSS filter that old ones have.
+pub async fn with_browser_headers(mut response: Response) -> Response {
+    let headers = [(STRICT_TRANSPORT_SECURITY, "max-age=31536000"), (X_FRAME_OPTIONS, "DENY"), (X_XSS_PROTECTION, "0")];
+    for (name, value) in headers {
+        response.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
     response
 }
 
