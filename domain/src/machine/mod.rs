@@ -66,8 +66,7 @@ fn answer(state: &mut State, command: &Command) -> Reply {
     let Some(request) = command.request else {
         return Reply { outcome: execute(state, &command.verb), index: state.index, replayed: false };
     };
-    let asked = if let Verb::AskAct(ask) = &command.verb { &ask.verb } else { &command.verb };
-    let order = match *asked {
+    let order = match command.verb {
         Verb::ReverseOrder(ReverseOrder { order, .. })
         | Verb::RefundOrder(RefundOrder { order, .. })
         | Verb::RevealCards(RevealCards { order, .. }) => Some(order),

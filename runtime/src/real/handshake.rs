@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -62,7 +61,7 @@ impl Handshake for Clear {
 pub struct Greeter {
     listener: TcpListener,
     handshake: Arc<dyn Handshake>,
-    pending: JoinSet<Option<(Greeted, SocketAddr)>>,
+    pending: JoinSet<Option<Greeted>>,
     oldest_first: VecDeque<AbortHandle>,
 }
 
@@ -78,14 +77,6 @@ impl Greeter {
     /// # Errors
     /// Those of the listener; a failed handshake is none.
     pub async fn accept(&mut self) -> io::Result<Greeted> {
-        Ok(self.accept_from().await?.0)
-    }
-
-    /// The same, with the address of the other end.
-    ///
-    /// # Errors
-    /// As of [`Self::accept`].
-    pub async fn accept_from(&mut self) -> io::Result<(Greeted, SocketAddr)> {
         loop {
             tokio::select! {
                 biased;
@@ -94,12 +85,12 @@ impl Greeter {
                         return Ok(greeted);
                     }
                 }
-                accepted = self.listener.accept() => self.begin(accepted?),
+                accepted = self.listener.accept() => self.begin(accepted?.0),
             }
         }
     }
 
-    fn begin(&mut self, (socket, address): (TcpStream, SocketAddr)) {
+    fn begin(&mut self, socket: TcpStream) {
         let handshake = self.handshake.clone();
         let bounds = handshake.bounds();
         self.oldest_first.retain(|task| !task.is_finished());
@@ -111,7 +102,7 @@ impl Greeter {
         self.oldest_first.push_back(self.pending.spawn(async move {
             // Small writes wait up to 40 ms for company otherwise.
             socket.set_nodelay(true).ok()?;
-            tokio::time::timeout(bounds.deadline, handshake.accept(socket)).await.ok()?.ok().zip(Some(address))
+            tokio::time::timeout(bounds.deadline, handshake.accept(socket)).await.ok()?.ok()
         }));
     }
 }

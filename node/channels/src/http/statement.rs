@@ -229,8 +229,6 @@ fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
         | JournalBody::TopUpFrom { .. }
         | JournalBody::CallSettles { .. }
         | JournalBody::PaidOutBy { .. }
-        | JournalBody::Ordered { .. }
-        | JournalBody::Audited { .. }
-        | JournalBody::Checkpointed { .. } => false,
+        | JournalBody::Ordered { .. } => false,
     }
 }
