@@ -16,6 +16,9 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "listen.public", kind: Kind::SocketAddress },
     Key { path: "listen.peer", kind: Kind::SocketAddress },
     Key { path: "listen.raft", kind: Kind::SocketAddress },
+    Key { path: "listen.sp", kind: Kind::SocketAddress },
+    Key { path: "listen.operator", kind: Kind::SocketAddress },
+    Key { path: "listen.metrics", kind: Kind::SocketAddress },
     Key { path: "founders.*.raft_address", kind: Kind::HostPort },
     Key { path: "founders.*.public_url", kind: Kind::BaseUrl },
     Key { path: "provinces.*.public_urls", kind: Kind::BaseUrls },
@@ -44,6 +47,12 @@ pub struct ListenSettings {
     pub peer: SocketAddr,
     /// The province's own replicas.
     pub raft: SocketAddr,
+    /// SPs and other partners.
+    pub sp: SocketAddr,
+    /// Staff and their scripts.
+    pub operator: SocketAddr,
+    /// Monitoring.
+    pub metrics: SocketAddr,
 }
 
 /// Addresses of a replica inside its own group.
@@ -61,6 +70,7 @@ pub struct MemberSettings {
 #[serde(deny_unknown_fields)]
 pub struct ProvinceSettings {
     /// Base URLs of the public API, one for each node.
+    #[serde(default)]
     pub public_urls: Vec<String>,
     /// Base URLs of the inter-province API, one for each node.
     pub peer_urls: Vec<String>,

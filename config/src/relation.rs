@@ -15,6 +15,8 @@ pub(crate) fn check(checked: &mut Checked) {
     founders(checked);
     peppers(checked);
     crate::tls::check(checked);
+    crate::access::check(checked);
+    crate::nation::check(checked);
     crate::rails::check(checked);
     crate::recharge::check(checked);
     crate::upp::check(checked);

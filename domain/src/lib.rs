@@ -18,7 +18,9 @@
 #![deny(clippy::float_arithmetic, clippy::disallowed_methods, clippy::disallowed_types)]
 
 pub mod accounts;
+pub mod audit;
 pub mod base;
+pub mod directory;
 #[cfg(test)]
 mod frozen;
 pub mod fulfilment;
@@ -30,15 +32,16 @@ pub mod products;
 pub mod rails;
 pub mod sms;
 pub mod sps;
+pub mod staff;
 pub mod state;
 
 pub use accounts::password::{PasswordVerdict, PasswordVerifier};
 pub use accounts::transfer::{Transfer, TransferStatus};
 pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscriber};
 pub use base::ids::{
-    AccountId, AwardId, BindingId, BindingRequestId, CallId, CustomerCode, EffectId, GoodsReference, Msisdn, OrderId,
-    PaymentId, ProductId, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, SpApplicationId, SpId, TopUpId,
-    TransferId, UppNumber, half_width, without_grouping,
+    AccountId, ActId, AwardId, BindingId, BindingRequestId, CallId, CustomerCode, EffectId, GoodsReference, Msisdn,
+    OrderId, PaymentId, ProductId, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, SpApplicationId, SpId,
+    TopUpId, TransferId, UppNumber, half_width, without_grouping,
 };
 pub use base::money::Money;
 pub use base::refusal::{HiddenBecause, Refusal};

@@ -24,35 +24,44 @@ use mpss_routing::PlanFileError;
 use mpss_runtime::Seams;
 use tokio::sync::watch;
 
+mod directory;
 mod doors;
 mod gauges;
+mod listeners;
 mod parts;
 mod plan;
 mod tls;
 
 pub use doors::Services;
+pub use listeners::Listeners;
 pub use tls::NodeTls;
 
 /// Time that a stopping leader waits for its successor.
 const HANDOVER_DEADLINE: Duration = Duration::from_secs(2);
 
-/// The doors of a node, bound already, so that a port chosen by the machine can be told to others
-/// before the node starts.
-#[derive(Debug)]
-pub struct Listeners {
-    /// Callers.
-    pub public: std::net::TcpListener,
-    /// Other provinces.
-    pub peer: std::net::TcpListener,
-    /// Pages for people, when the settings have them.
-    pub portal: Option<std::net::TcpListener>,
-    /// Credentials for other provinces; the same as in the transport of the seams.
-    pub tls: NodeTls,
-}
-
 /// Why a node can not start.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
+    /// The settings lack something for the proof that callers are to give.
+    #[error(
+        "door.callers = \"{mode}\" needs {needs}; \"trusted\" serves as older programs did (docs/ACCESS.md, Moving over)"
+    )]
+    Callers {
+        /// The value of `door.callers`.
+        mode: &'static str,
+        /// The missing part.
+        needs: &'static str,
+    },
+    /// An address cannot be listened at.
+    #[error("setting {setting} = {address}")]
+    Listen {
+        /// Its key.
+        setting: String,
+        /// Its value.
+        address: std::net::SocketAddr,
+        /// The cause.
+        source: std::io::Error,
+    },
     /// The number plan file can not be used.
     #[error("setting number_plan.file: {0}")]
     Plan(#[from] PlanFileError),
@@ -101,6 +110,7 @@ pub struct Node {
     doors: doors::Doors,
     actors: Tree,
     _gauges: Task,
+    _directory: Option<Task>,
     fatal: watch::Receiver<Option<String>>,
 }
 
@@ -111,8 +121,10 @@ impl Node {
     /// # Errors
     /// See [`NodeError`].
     pub async fn start(settings: Settings, seams: Seams, listeners: Listeners) -> Result<Self, NodeError> {
-        let outside = parts::outside(&settings, &seams, listeners.tls.link())?;
-        Self::start_with(settings, seams, listeners, outside).await
+        let (outside, peers) = parts::outside(&settings, &seams, listeners.tls.link())?;
+        let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
+        let node = Self::start_with(settings, seams, listeners, outside).await?;
+        Ok(Self { _directory: tls.map(|tls| directory::keep(&node.context, peers, tls)), ..node })
     }
 
     /// Starts a node with these links to the outside.
@@ -155,7 +167,7 @@ impl Node {
         let actors = Tree::start(&context, &outside, hook).await?;
         let services = Services::new(&context, home, serving);
         let gauges = gauges::keep(&context);
-        Ok((Self { context, doors: doors::Doors::none(), actors, _gauges: gauges, fatal }, services))
+        Ok((Self { context, doors: doors::Doors::none(), actors, _gauges: gauges, _directory: None, fatal }, services))
     }
 
     /// Dependencies of the node's parts.

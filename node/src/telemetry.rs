@@ -199,6 +199,7 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_tls_certificate_end_seconds", "Unix time at which the node's certificate or its CA ends; 0 for none"),
     ("mpss_tls_revocation_list", "Number of the root's revocation list in force; 0 for none"),
     ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the former ones stay in force"),
+    ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
     ("mpss_rows", "Rows of the state, by table"),
     ("mpss_state_version", "The state version in force: the rules the log is decided by"),
     ("mpss_state_version_newest", "The newest state version this node executes"),
@@ -213,6 +214,9 @@ const GAUGES: &[(&str, &str)] = &[
 
 /// HELP of the counters.
 const COUNTERS: &[(&str, &str)] = &[
+    ("mpss_audit_histories_refused_total", "Checkpoints of another province that contradict its earlier ones"),
+    ("mpss_callers_refused_total", "Requests of staff and channels that a door refused"),
+    ("mpss_person_recoveries_total", "Invitations that nodes have asked for"),
     ("mpss_http_requests_total", "Requests answered at the doors, by door, method, route and status"),
     ("mpss_purchases_total", "Purchases asked for here, by way (local, roaming, national) and result"),
     ("mpss_driver_steps_total", "Steps of the effect worker, by result"),

@@ -13,6 +13,7 @@ use mpss_runtime::{BoxFuture, Clock};
 
 use crate::answer::is_not_done;
 use crate::peer::{PeerCall, PeerDoor, PeerError, PeerReply, PeerTransport};
+use crate::wire::{FORWARDED_PATH, FORWARDED_REQUEST_HEADER};
 
 /// The largest answer that is read, in bytes. A request that is passed on can bring back a page of a
 /// statement or a catalogue.
@@ -124,13 +125,18 @@ impl HttpPeers {
         &self,
         province: ProvinceId,
         door: PeerDoor,
-        call: PeerCall,
+        mut call: PeerCall,
         deadline: Duration,
     ) -> Result<PeerReply, PeerError> {
         let deadline = self.clock.monotonic() + deadline;
         let provinces = self.provinces.load_full();
         let nodes = provinces.get(&province).ok_or(PeerError::NotConnected(province))?;
         let door = match door {
+            PeerDoor::Public if nodes.public.urls.is_empty() => {
+                call.headers.push((FORWARDED_REQUEST_HEADER.to_owned(), format!("{} {}", call.method, call.path)));
+                (call.method, call.path) = ("POST".to_owned(), FORWARDED_PATH.to_owned());
+                &nodes.peer
+            }
             PeerDoor::Public => &nodes.public,
             PeerDoor::Peer => &nodes.peer,
         };

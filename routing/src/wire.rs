@@ -30,6 +30,15 @@ pub use sealed::{SealKeyMessage, SealedPasswordMessage};
 /// Names the province that passed a caller's request on; a request with it is not passed on again.
 pub const FORWARDED_HEADER: &str = "mpss-forwarded";
 
+/// The route that takes a caller's request from another province, with its headers and body.
+pub const FORWARDED_PATH: &str = "/peer/v1/forwarded";
+
+/// Method and target of that request: `GET /v1/orders/O…`.
+pub const FORWARDED_REQUEST_HEADER: &str = "mpss-forwarded-request";
+
+/// The subscriber whom the forwarding province has proved to ask.
+pub const FORWARDED_FOR_HEADER: &str = "mpss-forwarded-for";
+
 /// How many milliseconds the asking side goes on waiting for the answer. Work that can not be
 /// finished in this time need not be begun.
 pub const DEADLINE_HEADER: &str = "mpss-deadline-ms";

@@ -206,7 +206,7 @@ async fn where_nobody_listens_nothing_was_sent() {
     let without = HttpPeers::new(BTreeMap::new());
     assert_eq!(ask(&without, DEADLINE).await, Err(PeerError::NotConnected(province())));
     let other_door = peers.call(province(), PeerDoor::Public, call(), DEADLINE).await;
-    assert_eq!(other_door, Err(PeerError::NotConnected(province())));
+    assert_eq!(other_door, Err(PeerError::Unreachable(province())), "without public URLs it goes to the peer door");
     let unspeakable = self::peers(&["http://[nonsense".into()]);
     assert_eq!(ask(&unspeakable, DEADLINE).await, Err(PeerError::Unreachable(province())));
 }

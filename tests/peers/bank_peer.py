@@ -174,6 +174,9 @@ public = "{addresses[number - 1]}"
 peer = "{addresses[2 + number]}"
 raft = "{addresses[5 + number]}"
 {founders}
+[door]
+callers = "loopback"
+
 [password.peppers]
 1 = "{"5a" * 32}"
 [outbox]

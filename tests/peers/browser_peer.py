@@ -53,6 +53,8 @@ class Browser:
         profile = os.path.join(folder, f"profile-{width}-{language}-{os.urandom(4).hex()}")
         for argument in ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", f"--user-data-dir={profile}"):
             options.add_argument(argument)
+        # The demo's root is in no browser's store.
+        options.accept_insecure_certs = True
         # Pages work without scripts, as they did on the phones of WAP.
         options.add_experimental_option("prefs", {"profile.managed_default_content_settings.javascript": 2})
         options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})

@@ -24,14 +24,12 @@ segment_bytes = 8388608
 heartbeat_ms = 500
 election_min_ms = 3000
 election_max_ms = 4000
-[door]
-subscriber_requests_per_second = 0
-request_deadline_ms = 60000
 [dispatch]
 try_deadline_ms = 20000
 payment_deadline_ms = 50000
 circuit_failures = 1000
 """
+DOOR = "[door]\nsubscriber_requests_per_second = 0\nrequest_deadline_ms = 60000\n"
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -116,13 +114,13 @@ class Nation:
             self.mpss(f"init {code} --province {code} --port {port}")
             self.nodes[code] = [Node(code, number + 1, port + 10 * number) for number in range(3)]
         addresses = "".join(
-            f"[provinces.{code}]\npublic_urls = {[node.url for node in nodes]}\n"
+            f"[provinces.{code}]\n"
             f"peer_urls = {['https://127.0.0.1:%d' % node.ports['peer'] for node in nodes]}\n"
             for code, nodes in self.nodes.items()
         )
         for node in self.all():
-            with open(node.config, "a") as file:
-                file.write(SETTINGS + addresses)
+            config = Path(node.config)
+            config.write_text(config.read_text().replace("[door]\n", DOOR) + SETTINGS + addresses)
 
     def all(self):
         return [node for nodes in self.nodes.values() for node in nodes]

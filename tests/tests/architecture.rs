@@ -58,7 +58,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-core",
         ],
     ),
-    ("mpss-portal", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-secrets", "mpss-core", "mpss-channels"]),
+    (
+        "mpss-portal",
+        &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-secrets", "mpss-gateways", "mpss-core", "mpss-channels"],
+    ),
     (
         "mpss-node",
         &[

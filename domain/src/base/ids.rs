@@ -370,6 +370,8 @@ macro_rules! given_names {
 }
 
 given_names! {
+    /// The name of a person, a token or a channel.
+    StaffName "a name has 1 to 32 visible ASCII characters";
     /// Batch id; issued by the SP.
     BatchId "a batch id has 1 to 32 printable ASCII characters without spaces";
     /// Bill number; issued by the SP.
@@ -432,6 +434,8 @@ issued_ids! {
     SpId 'S' "an SP id looks like S20260101120000000-44-00001";
     /// An application for the admission of an SP; issued by the province that took it.
     SpApplicationId 'L' "an SP application id looks like L20260101120000000-44-00001";
+    /// An act that needs a second person.
+    ActId 'M' "an act id looks like M20260101120000000-44-00001";
     /// A card that a bank binds to a number; issued by the number's home province.
     BindingId 'B' "a binding id looks like B20260101120000000-44-00001";
     /// A call to an external system; issued by the home province.

@@ -475,14 +475,50 @@ refusals! {
     /// The SP has more orders than it can deliver in time; nothing was debited.
     SpBusy = 10813 "sp_busy" retry "商户繁忙，请稍后再试"
         "The merchant has more orders than it can deliver in time. Try again shortly.";
+
+    /// The table of acts does not allow it.
+    NotPermitted = 11001 "not_permitted" never "无权执行此操作" "The caller has no role for this act.";
+    /// Maker and checker are one person, by whatever credential.
+    DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作" "The maker of an act cannot approve it.";
+    /// Never asked, or more than a week ago.
+    ActNotFound = 11003 "act_not_found" missing "复核事项不存在" "There is no such act.";
+    /// It was approved or rejected before.
+    ActDecided = 11004 "act_decided" never "该事项已复核" "The act has been decided.";
+    /// Not decided within a day.
+    ActLapsed = 11005 "act_lapsed" never "该事项已过期，请重新发起" "The act has lapsed; ask for it again.";
+    /// The maker was suspended or lost the role.
+    MakerLostRight = 11006 "maker_lost_right" never "发起人已无此权限" "The maker no longer has the right to this act.";
+    /// It concerns the caller.
+    OwnAffair = 11007 "own_affair" never "涉及本人的事项须回避" "Staff cannot act on their own number or their own rights.";
+    /// No person of this province has the name.
+    PersonNotFound = 11008 "person_not_found" missing "人员不存在" "There is no such person.";
+    /// Never made, or ended.
+    TokenNotFound = 11009 "token_not_found" missing "令牌不存在" "There is no such token or channel.";
+    /// A person or token has it.
+    NameTaken = 11010 "name_taken" never "名称已被使用" "The name is taken.";
+    /// Against the separation of duties.
+    RolesConflict = 11011 "roles_conflict" never "角色组合不符合职责分离要求" "These roles cannot be held together or here; sp_id goes with the role sp alone.";
+    /// Not the open invitation of this person.
+    InvitationUnknown = 11012 "invitation_unknown" never "邀请链接无效或已过期" "The invitation is wrong, used or expired.";
+    /// The audit log has the cause.
+    SignInRefused = 11013 "sign_in_refused" never "用户名、密码或动态码错误；连续错误5次将锁定15分钟" "Wrong name, password or code. Five wrong attempts lock a name for 15 minutes.";
+    /// The first half of a recovery.
+    SecondNodeNeeded = 11014 "second_node_needed" never "请在10分钟内于另一节点再次执行" "Noted. Ask for the same on another node within ten minutes.";
+    /// 200 acts wait, or there are 32 tokens.
+    TooManyOfOnePerson = 11015 "too_many_of_one_person" retry "本人的待复核事项或令牌过多" "This person has too many waiting acts or tokens.";
+    /// Counted by business day.
+    AgentCeilingExceeded = 11016 "agent_ceiling_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily ceiling for cash would be exceeded.";
+    /// A witness knows another tree of this province.
+    AnotherHistory = 11017 "another_history" never "审计日志与已见证的记录不一致" "The audit log does not extend the one witnessed here.";
 }
 
 /// State versions that brought refusals, each with the number of its first. Numbers ascend by age, as places do.
-const FIRST_OF: [(u16, StateVersion); 4] = [
+const FIRST_OF: [(u16, StateVersion); 5] = [
     (Refusal::NotYet.number(), StateVersion::OUTSIDE_RAILS),
     (Refusal::SpKeyUnusable.number(), StateVersion::DOORS),
     (Refusal::BalanceNotCash.number(), StateVersion::SAFEGUARDS),
     (Refusal::FrozenByOffice.number(), StateVersion::TIGHT_BOUNDS),
+    (Refusal::NotPermitted.number(), StateVersion::STAFF),
 ];
 
 impl Refusal {

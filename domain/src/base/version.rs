@@ -43,6 +43,7 @@
 //! | 6 | what the bank or customer service has frozen is unfrozen by them alone | `accounts/office_freeze.rs` |
 //! | 6 | an SP is sold no more than it can deliver in time | `sps/delivery_line.rs` |
 //! | 6 | after a prize, bets on a lottery without draws stand like those on a draw that has closed | `fulfilment/lottery/draws.rs` |
+//! | 7 | people, tokens, acts with a second person, the audit log, the directory | `staff/`, `audit/`, `directory/`, `state/rows_v7.rs` |
 
 use std::fmt;
 
@@ -73,7 +74,7 @@ impl StateVersion {
     /// The oldest rules this program still decides by.
     pub const OLDEST: Self = Self::FIRST;
     /// The newest rules this program decides by.
-    pub const NEWEST: Self = TIGHT_BOUNDS;
+    pub const NEWEST: Self = Self::STAFF;
     /// The version that brought accounts outside, cards, tickets, bills and awards.
     pub const OUTSIDE_RAILS: Self = OUTSIDE_RAILS;
     /// The version that brought the rows of `state/rows_v4.rs`.
@@ -84,6 +85,9 @@ impl StateVersion {
 
     /// The version that brought the rows of `state/rows_v6.rs` and closed the ways round the bounds of the versions before.
     pub const TIGHT_BOUNDS: Self = TIGHT_BOUNDS;
+
+    /// The version that brought the rows of `state/rows_v7.rs`.
+    pub const STAFF: Self = Self(7);
 
     /// True when this version has accounts whose money is outside, and rows of them.
     #[must_use]

@@ -23,8 +23,11 @@ pub use crate::accounts::password_check::CheckPassword;
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
 pub use crate::accounts::transfer_money::{CreditTransfer, RecordTransferCredit, TransferOrder};
+pub use crate::audit::NoteActs;
+pub use crate::audit::witness::{Checkpoint, WitnessTree};
 use crate::base::refusal::Refusal;
 use crate::base::version::StateVersion;
+pub use crate::directory::DirectoryChange;
 pub use crate::fulfilment::bills::{BillPolicy, PayBill, PayForBill};
 pub use crate::fulfilment::lottery::awards::AwardPolicy;
 pub use crate::fulfilment::lottery::awards::ask::{AskAward, DecideAward, FundPool, RecordAward};
@@ -76,9 +79,13 @@ pub use crate::sps::admission::documents::RenewDocument;
 pub use crate::sps::admit::{AdmitSp, SetSpSuspended};
 pub use crate::sps::keys::SetSpKey;
 pub use crate::sps::keys::set::EndSpKey;
+pub use crate::staff::approval::{AskAct, DecideAct, PermitGroupChange};
+pub use crate::staff::people::{ChangePerson, RecoverPerson};
+pub use crate::staff::sign_in::{Enrol, SignIn};
+pub use crate::staff::tokens::{EndToken, MakeToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::{accounts, fulfilment, machine, number_plan, orders, products, rails, sms, sps};
+use crate::{accounts, audit, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps, staff};
 
 /// The result of a rule: some can not refuse.
 trait Decided {
@@ -235,6 +242,19 @@ commands! {
     96 since 5 RecordSettledCalls(RecordCalls) => rails::engine::record_calls;
     97 since 5 HearOrder(HearOrder) => sms::inbound::hear_order;
     98 since 6 UnfreezeByOffice(UnfreezeByOffice) => accounts::office_freeze::unfreeze_by_office;
+    99 since 7 AskAct(Box<AskAct>) => staff::approval::ask_act;
+    100 since 7 DecideAct(Box<DecideAct>) => staff::approval::decide_act;
+    101 since 7 PermitGroupChange(PermitGroupChange) => staff::approval::permit;
+    102 since 7 ChangePerson(Box<ChangePerson>) => staff::people::change_person;
+    103 since 7 RecoverPerson(Box<RecoverPerson>) => staff::people::recover_person;
+    104 since 7 Enrol(Box<Enrol>) => staff::sign_in::enrol;
+    105 since 7 SignIn(Box<SignIn>) => staff::sign_in::sign_in;
+    106 since 7 MakeToken(Box<MakeToken>) => staff::tokens::make_token;
+    107 since 7 EndToken(EndToken) => staff::tokens::end_token;
+    108 since 7 NoteActs(NoteActs) => audit::note_acts;
+    109 since 7 RecordCheckpoint(Checkpoint) => audit::witness::record_checkpoint;
+    110 since 7 WitnessTree(Box<WitnessTree>) => audit::witness::witness_tree;
+    111 since 7 ChangeDirectory(Box<DirectoryChange>) => directory::change_directory;
 }
 
 impl Verb {

@@ -66,7 +66,8 @@ fn answer(state: &mut State, command: &Command) -> Reply {
     let Some(request) = command.request else {
         return Reply { outcome: execute(state, &command.verb), index: state.index, replayed: false };
     };
-    let order = match command.verb {
+    let asked = if let Verb::AskAct(ask) = &command.verb { &ask.verb } else { &command.verb };
+    let order = match *asked {
         Verb::ReverseOrder(ReverseOrder { order, .. })
         | Verb::RefundOrder(RefundOrder { order, .. })
         | Verb::RevealCards(RevealCards { order, .. }) => Some(order),

@@ -9,6 +9,9 @@ impl Verb {
     /// The state version from which on every replica can read the verb and what it carries.
     #[must_use]
     pub fn readable_since(&self) -> StateVersion {
+        if let Self::AskAct(ask) = self {
+            return self.since().max(ask.verb.readable_since());
+        }
         let is_newer = matches!(
             self,
             Self::HearOrder(HearOrder { order: SmsOrder::Idempotent, .. })

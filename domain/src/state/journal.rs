@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Tier;
+use crate::audit;
 use crate::base::ids::{
     AccountId, AwardId, CallId, IssuedId, Msisdn, OrderId, ProductId, ProvinceId, RecordPosition, RefundId, SpId,
     TopUpId, TransferId,
@@ -104,6 +105,20 @@ pub enum JournalBody {
         /// The reason they gave; may be empty.
         reason: String,
     },
+    /// A line of the audit log.
+    Audited {
+        /// Its number, from 1 on.
+        number: u64,
+        /// Canonical JSON, as it is hashed.
+        line: String,
+    },
+    /// A signed head of the audit log.
+    Checkpointed {
+        /// Its number, from 1 on.
+        number: u64,
+        /// Note and keys.
+        checkpoint: Box<audit::witness::Checkpoint>,
+    },
 }
 
 /// A change that somebody orders by name or with a reason.
@@ -139,6 +154,8 @@ impl JournalBody {
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {
             Self::SpTold { sp, number, .. } => Some((sp.bits(), *number)),
+            Self::Audited { number, .. } => Some((audit::LINES, *number)),
+            Self::Checkpointed { number, .. } => Some((audit::CHECKPOINTS, *number)),
             _ => None,
         }
     }

@@ -13,6 +13,7 @@ mod rows_v3;
 mod rows_v4;
 mod rows_v5;
 mod rows_v6;
+mod rows_v7;
 pub(crate) mod timer;
 
 use std::sync::Arc;
@@ -51,6 +52,7 @@ use crate::state::rows_v3::RowsV3;
 use crate::state::rows_v4::RowsV4;
 use crate::state::rows_v5::RowsV5;
 use crate::state::rows_v6::RowsV6;
+use crate::state::rows_v7::RowsV7;
 use crate::state::timer::Timers;
 
 /// Everything the replicas of one province agree on. Cloning it is cheap: big tables are
@@ -97,6 +99,9 @@ pub struct State {
     /// Rows of state version 6, written apart.
     #[serde(skip)]
     pub(crate) bounds: RowsV6,
+    /// Rows of state version 7, written apart.
+    #[serde(skip)]
+    pub(crate) access: RowsV7,
     #[serde(skip)]
     pub(crate) entry: Entry,
     #[cfg(feature = "mutants")]
@@ -110,6 +115,7 @@ rows::later_rows! {
     4 doors RowsV4;
     5 safeguards RowsV5;
     6 bounds RowsV6;
+    7 access RowsV7;
 }
 
 /// Rows alone say nothing of their version.
@@ -166,6 +172,7 @@ impl State {
             doors: RowsV4::default(),
             safeguards: RowsV5::default(),
             bounds: RowsV6::default(),
+            access: RowsV7::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::planted(),

@@ -105,6 +105,8 @@ pub enum Outcome {
     SpApplication(SpApplicationId),
     /// Texts of an SP were accepted.
     TextsTaken(Box<crate::sms::TextsTaken>),
+    /// The command waits for a second person; nothing has moved.
+    ActWaits(crate::ActId),
 }
 
 /// An account as it was when a command had changed it.

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AccountId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, ReversalId};
+use crate::base::ids::{AccountId, ActId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, ReversalId};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::fulfilment::pin_cards::card::CardSerial;
@@ -41,6 +41,8 @@ pub(crate) enum TimerKind {
     ReservationLapses(OrderId),
     /// The bets of a cancelled draw get their money back, some at a time.
     DrawCancelled(ReversalId),
+    /// An act has waited long enough, or its row has been kept long enough.
+    ActLapses(ActId),
 }
 
 /// All timers, by the time they are due.

@@ -19,6 +19,7 @@ mod races;
 mod recharge;
 mod reference_model;
 mod replay;
+mod staff;
 mod text_fates;
 mod texts;
 mod tickets;

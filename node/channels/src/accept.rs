@@ -32,6 +32,10 @@ pub struct OtherEnd {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct From(pub IpAddr);
 
+/// With each request at a door that speaks TLS alone: its URLs begin with `https`.
+#[derive(Debug, Clone, Copy)]
+pub struct OverTls;
+
 impl Accept for TcpListener {
     type Stream = TcpStream;
 
@@ -49,7 +53,7 @@ impl Accept for Greeter {
     type Stream = Box<dyn Stream>;
 
     async fn accept(&mut self) -> io::Result<(Self::Stream, OtherEnd)> {
-        let (stream, node) = Self::accept(self).await?;
-        Ok((stream, OtherEnd { address: None, node }))
+        let ((stream, node), address) = self.accept_from().await?;
+        Ok((stream, OtherEnd { address: Some(From(address.ip())), node }))
     }
 }

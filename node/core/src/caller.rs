@@ -3,7 +3,9 @@
 
 use std::fmt;
 
-use mpss_domain::{Msisdn, ProvinceId, Request as RequestId, SpId};
+use mpss_domain::command::AskAct;
+use mpss_domain::staff::Rights;
+use mpss_domain::{Command, Msisdn, ProvinceId, Request as RequestId, SpId, Verb};
 
 /// Identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,8 +28,12 @@ pub enum Who {
     VoiceGateway(String),
     /// Another province; `None` when it calls in the clear.
     Province(Option<ProvinceId>),
-    /// Somebody of the staff or of a merchant, by name.
+    /// Somebody of `[portal_people]`, where callers are not proved.
     Person(String),
+    /// A person, script or channel that is a row of the state, and the reason they give; it may be empty.
+    Staff(Box<Rights>, String),
+    /// A node of this province, by its number.
+    Replica(u64),
 }
 
 /// Evidence for the identity of a caller.
@@ -39,6 +45,8 @@ pub enum Proof {
     Certificate,
     /// A session that began with a password or a code.
     Session,
+    /// A bearer token.
+    Token,
     /// A signature with a key of its own (RFC 9421).
     Signature,
     /// A message authentication code with the key agreed with it.
@@ -66,6 +74,12 @@ impl Caller {
     #[must_use]
     pub const fn new(who: Who, proof: Proof) -> Self {
         Self { who, proof }
+    }
+
+    /// The rights of a person, script or channel.
+    #[must_use]
+    pub fn rights(&self) -> Option<&Rights> {
+        if let Who::Staff(rights, _) = &self.who { Some(rights) } else { None }
     }
 
     /// Names the caller in the span of its request, so that a log says who had something done.
@@ -97,6 +111,24 @@ impl CallerRequest {
     pub const fn without_id(caller: Caller) -> Self {
         Self { caller, id: None }
     }
+
+    /// The command for `verb`. Everything that staff ask for, and the cash of agents, becomes an act: the state machine
+    /// checks the right, waits for the second person and writes the audit line.
+    #[must_use]
+    pub fn command(&self, verb: Verb) -> Command {
+        let Who::Staff(rights, reason) = &self.caller.who else { return Command { request: self.id, verb } };
+        let (is_act, request) = match rights.channel {
+            Some(_) => (matches!(verb, Verb::TopUpCash(_)), self.id),
+            None => {
+                // Request ids of their own, so that nobody is given somebody else's first answer.
+                let name = mpss_secrets::staff_keys::digest(&rights.to_string());
+                let space = u128::from_be_bytes(std::array::from_fn(|place| name[place]));
+                (!matches!(verb, Verb::DecideAct(_)), self.id.map(|id| RequestId { key: id.key ^ space, ..id }))
+            }
+        };
+        let as_act = |verb| Verb::AskAct(Box::new(AskAct { by: rights.actor, reason: reason.clone(), verb }));
+        Command { request, verb: if is_act { as_act(verb) } else { verb } }
+    }
 }
 
 impl fmt::Display for Caller {
@@ -113,12 +145,15 @@ impl fmt::Display for Caller {
             Who::VoiceGateway(name) => write!(f, "voice gateway {name}"),
             Who::Province(Some(province)) => write!(f, "province {province}"),
             Who::Province(None) => f.write_str("another province"),
+            Who::Staff(rights, _) => write!(f, "{rights}"),
+            Who::Replica(number) => write!(f, "node {number}"),
             Who::Person(name) => write!(f, "{name}"),
         }?;
         f.write_str(match self.proof {
             Proof::Nothing => "",
             Proof::Certificate => ", by certificate",
             Proof::Session => ", by session",
+            Proof::Token => ", by token",
             Proof::Signature => ", by signature",
             Proof::SharedKey => ", by shared key",
             Proof::Digest => ", by digest",

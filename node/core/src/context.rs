@@ -1,11 +1,12 @@
 //! What every part of a node depends on, put together from its settings. Settings are checked when they are loaded.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_config::Settings;
-use mpss_domain::{Command, ProvinceId, Refusal, Reply, StateVersion, Verb};
+use mpss_domain::{ProvinceId, Refusal, Reply, StateVersion, Verb};
 use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_routing::http::NodeLink;
@@ -81,14 +82,43 @@ pub struct Context {
 }
 
 impl Context {
+    /// True when the settings or the directory say where `province` is.
+    #[must_use]
+    pub fn is_connected(&self, province: ProvinceId) -> bool {
+        self.settings.provinces.contains_key(&province.to_string())
+            || self.settings.nation.has_directory()
+                && self.replica.read(|state| state.directory().provinces.contains_key(&province))
+    }
+
+    /// Peer doors of all other provinces: those of the directory, then those that the settings have besides.
+    #[must_use]
+    pub fn peer_urls(&self) -> BTreeMap<ProvinceId, Vec<String>> {
+        let directory = self.replica.read(|state| state.directory().clone());
+        let listed = directory
+            .provinces
+            .iter()
+            .filter(|(other, _)| **other != self.province && self.settings.nation.has_directory());
+        let mut all: BTreeMap<_, Vec<_>> =
+            listed.map(|(other, nodes)| (*other, nodes.values().cloned().collect())).collect();
+        for (other, settings) in self.settings.other_provinces() {
+            let urls = all.entry(other).or_default();
+            for url in &settings.peer_urls {
+                if !urls.contains(url) {
+                    urls.push(url.clone());
+                }
+            }
+        }
+        all
+    }
+
     /// Brings a change that a caller asks for into the log. What a node does of its own accord goes to the replica as
-    /// [`Command::internal`].
+    /// [`mpss_domain::Command::internal`].
     ///
     /// # Errors
     /// See [`RequestError`]; a refusal is part of the reply.
     pub async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, verb = verb.name(), "a caller's change is proposed");
-        Ok(self.replica.propose(Command { request: request.id, verb }).await?)
+        Ok(self.replica.propose(request.command(verb)).await?)
     }
 
     /// Whether every replica can read what came with a state version, for whoever has work to do before it proposes.

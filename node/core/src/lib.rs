@@ -25,6 +25,8 @@ pub mod request_error;
 pub mod seams;
 pub mod serving;
 pub mod sms;
+pub mod staff;
+pub mod streams;
 pub mod supervision;
 pub mod wait_for_state;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mpss_cluster::{ProposeError, ReadError};
-use mpss_domain::{OrderId, Outcome, ProvinceId, Refusal, Reply};
+use mpss_domain::{ActId, OrderId, Outcome, ProvinceId, Refusal, Reply};
 use mpss_routing::PeerError;
 use mpss_secrets::password::PepperMissing;
 
@@ -32,6 +32,16 @@ pub enum RequestError {
         field: &'static str,
         /// Description of the error.
         what: String,
+    },
+    /// The command waits for a second person; nothing has moved.
+    #[error("act {act} waits for a second person")]
+    Waiting {
+        /// The row that holds it.
+        act: ActId,
+        /// Log index of that row.
+        index: u64,
+        /// True when this is the first answer to the same request again.
+        replayed: bool,
     },
     /// Too much to do; nothing happened.
     #[error("too busy")]
@@ -73,13 +83,14 @@ impl RequestError {
 /// What a reply came to, with refusals told from the rest.
 ///
 /// # Errors
-/// [`RequestError::Refused`] for a refusal and for an order that was declined.
+/// [`RequestError::Refused`] for a refusal and for an order that was declined; [`RequestError::Waiting`].
 pub fn accepted(reply: Reply) -> Result<Reply, RequestError> {
     match reply.outcome {
         Outcome::Refused(refusal) => Err(RequestError::Refused { refusal, order: None, replayed: reply.replayed }),
         Outcome::OrderDeclined(order, refusal) => {
             Err(RequestError::Refused { refusal, order: Some(order), replayed: reply.replayed })
         }
+        Outcome::ActWaits(act) => Err(RequestError::Waiting { act, index: reply.index, replayed: reply.replayed }),
         _ => Ok(reply),
     }
 }

@@ -14,6 +14,7 @@ pub mod ismp;
 mod json_peer;
 pub mod message_centre;
 pub mod notice_signing;
+pub mod oidc;
 pub mod parlay_x;
 pub mod rail;
 pub mod recharge;

@@ -14,25 +14,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::extract::Request;
+use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderValue, Method, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use mpss_channels::STYLE;
 use mpss_channels::guard::{Guard, GuardParts};
-use mpss_channels::http::{InProcessClient, Rates};
+use mpss_channels::http::{Door, InProcessClient, Rates, with_browser_headers};
 use mpss_channels::in_flight::InFlight;
 use mpss_channels::pacer::Pacer;
 use mpss_channels::route_metrics::RouteMetrics;
 use mpss_channels::whole_body::BodyBounds;
-use mpss_config::{PersonSettings, PortalSettings};
+use mpss_config::{Callers, PersonSettings, PortalSettings};
 use mpss_core::context::Context;
-use tokio::sync::Semaphore;
+use tower::ServiceExt;
 
 mod answer;
 mod form;
 mod lockout;
 mod merchant;
+mod operator;
 mod page;
 mod paging;
 mod people;
@@ -70,8 +72,7 @@ pub(crate) struct PortalParts {
     from: Lockout,
     /// Wrong passwords by name.
     names: Lockout,
-    /// Long passwords being compared.
-    hashing: Arc<Semaphore>,
+    site: Site,
 }
 
 impl std::ops::Deref for Portal {
@@ -103,19 +104,53 @@ const BOTH: &[Method] = &[Method::GET, Method::POST];
 /// Pages with their methods.
 type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
 
-/// Every page.
-fn pages() -> Pages {
-    let own: Pages = vec![("/portal.css", get(style), GET)];
-    [own, subscriber::pages(), people::pages(), reviewer::pages(), merchant::pages()].into_iter().flatten().collect()
+/// The pages of one listener.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Site {
+    /// Subscribers and the people of `[portal_people]`, where callers are not proved.
+    Everybody,
+    /// Subscribers alone.
+    Subscribers,
+    /// People of the state, at the operator's door.
+    Staff,
 }
 
-/// The portals of a node, and what counts their requests; nothing when the settings have no key for sessions.
+fn pages(site: Site) -> Pages {
+    let groups = match site {
+        Site::Everybody => vec![subscriber::pages(), people::pages(), reviewer::pages(), merchant::pages()],
+        Site::Subscribers => vec![subscriber::pages()],
+        Site::Staff => vec![operator::pages(), reviewer::pages(), merchant::pages()],
+    };
+    groups.into_iter().flatten().chain([("/portal.css", get(style), GET)]).collect()
+}
+
+/// The pages at `portal.listen`, and what counts their requests; nothing when the settings have no key for sessions.
 pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
+    match context.settings.door.callers {
+        Callers::Proved => router_of(Site::Subscribers, context, api.with_access_control()),
+        Callers::Trusted | Callers::Loopback => router_of(Site::Everybody, context, api),
+    }
+}
+
+/// The operator's door: its API, and the pages of staff when the settings have a key for sessions.
+pub fn operator_door(context: Context, api: &InProcessClient) -> Router {
+    let door = api.door(Door::Operator);
+    let Some((pages, _)) = router_of(Site::Staff, context, api.with_access_control()) else { return door };
+    Router::new().fallback(async move |request: Request| {
+        let is_page = match request.uri().path().split('/').nth(1) {
+            Some("") => !request.headers().contains_key(AUTHORIZATION),
+            first => matches!(first, Some("operator" | "desk" | "sp" | "people" | "portal.css")),
+        };
+        if is_page { pages } else { door }.oneshot(request).await
+    })
+}
+
+fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
     let (settings, door) = (&context.settings.portal, &context.settings.door);
     let seal = Seal::new(&settings.key_bytes()?);
     let body_deadline = Duration::from_millis(door.header_deadline_ms);
     let in_flight = InFlight::new(settings.requests_in_flight_max);
-    let all = pages();
+    let all = pages(site);
     let metrics = all.iter().flat_map(|(path, _, methods)| methods.iter().map(|method| (*path, method.clone())));
     let guard = Guard(Arc::new(GuardParts {
         clock: Arc::clone(&context.seams.clock),
@@ -134,7 +169,7 @@ pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFligh
         addresses: Rates::new(settings.address_requests_per_second, random),
         from: Lockout::new(settings.address_wrong_max, lock, random),
         names: Lockout::new(settings.wrong_max, lock, random),
-        hashing: Arc::new(Semaphore::new(settings.hashes_at_once_max)),
+        site,
         context,
     };
     let routed = all.into_iter().fold(Router::new(), |router, (path, page, _)| router.route(path, page));
@@ -144,6 +179,11 @@ pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFligh
         .layer(guard)
         .layer(axum::middleware::map_response(with_headers))
         .with_state(Portal(Arc::new(parts)));
+    let router = if site == Site::Everybody {
+        router
+    } else {
+        router.layer(axum::middleware::map_response(with_browser_headers))
+    };
     Some((router, in_flight))
 }
 

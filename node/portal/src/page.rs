@@ -9,6 +9,7 @@ use mpss_channels::http::ApiProblem;
 use mpss_domain::Refusal;
 use sha2::{Digest, Sha256};
 
+use super::Site;
 use super::table::Lang;
 use super::words::{Words, error, named};
 
@@ -32,6 +33,7 @@ pub(crate) struct Page {
     pub(crate) is_people: bool,
     pub(crate) is_reviewer: bool,
     pub(crate) is_sp: bool,
+    pub(crate) site: Site,
     /// Name of the signed-in user.
     pub(crate) who: Option<String>,
     pub(crate) form_token: String,
@@ -58,7 +60,7 @@ impl Page {
     /// The navigation of whoever looks at the page.
     pub(crate) fn ways(&self) -> Vec<Way> {
         let w = self.w;
-        let all = match (self.is_reviewer, self.is_sp, self.is_people, self.who.is_some()) {
+        let mut all = match (self.is_reviewer, self.is_sp, self.is_people, self.who.is_some()) {
             (true, ..) => vec![("/desk", w.desk), ("/desk/applications", w.applications), ("/desk/sps", w.sps)],
             (_, true, ..) => vec![
                 ("/sp", w.own_goods),
@@ -66,10 +68,14 @@ impl Page {
                 ("/sp/settlement", w.settlement),
                 ("/sp/keys", w.keys),
             ],
+            _ if self.site == Site::Staff => Vec::new(),
             (_, _, true, _) => vec![("/people/sign-in", w.sign_in), ("/", w.for_subscribers)],
             (.., true) => vec![("/", w.home), ("/orders", w.orders), ("/accounts", w.accounts)],
             _ => vec![("/", w.catalogue), ("/sign-in", w.sign_in), ("/open", w.open)],
         };
+        if self.site == Site::Staff && self.who.is_some() {
+            all.push((crate::operator::WAITING, w.waiting_acts));
+        }
         let leads = |path: &str| self.here == path || self.here.starts_with(&format!("{path}/"));
         let here = all.iter().map(|(path, _)| *path).filter(|path| leads(path)).max_by_key(|path| path.len());
         all.into_iter().map(|(path, name)| Way { path, name, is_here: here == Some(path) }).collect()

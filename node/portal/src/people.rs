@@ -5,8 +5,8 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
 use mpss_domain::SpId;
+use mpss_domain::staff::Role;
 use mpss_secrets::long_password;
-use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
 use super::page::{Page, Trouble};
@@ -22,28 +22,38 @@ struct Shown {
     name: String,
 }
 
-/// Password hash compared when no staff account exists: it never matches.
-const NOBODYS: &str =
-    "$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
-
 pub(crate) fn pages() -> Pages {
     vec![("/people/sign-in", get(show).post(judge), BOTH), ("/people/sign-out", post(end), POST)]
 }
 
 impl Visit {
+    pub(super) fn is_reviewer(&self) -> bool {
+        match &self.rights {
+            Some(rights) => rights.has_any(&[Role::Reviewer]),
+            None => self
+                .person_name()
+                .and_then(|name| self.portal.person(name))
+                .is_some_and(|person| person.role == "reviewer"),
+        }
+    }
+
+    pub(super) fn own_sp(&self) -> Option<SpId> {
+        match &self.rights {
+            Some(rights) => rights.sp,
+            None => self.portal.person(self.person_name()?)?.sp_id(),
+        }
+    }
+
     /// The reviewer who has signed in, by name; else the page that says so.
     pub(super) fn must_be_reviewer(&self) -> Result<String, Refused> {
         let name = self.person_name().ok_or_else(|| self.not_signed_in())?;
-        match self.portal.person(name).filter(|person| person.role == "reviewer") {
-            Some(_) => Ok(name.to_owned()),
-            None => Err(self.nowhere().into()),
-        }
+        if self.is_reviewer() { Ok(name.to_owned()) } else { Err(self.nowhere().into()) }
     }
 
     /// The person of an SP who has signed in, by name, and the SP; else the page that says so.
     pub(super) fn must_be_of_sp(&self) -> Result<(String, SpId), Refused> {
         let name = self.person_name().ok_or_else(|| self.not_signed_in())?;
-        match self.portal.person(name).and_then(mpss_config::PersonSettings::sp_id) {
+        match self.own_sp() {
             Some(sp) => Ok((name.to_owned(), sp)),
             None => Err(self.nowhere().into()),
         }
@@ -96,16 +106,8 @@ async fn is_right(visit: &Visit, name: &str) -> bool {
     let portal = &visit.portal;
     let known = portal.person(name).map(|person| person.password_hash.clone());
     let somebody = || portal.context.settings.portal_people.values().next().map(|person| person.password_hash.clone());
-    let hash = known.clone().or_else(somebody).unwrap_or_else(|| NOBODYS.to_owned());
+    let hash = known.clone().or_else(somebody).unwrap_or_else(|| long_password::NOBODYS.to_owned());
     let password = Zeroizing::new(visit.form.get("password").to_owned());
-    let Ok(place) = portal.hashing.clone().acquire_owned().await else { return false };
-    let (tell, told) = oneshot::channel();
-    let compare = async move {
-        let right = long_password::is_right(&password, &hash);
-        drop(place);
-        // Whoever has hung up does not want to know.
-        let _ = tell.send(right);
-    };
-    let _running = portal.context.seams.spawner.spawn_dedicated("portal-password", Box::pin(compare));
-    told.await.unwrap_or(false) && known.is_some()
+    portal.api.staff().hashed(move || long_password::is_right(&password, &hash)).await.unwrap_or(false)
+        && known.is_some()
 }

@@ -3,6 +3,7 @@
 
 use data_encoding::HEXLOWER;
 use mpss_config::PortalSettings;
+use mpss_core::staff;
 use mpss_runtime::Random;
 use mpss_secrets::token::{TokenCipher, is_same, mac};
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,8 @@ pub(crate) enum Who {
     Buyer { msisdn: u64, order: String, proved: bool },
     /// Somebody who signed in by name.
     Person { name: String },
+    /// A person of the state, and the log index of signing in.
+    Staff { name: String, begun: u64 },
 }
 
 /// A session.
@@ -51,9 +54,12 @@ impl Session {
 
     /// Is it good at this time?
     pub(crate) fn is_good(&self, now_ms: u64, settings: &PortalSettings) -> bool {
+        let (idle_ms, whole_ms) = match self.who {
+            Who::Staff { .. } => (staff::Session::IDLE_MS, staff::Session::WHOLE_MS),
+            _ => (settings.idle_ms, settings.session_ms),
+        };
         // Clocks of two nodes differ a little: a session that begins in a moment has begun.
-        now_ms.saturating_sub(self.used_ms) <= settings.idle_ms
-            && now_ms.saturating_sub(self.begun_ms) <= settings.session_ms
+        now_ms.saturating_sub(self.used_ms) <= idle_ms && now_ms.saturating_sub(self.begun_ms) <= whole_ms
     }
 }
 

@@ -15,9 +15,12 @@ use mpss_channels::http::{ApiProblem, InProcessClient};
 use mpss_channels::intake::EdgeCode;
 use mpss_channels::whole_body::whole_body;
 use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::staff::rights_in_session;
 use mpss_domain::Msisdn;
+use mpss_domain::staff::Rights;
 
 use super::Portal;
+use super::Site;
 use super::form::Fields;
 use super::page::{Message, Page, Plain, Trouble, status_of};
 use super::session::{Session, Who as SignedIn, drawn_id};
@@ -79,6 +82,8 @@ pub(crate) struct Visit {
     subscriber: Option<Session>,
     buyer: Option<Session>,
     person: Option<Session>,
+    /// At the operator's door: the rights of that person now.
+    pub(crate) rights: Option<Box<Rights>>,
     guest: Session,
     /// A session was there, and is over.
     pub(crate) is_over: bool,
@@ -98,7 +103,9 @@ impl FromRequest<Portal> for Visit {
         }
         let params = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
         let id = params.and_then(|params| params.iter().next().map(|(_, value)| value.to_owned())).unwrap_or_default();
-        let address = address_of(&parts.headers, parts.extensions.get::<From>(), &portal.settings().address_header);
+        // The proxy that writes this header stands before `portal.listen` alone.
+        let header = if portal.site == Site::Staff { "" } else { &portal.settings().address_header };
+        let address = address_of(&parts.headers, parts.extensions.get::<From>(), header);
         let mut visit = Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
         (visit.id, visit.address) = (id, address);
         let whose = visit.address.bytes().fold(0_u64, |sum, byte| sum.wrapping_mul(131).wrapping_add(byte.into()));
@@ -107,6 +114,14 @@ impl FromRequest<Portal> for Visit {
         }
         if is_change(&parts.method) {
             visit.take_form(&parts.headers, body).await?;
+        }
+        if let Some(Session { who: SignedIn::Staff { name, begun }, .. }) = &visit.person {
+            let rights = portal.api.look(|state| rights_in_session(state, name.parse().ok()?, *begun)).await;
+            visit.rights = rights.map_err(|why| visit.refused(&why))?.map(Box::new);
+            if visit.rights.is_none() {
+                visit.is_over = true;
+                visit.set(Cookie::Person, None);
+            }
         }
         Ok(visit)
     }
@@ -136,7 +151,10 @@ impl Visit {
             .or_else(|| Lang::accepted(headers.get(ACCEPT_LANGUAGE)?.to_str().ok()?))
             .unwrap_or(Lang::Chinese);
         let begins = |area: &str| path == area || path.strip_prefix(area).is_some_and(|rest| rest.starts_with('/'));
-        let people = ["/desk", "/sp", "/people"].into_iter().any(begins);
+        let people = match portal.site {
+            Site::Everybody => ["/desk", "/sp", "/people"].into_iter().any(begins),
+            site => site == Site::Staff,
+        };
         let new_guest = guest.is_none();
         let mut visit = Self {
             portal: portal.clone(),
@@ -150,6 +168,7 @@ impl Visit {
             subscriber,
             buyer,
             person,
+            rights: None,
             guest: guest.unwrap_or_else(|| Session::begin(SignedIn::Guest, now, random)),
             is_over,
             without_cookies: cookies_of(headers).next().is_none(),
@@ -221,11 +240,24 @@ impl Visit {
     /// The public API, asked for whoever is at this page.
     pub(crate) fn api(&self) -> InProcessClient {
         let who = match self.area {
+            Area::People if self.portal.site == Site::Staff => {
+                self.rights.clone().map(|rights| Who::Staff(rights, String::new()))
+            }
             Area::People => self.person_name().map(|name| Who::Person(name.to_owned())),
             Area::Subscribers => self.subscriber().map(Who::Subscriber),
         };
         let caller = who.map_or(Caller::ANYBODY, |who| Caller::new(who, Proof::Session));
         self.portal.api.as_caller(caller)
+    }
+
+    /// The public API for the buyer of an order, who may have no other session than that of the purchase.
+    pub(crate) fn api_of_buyer(&self, msisdn: Msisdn) -> InProcessClient {
+        self.portal.api.as_caller(Caller::new(Who::Subscriber(msisdn), Proof::Session))
+    }
+
+    /// Stands for this browser, signed in or not.
+    pub(crate) fn browser_mark(&self) -> String {
+        self.portal.seal.form_token(&self.guest)
     }
 
     /// The `{id}` of the path.
@@ -264,7 +296,7 @@ impl Visit {
     /// The name of whoever has signed in by one.
     pub(crate) fn person_name(&self) -> Option<&str> {
         match &self.person.as_ref()?.who {
-            SignedIn::Person { name } => Some(name),
+            SignedIn::Person { name } | SignedIn::Staff { name, .. } => Some(name),
             _ => None,
         }
     }
@@ -275,7 +307,7 @@ impl Visit {
             SignedIn::Guest => Cookie::Guest,
             SignedIn::Subscriber { .. } => Cookie::Subscriber,
             SignedIn::Buyer { .. } => Cookie::Buyer,
-            SignedIn::Person { .. } => Cookie::Person,
+            SignedIn::Person { .. } | SignedIn::Staff { .. } => Cookie::Person,
         };
         let session = Session::begin(who, self.portal.now_ms(), &*self.portal.context.seams.random);
         self.set(cookie, Some(session));
@@ -330,15 +362,15 @@ impl Visit {
             Area::Subscribers => self.subscriber().map(|msisdn| msisdn.to_string()),
             Area::People => self.person_name().map(str::to_owned),
         };
-        let role = self.person_name().and_then(|name| self.portal.person(name)).map(|person| person.role.as_str());
         Page {
             lang: self.lang,
             w: self.w,
             title: title.to_owned(),
             province: self.province_name(&self.portal.context.province.to_string()),
             is_people: self.area == Area::People,
-            is_reviewer: role == Some("reviewer"),
-            is_sp: role == Some("sp"),
+            is_reviewer: self.is_reviewer(),
+            is_sp: self.own_sp().is_some(),
+            site: self.portal.site,
             who,
             form_token: self.portal.seal.form_token(self.session()),
             request_id: drawn_id(&*self.portal.context.seams.random),
@@ -426,25 +458,28 @@ impl Visit {
 impl super::PortalParts {
     /// The province is in the name: cookies know no ports, and two provinces may be one machine.
     fn cookie_name(&self, cookie: Cookie) -> String {
-        let prefix = if self.settings().cookie_secure { "__Host-" } else { "" };
+        let prefix = if self.secure().is_empty() { "" } else { "__Host-" };
         let what = match cookie {
             Cookie::Guest => "guest",
             Cookie::Subscriber => "subscriber",
             Cookie::Buyer => "buyer",
+            Cookie::Person if self.site == Site::Staff => "staff",
             Cookie::Person => "person",
         };
         format!("{prefix}mpss-{}-{what}", self.context.province)
     }
 
     fn secure(&self) -> &'static str {
-        if self.settings().cookie_secure { "; Secure" } else { "" }
+        if self.settings().cookie_secure || self.site != Site::Everybody { "; Secure" } else { "" }
     }
 
     /// Is this still who it was? A new payment password, and a person who is taken out of the settings, end their sessions.
     fn is_still(&self, who: &SignedIn) -> bool {
         match who {
             SignedIn::Guest | SignedIn::Buyer { .. } => true,
-            SignedIn::Person { name } => self.person(name).is_some(),
+            SignedIn::Person { name } => self.site == Site::Everybody && self.person(name).is_some(),
+            // The state is asked as well, once the request has passed the rate limit.
+            SignedIn::Staff { .. } => self.site == Site::Staff,
             SignedIn::Subscriber { msisdn, password } => {
                 let Some(msisdn) = Msisdn::new(*msisdn) else { return false };
                 self.context.replica.read(|state| {

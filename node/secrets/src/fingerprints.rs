@@ -12,7 +12,11 @@ pub fn of(settings: &Settings) -> BTreeMap<String, String> {
     let versioned = |of: &str, keys: &BTreeMap<String, String>| {
         keys.iter().map(|(version, digits)| (format!("{of}.{version}"), digits.clone())).collect::<Vec<_>>()
     };
-    let single = [("vault.key", &settings.vault.key), ("tickets.key", &settings.tickets.key)];
+    let single = [
+        ("vault.key", &settings.vault.key),
+        ("tickets.key", &settings.tickets.key),
+        ("audit.key", &settings.audit.key),
+    ];
     let single = single.into_iter().filter(|(_, digits)| !digits.is_empty());
     let all = versioned("password.peppers", &settings.password.peppers)
         .into_iter()

@@ -5,6 +5,7 @@
 //! Nothing here asks for the time or for chance itself: both are handed in.
 
 pub mod card_cipher;
+pub mod checkpoint;
 pub mod code_digits;
 pub mod fingerprints;
 pub mod long_password;
@@ -15,5 +16,6 @@ pub mod platform_keys;
 pub mod seal;
 pub mod shared_key_signature;
 pub mod sp_digest;
+pub mod staff_keys;
 pub mod ticket_signer;
 pub mod token;

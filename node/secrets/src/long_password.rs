@@ -9,6 +9,9 @@ use mpss_runtime::Random;
 pub const CHARS_MIN: usize = 12;
 /// The longest password that is looked at, in bytes.
 pub const BYTES_MAX: usize = 256;
+/// Password hash compared when no staff account exists: it never matches.
+pub const NOBODYS: &str =
+    "$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
 /// The hash of a password under a salt that is drawn.
 pub fn hash(password: &str, random: &dyn Random) -> String {

@@ -10,10 +10,11 @@ mod backup;
 mod bench;
 mod ca;
 mod clearing;
+pub(super) mod staff;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
 pub use bench::{BenchArguments, BenchTarget};
-pub use ca::{CaSubcommand, CrlSubcommand, JoinSubcommand, RootArguments};
+pub use ca::{CaSubcommand, CheckSubcommand, CrlSubcommand, JoinSubcommand, RootArguments};
 pub use clearing::ClearingArguments;
 
 const EXIT_CODES: &str = "\
@@ -54,6 +55,12 @@ pub enum Subcommand {
     /// Make this province part of a nation
     #[command(subcommand)]
     Join(JoinSubcommand),
+    /// Check that provinces reach each other
+    #[command(subcommand)]
+    Check(CheckSubcommand),
+    /// People, tokens, acts and the audit log
+    #[command(flatten)]
+    Staff(staff::StaffSubcommand),
     /// Run a node
     ///
     /// Settings are layered: built-in defaults, then --config, then the environment
@@ -128,6 +135,15 @@ pub struct DemoArguments {
     /// this file once everything is ready
     #[arg(long, value_name = "PATH")]
     pub ready_file: Option<PathBuf>,
+
+    /// Have every door as in production: TLS, proved callers, the second person. The ready file gets the CA, the doors, people
+    /// of every role and tokens
+    #[arg(long, requires = "ready_file", conflicts_with_all = ["once", "data_dir"])]
+    pub secure: bool,
+
+    /// One more setting of every node, in TOML; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", requires = "secure")]
+    pub set: Vec<String>,
 
     /// Keep state (and ports) in this folder; without it a temporary folder is used and removed
     #[arg(long, value_name = "DIR")]
@@ -251,8 +267,12 @@ pub struct InitArguments {
     #[arg(long, visible_alias = "nodes", value_name = "HOST", value_delimiter = ',')]
     pub hosts: Vec<String>,
 
-    /// First of four ports in a row: public API, other provinces, replicas, portals. On one machine the next node's are ten
-    /// above
+    /// Hosts of the national platform, whose directory then says where all provinces are; its ports are taken to be the same
+    #[arg(long, value_name = "HOST", value_delimiter = ',', requires = "hosts")]
+    pub national: Vec<String>,
+
+    /// First of seven ports in a row: public, other provinces, replicas, portals, SPs, operator, metrics. On one machine the next
+    /// node's are ten above
     #[arg(long, value_name = "PORT", default_value_t = 8_080, value_parser = clap::value_parser!(u16).range(1..=65_500))]
     pub port: u16,
 }

@@ -27,6 +27,8 @@ struct NodeFile<'a> {
     nodes: &'a [Addresses],
     data_dir: String,
     tls_dir: String,
+    /// Hosts of the national platform.
+    national: &'a [String],
     /// 32 bytes each, the same on all nodes.
     secrets: &'a Secrets,
     /// The nodes are on this machine alone: browsers need no TLS to reach the portals.
@@ -57,6 +59,7 @@ struct Secrets {
     tickets: String,
     sessions: String,
     notices: String,
+    audit: String,
     /// Hash of the reviewer's password.
     reviewer: String,
 }
@@ -81,6 +84,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
         tickets: pepper(),
         sessions: pepper(),
         notices: pepper(),
+        audit: pepper(),
         reviewer: long_password::hash(&password, &OsRandom),
     };
     let is_local = arguments.hosts.is_empty();
@@ -94,6 +98,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
             data_dir: data_dir.display().to_string(),
             tls_dir: if is_local { folder.join("tls").display().to_string() } else { "/etc/mpss/tls".to_owned() },
             secrets: &secrets,
+            national: &arguments.national,
             is_local,
         };
         write(&folder, &format!("node-{}.toml", node.number), &file)?;
@@ -101,7 +106,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
     if !is_local {
         write_private(&folder.join("mpss.service"), UNIT)?;
     }
-    if let Some(msisdn) = buyer {
+    if let Some(msisdn) = buyer.filter(|_| is_local) {
         write(
             &folder,
             "first-sale.sh",
@@ -150,6 +155,11 @@ fn tell(arguments: &InitArguments, nodes: &[Addresses], password: &str, printer:
             let _ = writeln!(text, "  {}: mpss serve --config node-{}.toml", node.host, node.number);
         }
         let _ = writeln!(text, "\n{folder}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n");
+        text.push_str(
+            "Then, on any of them, invite two security officers; they add everybody else (docs/ACCESS.md):\n\n",
+        );
+        text.push_str("  mpss person first NAME --config /etc/mpss/node.toml\n");
+        return printer.text(&text);
     }
     if !arguments.province.is_national() {
         let shop = "mpss simulate sp --listen 127.0.0.1:9100 &";
@@ -177,6 +187,7 @@ mod tests {
             folder: folder.path().join("first"),
             province: ProvinceId::new(province).expect("a province"),
             hosts: hosts.iter().map(|host| (*host).to_owned()).collect(),
+            national: Vec::new(),
             port: 8_080,
         };
         run(&arguments, &mut Printer::stdout()).expect("files are written");

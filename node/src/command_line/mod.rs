@@ -4,8 +4,10 @@
 use std::process::ExitCode;
 
 mod arguments;
+mod audit;
 mod backup;
 mod ca;
+mod check;
 mod clearing;
 mod exit;
 mod init;
@@ -16,15 +18,17 @@ pub(crate) mod ready_file;
 mod secrets;
 mod serve;
 mod simulate;
+mod staff;
+mod staff_link;
 mod status;
 pub(crate) mod stop_signal;
 mod waiting;
 
 pub use arguments::{
-    Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, CaSubcommand, ClearingArguments,
-    ConformanceArguments, CrlSubcommand, DemoArguments, JoinSubcommand, PointArguments, RestoreArguments,
-    RootArguments, SandboxArguments, ServeArguments, SimulateArguments, Simulator, StatusArguments, Subcommand,
-    VerifyArguments,
+    Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, CaSubcommand, CheckSubcommand,
+    ClearingArguments, ConformanceArguments, CrlSubcommand, DemoArguments, JoinSubcommand, PointArguments,
+    RestoreArguments, RootArguments, SandboxArguments, ServeArguments, SimulateArguments, Simulator, StatusArguments,
+    Subcommand, VerifyArguments,
 };
 pub use exit::{Exit, Failure};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
@@ -38,6 +42,8 @@ pub fn run(arguments: Arguments) -> ExitCode {
         Subcommand::Init(arguments) => init::run(&arguments, &mut printer),
         Subcommand::Ca(subcommand) => ca::run(&subcommand, &mut printer),
         Subcommand::Join(subcommand) => ca::province::join(&subcommand, &mut printer),
+        Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
+        Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut printer),
         Subcommand::Bench(arguments) => crate::bench::run(&arguments, &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),

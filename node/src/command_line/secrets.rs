@@ -74,11 +74,10 @@ async fn of_group(
 ///
 /// # Errors
 /// [`Failure`] that names the setting, when the group runs with another secret.
-pub(super) async fn check_at_start(settings: &Settings) -> Result<(), Failure> {
-    let caller = Caller::new("secrets")?;
+pub(super) async fn check_at_start(caller: &Caller, settings: &Settings) -> Result<(), Failure> {
     let urls = settings.founders_by_number().into_iter().map(|(node, founder)| (node, founder.public_url.clone()));
     let urls = urls.filter(|(node, _)| *node != settings.node.number).collect();
-    let found = compare(&fingerprints::of(settings), &of_group(&caller, settings, urls).await);
+    let found = compare(&fingerprints::of(settings), &of_group(caller, settings, urls).await);
     match found.iter().find(|difference| difference.is_wrong_here(1)) {
         Some(difference) => Err(Failure::usage(difference.told())),
         None => Ok(()),
@@ -87,8 +86,7 @@ pub(super) async fn check_at_start(settings: &Settings) -> Result<(), Failure> {
 
 /// Goes on comparing, for groups whose nodes start together and nodes that join, and notes in `folders` what the group uses; ends
 /// with what must not go on.
-pub(super) async fn watch(replica: Replica, settings: Settings, folders: Vec<PathBuf>) -> String {
-    let Ok(caller) = Caller::new("secrets") else { return std::future::pending().await };
+pub(super) async fn watch(caller: Caller, replica: Replica, settings: Settings, folders: Vec<PathBuf>) -> String {
     let mut status = replica.watch();
     let mut was_compared = false;
     loop {

@@ -44,31 +44,37 @@ pub(super) fn run(arguments: &ServeArguments, printer: &mut Printer) -> Result<(
 
 async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
-    let tls = NodeTls::open(&settings).map_err(failure)?;
+    let listeners = Listeners::bind(&settings).map_err(failure)?;
+    let Listeners { public, peer, portal, proved, tls } = &listeners;
     renew_at_hangup(tls.clone())?;
     let peer_scheme = if tls.is_on() { "https" } else { "http" };
-    let public = bind("listen.public", settings.listen.public)?;
-    let peer = bind("listen.peer", settings.listen.peer)?;
-    let portal = settings.portal.address().map(|address| bind("portal.listen", address)).transpose()?;
-    let portal_address = portal.as_ref().map(address).transpose()?;
-    let (public_address, peer_address) = (address(&public)?, address(&peer)?);
+    let scheme = if tls.is_for_callers() { "https" } else { "http" };
+    let mut doors = Vec::new();
+    for (_, name, listener) in proved {
+        let address = address(listener)?;
+        let scheme = if *name == "metrics" && address.ip().is_loopback() { "http" } else { scheme };
+        doors.push((*name, format!("{scheme}://{address}")));
+    }
+    doors.extend(portal.as_ref().map(address).transpose()?.map(|address| ("portal", format!("{scheme}://{address}"))));
+    let (public_address, peer_address) = (address(public)?, address(peer)?);
     let seams = real_seams(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = settings.listen.raft;
-    if portal.is_some() && settings.portal.cookie_secure {
+    if portal.is_some() && !tls.is_for_callers() && settings.portal.cookie_secure {
         tracing::info!(
             "the portals expect a proxy that speaks TLS in front of them: over plain HTTP browsers keep no cookies and nobody can \
              sign in. Where only this machine reaches them, set portal.cookie_secure = false"
         );
     }
-    secrets::check_at_start(&settings).await?;
+    let others = crate::demo::Caller::over("node", tls.link())?;
+    secrets::check_at_start(&others, &settings).await?;
     known_secrets::check(&settings.node.data_dir, &settings)?;
     let shared = settings.clone();
-    let node = Node::start(settings, seams, Listeners { public, peer, portal, tls }).await.map_err(failure)?;
+    let node = Node::start(settings, seams, listeners).await.map_err(failure)?;
     let mut folders = vec![shared.node.data_dir.clone()];
     folders.extend(backup::keep(&shared, &node.context().replica)?);
-    let _explains = tokio::spawn(waiting::explain(node.context().replica.clone(), shared.clone()));
-    let other_secrets = secrets::watch(node.context().replica.clone(), shared, folders);
+    let _explains = tokio::spawn(waiting::explain(others.clone(), node.context().replica.clone(), shared.clone()));
+    let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, folders);
     let bench = match arguments.bench_proposer {
         Some(address) => Some(crate::bench::proposer::listen(address, node.context().clone())?),
         None => None,
@@ -76,20 +82,20 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     if let Some(path) = &arguments.ready_file {
         let mut ready = json!({
             "pid": std::process::id(), "province": province, "node": number,
-            "public_url": format!("http://{public_address}"), "peer_url": format!("{peer_scheme}://{peer_address}"),
+            "public_url": format!("{scheme}://{public_address}"), "peer_url": format!("{peer_scheme}://{peer_address}"),
             "raft_address": raft_address.to_string(),
         });
-        if let Some(address) = portal_address {
-            ready["portal_url"] = format!("http://{address}").into();
+        for (name, url) in &doors {
+            ready[format!("{name}_url")] = url.as_str().into();
         }
         if let Some(address) = bench {
             ready["bench_url"] = format!("http://{address}").into();
         }
         ready_file::write(path, &ready)?;
     }
-    let pages = portal_address.map_or_else(String::new, |address| format!(" portal http://{address}"));
+    let pages: String = doors.iter().flat_map(|(name, url)| [" ", name, " ", url]).collect();
     printer.line(format!(
-        "mpss node {number} of province {province} ready: callers http://{public_address} provinces \
+        "mpss node {number} of province {province} ready: callers {scheme}://{public_address} provinces \
          {peer_scheme}://{peer_address} replicas {raft_address}{pages}"
     ));
     tokio::select! {
@@ -117,10 +123,6 @@ fn renew_at_hangup(tls: NodeTls) -> Result<(), Failure> {
     Ok(())
 }
 
-fn bind(key: &str, address: std::net::SocketAddr) -> Result<TcpListener, Failure> {
-    TcpListener::bind(address).map_err(|error| Failure::start(format!("setting {key} = {address}: {error}")))
-}
-
 fn address(listener: &TcpListener) -> Result<std::net::SocketAddr, Failure> {
     listener.local_addr().map_err(|error| Failure::start(error.to_string()))
 }
@@ -132,6 +134,7 @@ fn failure(error: NodeError) -> Failure {
         | NodeError::Portability(_)
         | NodeError::Unreadable { .. }
         | NodeError::Tls(_)
+        | NodeError::Callers { .. }
         | NodeError::OpenDoor { .. } => Failure::usage(what),
         _ => Failure::start(what),
     }

@@ -21,14 +21,16 @@ pub(super) fn run(arguments: &StatusArguments, printer: &mut Printer) -> Result<
 
 /// Refuses a `--url` that names no node.
 pub(super) fn check_url(url: &str) -> Result<(), Failure> {
-    if !url.starts_with("http://") {
-        return Err(Failure::usage(format!("--url {url}: a node is named as http://host:port")));
+    if !url.starts_with("http://") && !url.starts_with("https://") {
+        return Err(Failure::usage(format!(
+            "--url {url}: a node is named as http://host:port, or https://host:port for its operator's door"
+        )));
     }
     Ok(())
 }
 
 async fn look(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let caller = Caller::new("status")?;
+    let caller = super::staff_link::caller(arguments.url.first().map_or("", String::as_str), None)?;
     let mut stop = StopSignal::listen()?;
     loop {
         let nodes = look_once(arguments, &caller).await;
@@ -99,6 +101,10 @@ async fn look_once(arguments: &StatusArguments, caller: &Caller) -> Vec<Seen> {
             if found.get(&place).is_none_or(|known: &Seen| known.error.is_some()) {
                 found.insert(place, seen);
             }
+        }
+        if arguments.url.iter().any(|url| url.starts_with("https://")) {
+            // A group knows the public doors of its nodes, and not the operator's.
+            break;
         }
         let of_groups = found
             .values()

@@ -16,8 +16,7 @@ const PAUSE: Duration = Duration::from_secs(15);
 const LOOK: Duration = Duration::from_secs(1);
 
 /// Looks on until the node ends.
-pub(super) async fn explain(replica: Replica, settings: Settings) {
-    let Ok(caller) = Caller::new("waiting") else { return };
+pub(super) async fn explain(caller: Caller, replica: Replica, settings: Settings) {
     let mut status = replica.watch();
     loop {
         let led = tokio::time::timeout(PATIENCE, status.wait_for(|status| status.leader.is_some())).await;

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_channels::TO_LEADER;
+use mpss_routing::PeerCall;
+use mpss_routing::http::NodeLink;
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::shared_key_signature::signed;
@@ -22,8 +24,10 @@ const TRIES_MAX: Duration = Duration::from_secs(40);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Asks nodes over HTTP. Cheap to clone; clones share connections and keys.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(crate) struct Caller {
+    /// Carries the requests where they need a certificate or a token.
+    link: Option<Arc<dyn NodeLink>>,
     http: reqwest::Client,
     keys: Arc<AtomicU64>,
     name: String,
@@ -88,7 +92,29 @@ impl Answer {
     }
 }
 
+impl std::fmt::Debug for Caller {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Caller({})", self.name)
+    }
+}
+
 impl Caller {
+    /// A caller whose requests go by `link`.
+    pub(crate) fn over(name: &str, link: Arc<dyn NodeLink>) -> Result<Self, Failure> {
+        Ok(Self { link: Some(link), ..Self::new(name)? })
+    }
+
+    /// Any request to one node, under a new request id.
+    pub(crate) async fn request(
+        &self,
+        url: &str,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Answer, Failure> {
+        self.ask(&[url.to_owned()], &Ask { method, key: Some(&self.key()), body, ..Ask::get(path) }).await
+    }
+
     /// A caller whose request ids start with `name`.
     pub(crate) fn new(name: impl Into<String>) -> Result<Self, Failure> {
         Self::with_patience(name, TRY_MAX)
@@ -104,7 +130,7 @@ impl Caller {
             .timeout(try_max)
             .build()
             .map_err(|error| Failure::start(format!("no HTTP client: {error}")))?;
-        Ok(Self { http, keys: Arc::new(AtomicU64::new(1)), name: name.into() })
+        Ok(Self { link: None, http, keys: Arc::new(AtomicU64::new(1)), name: name.into() })
     }
 
     /// A request id that was not used before.
@@ -215,10 +241,26 @@ impl Caller {
             request = request.json(body);
         }
         let told = |error: reqwest::Error| super::told(&error);
-        let response = request.send().await.map_err(told)?;
-        let status = response.status().as_u16();
-        let replayed = response.headers().contains_key("idempotent-replayed");
-        let bytes = response.bytes().await.map_err(told)?;
+        let (status, replayed, bytes) = if let Some(link) = &self.link {
+            let request = request.build().map_err(told)?;
+            let headers = request
+                .headers()
+                .iter()
+                .filter_map(|(name, value)| Some((name.to_string(), value.to_str().ok()?.to_owned())));
+            let body = ask.body.map(Value::to_string).unwrap_or_default().into();
+            let call = PeerCall {
+                method: ask.method.to_string(),
+                path: ask.path.to_owned(),
+                headers: headers.collect(),
+                body,
+            };
+            let reply = link.ask(url, &call, TRY_MAX).await.map_err(|_| format!("{url} does not answer"))?;
+            (reply.status, reply.header("idempotent-replayed").is_some(), reply.body)
+        } else {
+            let response = request.send().await.map_err(told)?;
+            let replayed = response.headers().contains_key("idempotent-replayed");
+            (response.status().as_u16(), replayed, response.bytes().await.map_err(told)?)
+        };
         let body = serde_json::from_slice(&bytes).unwrap_or(Value::Null);
         Ok(Answer { status, replayed, body, tries: 1, took: Duration::ZERO })
     }

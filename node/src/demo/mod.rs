@@ -30,6 +30,7 @@ mod live;
 pub(crate) mod nation;
 mod node_threads;
 pub(crate) mod place;
+mod secure;
 mod stage;
 
 pub(crate) use books::Books;
@@ -90,12 +91,20 @@ fn break_books() -> Result<(), Failure> {
 async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
     let begun = Instant::now();
-    let map = Map::open(folder, &nation::provinces())?.with_outside(folder)?;
+    let mut map = Map::open(folder, &nation::provinces())?.with_outside(folder)?;
+    if arguments.secure {
+        map.secure()?;
+    }
+    let settings: Vec<_> = SETTINGS.into_iter().chain(arguments.set.iter().map(String::as_str)).collect();
     let mut nation = tokio::select! {
         biased;
-        nation = start(folder, map, printer) => nation?,
+        nation = start(folder, map, &settings, printer) => nation?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
+    if let Some(file) = arguments.ready_file.as_ref().filter(|_| arguments.secure) {
+        Box::pin(secure::open(&nation, file, printer)).await?;
+        return serve(nation, stop, printer).await;
+    }
     if !arguments.once {
         // The scripted day has SPs of its own, and nobody who looks at pages.
         nation.admit_portal_sp(&SETTINGS).await?;
@@ -121,6 +130,11 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
         return live::stay(nation, &cast, printer, &mut stop).await;
     }
     invite(&nation, printer);
+    serve(nation, stop, printer).await
+}
+
+/// Stays up until a signal, or until a node must not go on.
+async fn serve(nation: Nation, mut stop: StopSignal, printer: &mut Printer) -> Result<(), Failure> {
     let ended = tokio::select! {
         biased;
         why = nation.wait_fatal() => Err(Failure::stopped(why)),
@@ -131,7 +145,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
     ended
 }
 
-async fn start(folder: &std::path::Path, map: Map, printer: &Printer) -> Result<Nation, Failure> {
+async fn start(folder: &std::path::Path, map: Map, settings: &[&str], printer: &Printer) -> Result<Nation, Failure> {
     let target = if printer.is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
     let nodes = map.places.len() as u64;
     // Whose numbers are at home elsewhere is told where to text; in the day it is Guangdong that is asked.
@@ -141,7 +155,7 @@ async fn start(folder: &std::path::Path, map: Map, printer: &Printer) -> Result<
     let bar = ProgressBar::with_draw_target(Some(2 * nodes), target);
     let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a template that is right");
     bar.set_style(style);
-    let started = Nation::start(folder, map, &sms, &SETTINGS, |progress| {
+    let started = Nation::start(folder, map, &sms, settings, |progress| {
         bar.inc(1);
         bar.set_message(match progress {
             Progress::Started(place) => format!("{} started", place.name()),

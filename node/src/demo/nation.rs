@@ -109,6 +109,11 @@ impl Nation {
         &self.map
     }
 
+    /// The inside of a node that runs.
+    pub(super) fn context(&self, place: &Place) -> &mpss_core::context::Context {
+        &self.nodes[&(place.province, place.number)].context
+    }
+
     /// Its folder.
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
@@ -240,7 +245,7 @@ impl Nation {
 
     async fn ready(&self, caller: &Caller, place: &Place, give_up: Instant) -> Result<(), Failure> {
         loop {
-            let why = match caller.look(&place.url(), "/readyz", LOOK_MAX).await {
+            let why = match caller.look(&place.health_url(), "/readyz", LOOK_MAX).await {
                 Ok(answer) if answer.is_done() => return Ok(()),
                 Ok(answer) => answer.told(),
                 Err(why) => why,

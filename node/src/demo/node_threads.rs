@@ -12,7 +12,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::place::Place;
 use crate::command_line::Failure;
-use crate::node::{Listeners, Node, NodeTls};
+use crate::node::{Listeners, Node};
 use crate::telemetry::NodeMetrics;
 
 /// Threads of one node. Two, so that a task that holds one for long does not stop heartbeats.
@@ -25,6 +25,7 @@ pub(crate) struct NodeThreads {
     #[expect(dead_code, reason = "the threads end with the node")]
     runtime: Threads,
     spawner: Arc<TokioSpawner>,
+    pub(super) context: mpss_core::context::Context,
 }
 
 /// A runtime that may be dropped anywhere, also by whoever gives up waiting for the start of its node.
@@ -62,7 +63,7 @@ impl NodeThreads {
             // The node lives inside this task, so that a kill takes it along with everything else.
             let node = match Box::pin(start_when_free(settings)).await {
                 Ok((node, spawner)) => {
-                    let _ = told.send(Ok(spawner));
+                    let _ = told.send(Ok((spawner, node.context().clone())));
                     node
                 }
                 Err(failure) => {
@@ -76,7 +77,7 @@ impl NodeThreads {
         });
         let panicked = Failure::start("its start ended in a panic");
         match started.await.unwrap_or(Err(panicked)) {
-            Ok(spawner) => Ok(Self { runtime, spawner }),
+            Ok((spawner, context)) => Ok(Self { runtime, spawner, context }),
             Err(failure) => Err(Failure { what: format!("node {}: {}", place.name(), failure.what), ..failure }),
         }
     }
@@ -109,26 +110,19 @@ fn is_taken(refused: &Refused) -> bool {
 }
 
 async fn start(settings: Settings) -> Result<(Node, Arc<TokioSpawner>), Refused> {
-    let bound = |address: std::net::SocketAddr, key: &str| {
-        std::net::TcpListener::bind(address)
-            .map_err(|error| (Failure::start(format!("{key} = {address}: {error}")), is_passing(&error)))
-    };
-    let public = bound(settings.listen.public, "listen.public")?;
-    let peer = bound(settings.listen.peer, "listen.peer")?;
-    let portal = settings.portal.address().map(|address| bound(address, "portal.listen")).transpose()?;
-    let tls = NodeTls::open(&settings).map_err(|error| (Failure::start(told(&error)), false))?;
-    let raft = settings.listen.raft;
-    let transport = TcpTransport::bind_with(&raft.to_string(), tls.with_replicas(&settings))
-        .await
-        .map_err(|error| (Failure::start(format!("listen.raft = {raft}: {error}")), is_passing(&error)))?;
-    let spawner = Arc::new(TokioSpawner::new());
     let refused = |error: crate::node::NodeError| {
         let passing = chain(&error).any(is_passing);
         (Failure::start(told(&error)), passing)
     };
+    let listeners = Listeners::bind(&settings).map_err(refused)?;
+    let raft = settings.listen.raft;
+    let transport = TcpTransport::bind_with(&raft.to_string(), listeners.tls.with_replicas(&settings))
+        .await
+        .map_err(|error| (Failure::start(format!("listen.raft = {raft}: {error}")), is_passing(&error)))?;
+    let spawner = Arc::new(TokioSpawner::new());
     let seams = real_seams_over(&settings.node.data_dir, Arc::new(transport), spawner.clone())
         .map_err(|error| refused(error.into()))?;
-    let node = Node::start(settings, seams, Listeners { public, peer, portal, tls }).await.map_err(refused)?;
+    let node = Node::start(settings, seams, listeners).await.map_err(refused)?;
     Ok((node, spawner))
 }
 

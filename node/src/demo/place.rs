@@ -31,9 +31,17 @@ pub(crate) struct Place {
     /// Pages for people, when the nation has them.
     #[serde(default)]
     pub(crate) portal: Option<SocketAddr>,
+    /// Where callers are proved: the doors of partners, staff and monitoring.
+    #[serde(skip)]
+    pub(crate) proved: Option<[SocketAddr; 3]>,
 }
 
 impl Place {
+    /// A door that answers probes in the clear.
+    pub(crate) fn health_url(&self) -> String {
+        format!("http://{}", self.proved.map_or(self.public, |[.., metrics]| metrics))
+    }
+
     /// The replica's province.
     pub(crate) fn province(&self) -> ProvinceId {
         ProvinceId::new(self.province).expect("places are made from provinces, and checked when read")
@@ -113,6 +121,16 @@ const WORDS_DOOR: &str = "words-door";
 const UPP_DOOR: &str = "upp-door";
 
 impl Map {
+    /// Has every node prove its callers.
+    pub(crate) fn secure(&mut self) -> Result<(), Failure> {
+        let mut ports = Ports::besides(self.addresses());
+        for place in &mut self.places {
+            place.proved = Some([ports.free()?, ports.free()?, ports.free()?]);
+            self.secrets.entry(format!("audit-{}", place.province)).or_insert_with(pepper);
+        }
+        Ok(())
+    }
+
     /// The map in `folder`, or a new one on free ports with three replicas for each province.
     pub(crate) fn open(folder: &Path, provinces: &[ProvinceId]) -> Result<Self, Failure> {
         let path = folder.join(MAP_FILE);
@@ -147,6 +165,7 @@ impl Map {
                     peer: free()?,
                     raft: free()?,
                     portal: None,
+                    proved: None,
                 });
             }
         }
@@ -327,6 +346,12 @@ impl Map {
         line(format!("listen.public = \"{}\"", place.public));
         line(format!("listen.peer = \"{}\"", place.peer));
         line(format!("listen.raft = \"{}\"", place.raft));
+        if let Some([sp, operator, metrics]) = place.proved {
+            line(format!("listen.sp = \"{sp}\"\nlisten.operator = \"{operator}\"\nlisten.metrics = \"{metrics}\""));
+            line(format!("audit.key = \"{}\"", self.secrets[&format!("audit-{}", place.province)]));
+        } else {
+            line("door.callers = \"loopback\"".to_owned());
+        }
         line(format!("tls.dir = {:?}", super::certificates::dir(folder).display().to_string()));
         line(format!("outbox.sms_url = \"{}/messages\"", self.sms_url()));
         line(format!("password.peppers.1 = \"{}\"", self.peppers[&place.province]));

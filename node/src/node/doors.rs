@@ -3,8 +3,11 @@
 use std::sync::Arc;
 
 use axum::Router;
+use mpss_channels::accept::OverTls;
+use mpss_channels::http::Door;
 use mpss_channels::in_flight::InFlight;
 use mpss_channels::{ServeOptions, http, isag, peer, serve};
+use mpss_config::Callers;
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::isag_sps::KeyedSps;
@@ -23,6 +26,8 @@ pub struct Services {
     pub peer: Router,
     /// Pages for people, when the settings have them.
     pub portal: Option<Router>,
+    /// Partners, staff and monitoring.
+    proved: Vec<(Door, Router)>,
     in_flight: [InFlight; 3],
 }
 
@@ -35,12 +40,25 @@ impl Services {
             crate::telemetry::metrics_text(&status, &replica.contact())
         });
         let (public, callers, inside) = http::router(context.clone(), home.clone(), serving.clone(), metrics_text);
-        let portal = mpss_portal::router(context.clone(), inside).map(|(portal, _)| portal);
+        let portal = mpss_portal::router(context.clone(), inside.clone()).map(|(portal, _)| portal);
         let clock = Arc::clone(&context.seams.clock);
         let sps = KeyedSps::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);
         let (at_isag, sps_in_flight) = isag::router(context.clone(), serving, Arc::new(sps));
         let (peer, provinces) = peer::router(context.clone(), home);
-        Self { public: public.merge(at_isag), peer, portal, in_flight: [callers, provinces, sps_in_flight] }
+        let mode = context.settings.door.callers;
+        let (public, forwarded, proved) = if mode == Callers::Loopback {
+            (public.clone(), public, Vec::new())
+        } else {
+            let proved = vec![
+                (Door::Sp, inside.door(Door::Sp).merge(at_isag.clone()).layer(axum::Extension(OverTls))),
+                (Door::Operator, mpss_portal::operator_door(context.clone(), &inside)),
+                (Door::Metrics, inside.door(Door::Metrics)),
+            ];
+            (inside.door(Door::Public), inside.door(Door::Forwarded), proved)
+        };
+        let public = if mode == Callers::Proved { public } else { public.merge(at_isag) };
+        let peer = peer.merge(peer::forwarded::router(forwarded));
+        Self { public, peer, portal, proved, in_flight: [callers, provinces, sps_in_flight] }
     }
 
     /// Requests being worked on now: callers', other provinces', and those of SPs at the ISAG.
@@ -67,12 +85,22 @@ impl Doors {
     /// Opens them.
     pub(super) fn open(context: &Context, services: Services, listeners: Listeners) -> Self {
         let (shutdown, shut) = watch::channel(false);
-        let portal = listeners.portal.zip(services.portal).map(|(listener, router)| (listener, None, router));
         let (tls, seams) = (listeners.tls, &context.seams);
+        let at = |door| tls.with_callers(&context.settings, door);
+        let portal =
+            listeners.portal.zip(services.portal).map(|(listener, router)| (listener, at(Door::Public), router));
+        let proved = listeners.proved.into_iter().filter_map(|(door, _, listener)| {
+            services
+                .proved
+                .iter()
+                .find(|(known, _)| *known == door)
+                .map(|(_, router)| (listener, at(door), router.clone()))
+        });
         let peer = (listeners.peer, tls.with_provinces(&context.settings), services.peer);
-        let tasks = [(listeners.public, None, services.public), peer]
+        let tasks = [(listeners.public, at(Door::Public), services.public), peer]
             .into_iter()
             .chain(portal)
+            .chain(proved)
             .map(|(listener, handshake, router)| {
                 let options = ServeOptions::new(&context.settings.door);
                 let door = serve(listener, handshake, router, options, context.seams.clone(), shut.clone());

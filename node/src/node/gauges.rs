@@ -54,7 +54,7 @@ async fn look(context: &Context) {
         ["deliver", "resolve", "reverse", "ask_confirmation"].iter().filter_map(|kind| waiting.get(kind)).sum::<u32>();
     metrics::gauge!("mpss_open_orders").set(open);
     let circuits = context.dispatch.open_circuits();
-    for province in context.settings.other_provinces().into_keys() {
+    for province in context.peer_urls().into_keys() {
         let open = u32::from(circuits.contains(&province));
         metrics::gauge!("mpss_circuit_open", "peer" => province.to_string()).set(open);
     }

@@ -83,9 +83,15 @@ fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
 ///
 /// # Errors
 /// [`StartupError::Io`] when the machine can not make an HTTP client.
-pub(super) fn outside(settings: &Settings, seams: &Seams, nodes: Arc<dyn NodeLink>) -> Result<Outside, NodeError> {
+pub(super) fn outside(
+    settings: &Settings,
+    seams: &Seams,
+    nodes: Arc<dyn NodeLink>,
+) -> Result<(Outside, Arc<HttpPeers>), NodeError> {
     let provinces = settings.other_provinces().into_iter().map(|(province, urls)| {
-        (province, ProvinceUrls { public: urls.public_urls.clone(), peer: urls.peer_urls.clone() })
+        let public =
+            if settings.door.callers == mpss_config::Callers::Proved { Vec::new() } else { urls.public_urls.clone() };
+        (province, ProvinceUrls { public, peer: urls.peer_urls.clone() })
     });
     let outbox = &settings.outbox;
     let deadline = ms(outbox.request_deadline_ms);
@@ -99,10 +105,10 @@ pub(super) fn outside(settings: &Settings, seams: &Seams, nodes: Arc<dyn NodeLin
     })?;
     let signing = signer.map(|signer| NoticeSigning::new(signer, seams.clone()));
     let sps = Arc::new(HttpSpGateway::new(deadline, signing).map_err(StartupError::no_client)?);
-    let peers = HttpPeers::over(nodes.clone(), Arc::new(TokioClock::new()), provinces.collect());
+    let peers = Arc::new(HttpPeers::over(nodes.clone(), Arc::new(TokioClock::new()), provinces.collect()));
     let rails = rails(settings, seams)?;
     let centre = centre_of(settings).map_err(StartupError::no_client)?;
-    Ok(Outside { peers: Arc::new(peers), nodes, sms, centre, sps, rails, observer: None })
+    Ok((Outside { peers: peers.clone(), nodes, sms, centre, sps, rails, observer: None }, peers))
 }
 
 /// Whoever takes texts and tells what becomes of each, when the settings name somebody: an SMS centre that speaks

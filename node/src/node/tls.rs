@@ -3,13 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_config::{Settings, TlsMode};
+use mpss_channels::http::Door;
+use mpss_config::{Callers, Settings, TlsMode};
+use mpss_domain::directory::Revoked;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::real::handshake::{Clear, Handshake, HandshakeBounds};
 use mpss_tls::folder::Folder;
-use mpss_tls::{Credentials, DAY, ProvinceLink, TlsDoor};
+use mpss_tls::{CallersDoor, Credentials, DAY, ProvinceLink, TlsDoor};
 use tokio::sync::Notify;
 
 use super::NodeError;
@@ -24,6 +26,7 @@ const WARNING_DAYS: i64 = 180;
 pub struct NodeTls {
     credentials: Option<Arc<Credentials>>,
     renew: Arc<Notify>,
+    is_for_callers: bool,
 }
 
 impl NodeTls {
@@ -47,7 +50,11 @@ impl NodeTls {
         if credentials.answer().is_none() && !settings.other_provinces().is_empty() {
             tracing::warn!("no other province knows this node's certificate before `mpss join nation`");
         }
-        Ok(Self { credentials: Some(credentials), renew: Arc::default() })
+        Ok(Self {
+            credentials: Some(credentials),
+            renew: Arc::default(),
+            is_for_callers: settings.door.callers != Callers::Loopback,
+        })
     }
 
     /// The handshake of replication.
@@ -64,8 +71,41 @@ impl NodeTls {
         Some(Arc::new(TlsDoor::for_provinces(self.credentials.clone()?, settings.tls.provinces, bounds(settings))))
     }
 
-    pub(super) fn link(&self) -> Arc<dyn NodeLink> {
-        self.credentials.clone().map_or_else(sockets, |credentials| Arc::new(ProvinceLink::new(credentials)))
+    /// The handshake of a door for callers; the portals have that of [`Door::Public`].
+    pub(super) fn with_callers(&self, settings: &Settings, door: Door) -> Option<Arc<dyn Handshake>> {
+        let is_local = door == Door::Metrics && settings.listen.metrics.ip().is_loopback();
+        Some(Arc::new(CallersDoor {
+            credentials: self.credentials.clone().filter(|_| self.is_for_callers && !is_local)?,
+            takes_tls12: matches!(door, Door::Public | Door::Sp),
+            takes_clear: door == Door::Public && settings.door.callers == Callers::Trusted,
+            bounds: bounds(settings),
+        }))
+    }
+
+    /// True when the doors for callers speak TLS.
+    #[must_use]
+    pub const fn is_for_callers(&self) -> bool {
+        self.is_for_callers
+    }
+
+    pub(crate) fn link(&self) -> Arc<dyn NodeLink> {
+        let Some(link) = self.credentials.clone().map(ProvinceLink::new) else { return sockets() };
+        Arc::new(if self.is_for_callers { link.to_own_nodes_too() } else { link })
+    }
+
+    /// The revocation list in force.
+    pub(super) fn list(&self) -> Revoked {
+        let answer = self.credentials.as_ref().and_then(|credentials| credentials.answer());
+        answer.map(|answer| Revoked { number: answer.revoked.number, pem: answer.revoked.to_pem() }).unwrap_or_default()
+    }
+
+    /// Puts the directory's list in force, when it is the root's and newer.
+    pub(super) fn offer_list(&self, list: &Revoked) {
+        if list.number > self.list().number
+            && self.credentials.as_ref().is_some_and(|known| known.offer_list(&list.pem))
+        {
+            self.renew();
+        }
     }
 
     /// Has the files read and a new certificate issued now.

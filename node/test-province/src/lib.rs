@@ -297,6 +297,8 @@ pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
         [provinces.51]
         public_urls = ["http://127.0.0.1:1"]
         peer_urls = ["http://127.0.0.1:1"]
+        [door]
+        callers = "loopback"
         [replication]
         heartbeat_ms = 50
         election_min_ms = 110

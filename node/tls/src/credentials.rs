@@ -4,20 +4,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use mpss_runtime::{Clock, NodeName};
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::time_provider::TimeProvider;
-use rustls::version::TLS13;
+use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::sync::Notify;
 
+use crate::callers_door::{ByName, ServerCertificate, certified};
+use crate::certificate::domain_of;
 use crate::folder::Folder;
 use crate::verifier::NodeVerifier;
-use crate::{Answer, Certificate, DAY, ProvinceKey, TlsError};
+use crate::{Answer, Certificate, DAY, ProvinceKey, RevocationList, TlsError};
 
 /// Age at which a node renews its certificate, in seconds; ten days are left then.
 const RENEWED_AFTER: i64 = 20 * DAY;
@@ -27,6 +29,9 @@ pub struct Credentials {
     pub(crate) name: NodeName,
     pub(crate) clock: Arc<dyn Clock>,
     folder: Folder,
+    server: ServerCertificate,
+    /// A list that came with the directory.
+    offered: ArcSwapOption<RevocationList>,
     pub(crate) current: ArcSwap<Generation>,
     /// Rises with each refresh.
     pub(crate) refreshes: AtomicU64,
@@ -43,6 +48,8 @@ pub(crate) struct Generation {
     chains: Arc<dyn ClientCertVerifier>,
     pub(crate) for_replicas: Arc<ServerConfig>,
     pub(crate) for_provinces: Arc<ServerConfig>,
+    pub(crate) for_callers: Arc<ServerConfig>,
+    pub(crate) for_staff: Arc<ServerConfig>,
     pub(crate) client: Arc<ClientConfig>,
 }
 
@@ -55,8 +62,18 @@ impl Credentials {
         let key = folder.read_key()?;
         let answer = folder.read_answer(&key)?;
         let name = NodeName { province: key.province.code(), number };
-        let current = ArcSwap::from_pointee(Generation::new(name, Arc::new(key), answer, &clock)?);
-        Ok(Arc::new(Self { name, clock, folder, current, refreshes: AtomicU64::new(0), refreshed: Arc::default() }))
+        let server = ServerCertificate::new(folder.read_server()?.into());
+        let current = ArcSwap::from_pointee(Generation::new(name, Arc::new(key), answer, &clock, &server)?);
+        Ok(Arc::new(Self {
+            name,
+            clock,
+            folder,
+            server,
+            current,
+            offered: ArcSwapOption::empty(),
+            refreshes: AtomicU64::new(0),
+            refreshed: Arc::default(),
+        }))
     }
 
     /// Reads the folder again. Issues a new certificate when the files have changed, when it is due, or when `renew` says so;
@@ -68,10 +85,13 @@ impl Credentials {
         let old = self.current.load_full();
         // A negative age: the clock was ahead, and has been set right.
         let is_due = renew || !(0..RENEWED_AFTER).contains(&(seconds(&*self.clock) - old.issued));
-        let put_in_force = |(key, answer): (Arc<ProvinceKey>, Option<Answer>)| {
+        let put_in_force = |(key, mut answer): (Arc<ProvinceKey>, Option<Answer>)| {
+            if let Some((answer, list)) = answer.as_mut().zip(self.offered.load_full()) {
+                answer.keep_newer(&list);
+            }
             let renews = is_due || answer != old.answer || key.fingerprint() != old.key.fingerprint();
             if renews {
-                self.current.store(Arc::new(Generation::new(self.name, key, answer, &self.clock)?));
+                self.current.store(Arc::new(Generation::new(self.name, key, answer, &self.clock, &self.server)?));
             }
             Ok(renews)
         };
@@ -79,6 +99,7 @@ impl Credentials {
         let renewed = renewed.or_else(|error| put_in_force((old.key.clone(), old.answer.clone())).and(Err(error)));
         self.refreshes.fetch_add(1, Ordering::Release);
         self.refreshed.notify_waiters();
+        self.server.store(self.folder.read_server()?);
         renewed
     }
 
@@ -94,6 +115,14 @@ impl Credentials {
             (_, None) => {}
         }
         Ok((Arc::new(key), answer))
+    }
+
+    /// Keeps a revocation list for the next refresh; false unless the root has signed it and it is newer than the one in force.
+    pub fn offer_list(&self, pem: &str) -> bool {
+        let newer = |answer: Answer| {
+            RevocationList::from_pem(pem, &answer.root).ok().filter(|list| list.number > answer.revoked.number)
+        };
+        self.answer().and_then(newer).map(|list| self.offered.store(Some(Arc::new(list)))).is_some()
     }
 
     /// The node's certificate in force.
@@ -127,6 +156,7 @@ impl Generation {
         key: Arc<ProvinceKey>,
         answer: Option<Answer>,
         clock: &Arc<dyn Clock>,
+        operators: &ServerCertificate,
     ) -> Result<Self, TlsError> {
         let issued = seconds(&**clock);
         let (certificate, secret) = key.issue_to(name, issued)?;
@@ -161,12 +191,33 @@ impl Generation {
         };
         let for_replicas = server(Some(name.province)).map_err(TlsError::new)?;
         let for_provinces = server(None).map_err(TlsError::new)?;
+        let node = certified(chain.clone(), secret.clone_key())?;
+        let by_name = Arc::new(ByName { domain: domain_of(key.province), node, server: operators.clone() });
+        let open = |versions: &[_]| -> Result<_, TlsError> {
+            let config =
+                ServerConfig::builder_with_details(provider.clone(), time.clone()).with_protocol_versions(versions);
+            let mut config = config.map_err(TlsError::new)?.with_no_client_auth().with_cert_resolver(by_name.clone());
+            config.ignore_client_order = true;
+            Ok(Arc::new(config))
+        };
+        let (for_callers, for_staff) = (open(&[&TLS13, &TLS12])?, open(&[&TLS13])?);
         let mut client = ClientConfig::builder_with_details(provider, time)
             .with_protocol_versions(&[&TLS13])
             .and_then(|config| config.with_webpki_verifier(servers).with_client_auth_cert(chain, secret))
             .map_err(TlsError::new)?;
         client.resumption = Resumption::disabled();
-        Ok(Self { key, answer, issued, certificate, chains, for_replicas, for_provinces, client: Arc::new(client) })
+        Ok(Self {
+            key,
+            answer,
+            issued,
+            certificate,
+            chains,
+            for_replicas,
+            for_provinces,
+            for_callers,
+            for_staff,
+            client: Arc::new(client),
+        })
     }
 }
 

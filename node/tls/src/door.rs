@@ -96,7 +96,7 @@ impl Handshake for TlsDoor {
 }
 
 /// Looks for the header of a handshake record. The few lengths of a frame that look like one cost their connection.
-async fn begins_with_tls(socket: &TcpStream) -> io::Result<bool> {
+pub(crate) async fn begins_with_tls(socket: &TcpStream) -> io::Result<bool> {
     let mut first = [0; 3];
     match socket.peek(&mut first).await? {
         0 => Err(io::ErrorKind::UnexpectedEof.into()),

@@ -21,6 +21,12 @@ pub struct Folder {
 }
 
 impl Folder {
+    /// Reads `server.pem`, when it is there.
+    pub(crate) fn read_server(&self) -> Result<Option<std::sync::Arc<rustls::sign::CertifiedKey>>, TlsError> {
+        let path = self.key.with_file_name("server.pem");
+        path.exists().then(|| read(&path, crate::callers_door::server_certificate)).transpose()
+    }
+
     /// Names the files; touches none.
     #[must_use]
     pub fn new(dir: &Path, province: ProvinceId) -> Self {

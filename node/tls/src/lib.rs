@@ -9,6 +9,7 @@
 //! Times are seconds since 1970.
 
 mod answer;
+mod callers_door;
 mod certificate;
 mod credentials;
 mod door;
@@ -21,6 +22,7 @@ mod root;
 mod verifier;
 
 pub use answer::{Answer, RevocationList};
+pub use callers_door::{CallersDoor, client_of};
 pub use certificate::Certificate;
 pub use credentials::Credentials;
 pub use door::TlsDoor;

@@ -21,6 +21,8 @@ use crate::refusal::Refusals;
 pub struct ProvinceLink {
     credentials: Arc<Credentials>,
     clear: Arc<dyn NodeLink>,
+    /// The own province, when the callers' doors of its nodes speak TLS.
+    own: Option<ProvinceId>,
     clients: Mutex<Clients>,
 }
 
@@ -35,7 +37,13 @@ impl ProvinceLink {
     /// Links that present these credentials.
     #[must_use]
     pub fn new(credentials: Arc<Credentials>) -> Self {
-        Self { credentials, clear: sockets(), clients: Mutex::default() }
+        Self { credentials, clear: sockets(), own: None, clients: Mutex::default() }
+    }
+
+    /// Asks the nodes of the own province by mutual TLS as well, whatever scheme the group knows them by.
+    #[must_use]
+    pub fn to_own_nodes_too(self) -> Self {
+        Self { own: ProvinceId::new(self.credentials.name.province), ..self }
     }
 
     fn client(&self, host: &str) -> Arc<dyn NodeLink> {
@@ -45,7 +53,8 @@ impl ProvinceLink {
             *clients = Clients { made_at: refreshes, by_host: BTreeMap::new() };
         }
         let client = clients.by_host.entry(host.to_owned()).or_insert_with(|| {
-            let tls = ClientConfig::clone(&self.credentials.current.load().client);
+            let mut tls = ClientConfig::clone(&self.credentials.current.load().client);
+            tls.alpn_protocols = vec![crate::callers_door::NODE_PROTOCOL.to_vec(), b"http/1.1".to_vec()];
             let builder = client_builder().tls_backend_preconfigured(tls).dns_resolver(OneHost(host.to_owned()));
             let (refusals, host) = (Refusals::new(self.credentials.clock.clone()), host.to_owned());
             // The handshake is a second round trip.
@@ -65,7 +74,9 @@ impl NodeLink for ProvinceLink {
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        self.clear.ask(url, call, deadline)
+        let Some(own) = self.own else { return self.clear.ask(url, call, deadline) };
+        let url = url.replacen("http://", "https://", 1);
+        Box::pin(async move { self.ask_province(own, &url, call, deadline).await })
     }
 
     fn ask_province<'a>(
@@ -76,7 +87,7 @@ impl NodeLink for ProvinceLink {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let Some((host, port)) = url.strip_prefix("https://").and_then(|rest| rest.rsplit_once(':')) else {
-            return self.ask(url, call, deadline);
+            return self.clear.ask(url, call, deadline);
         };
         let (client, named) = (self.client(host), format!("https://{}:{port}", domain_of(province)));
         Box::pin(async move { client.ask(&named, call, deadline).await })
@@ -84,7 +95,7 @@ impl NodeLink for ProvinceLink {
 }
 
 /// Resolves every name to one host.
-struct OneHost(String);
+pub(crate) struct OneHost(pub(crate) String);
 
 impl Resolve for OneHost {
     fn resolve(&self, _: Name) -> Resolving {

@@ -64,7 +64,10 @@ impl ProvinceKey {
 
     /// The CA signed by itself. Replicas trust each other by it, so a province runs before the root has answered, and
     /// after the answer has expired.
-    pub(crate) fn anchor(&self, now: i64) -> Result<Certificate, TlsError> {
+    ///
+    /// # Errors
+    /// A failure of aws-lc in signing.
+    pub fn anchor(&self, now: i64) -> Result<Certificate, TlsError> {
         let signed = ca_params(self.province, &self.key, now, CA_DAYS)?.self_signed(&self.key);
         Certificate::from_der(signed.map_err(TlsError::new)?.der())
     }

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -61,7 +62,7 @@ impl Handshake for Clear {
 pub struct Greeter {
     listener: TcpListener,
     handshake: Arc<dyn Handshake>,
-    pending: JoinSet<Option<Greeted>>,
+    pending: JoinSet<Option<(Greeted, SocketAddr)>>,
     oldest_first: VecDeque<AbortHandle>,
 }
 
@@ -77,6 +78,14 @@ impl Greeter {
     /// # Errors
     /// Those of the listener; a failed handshake is none.
     pub async fn accept(&mut self) -> io::Result<Greeted> {
+        Ok(self.accept_from().await?.0)
+    }
+
+    /// The same, with the address of the other end.
+    ///
+    /// # Errors
+    /// As of [`Self::accept`].
+    pub async fn accept_from(&mut self) -> io::Result<(Greeted, SocketAddr)> {
         loop {
             tokio::select! {
                 biased;
@@ -85,12 +94,12 @@ impl Greeter {
                         return Ok(greeted);
                     }
                 }
-                accepted = self.listener.accept() => self.begin(accepted?.0),
+                accepted = self.listener.accept() => self.begin(accepted?),
             }
         }
     }
 
-    fn begin(&mut self, socket: TcpStream) {
+    fn begin(&mut self, (socket, address): (TcpStream, SocketAddr)) {
         let handshake = self.handshake.clone();
         let bounds = handshake.bounds();
         self.oldest_first.retain(|task| !task.is_finished());
@@ -102,7 +111,7 @@ impl Greeter {
         self.oldest_first.push_back(self.pending.spawn(async move {
             // Small writes wait up to 40 ms for company otherwise.
             socket.set_nodelay(true).ok()?;
-            tokio::time::timeout(bounds.deadline, handshake.accept(socket)).await.ok()?.ok()
+            tokio::time::timeout(bounds.deadline, handshake.accept(socket)).await.ok()?.ok().zip(Some(address))
         }));
     }
 }

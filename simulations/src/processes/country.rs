@@ -481,6 +481,7 @@ impl Country {
                 );
             }
         }
+        add("door".into(), vec!["callers = \"loopback\"".to_owned()]);
         // All nodes wait for the same processors, and so do those who test them.
         let timers = ["heartbeat_ms = 100", "election_min_ms = 400", "election_max_ms = 800"];
         add("replication".into(), timers.map(str::to_owned).to_vec());

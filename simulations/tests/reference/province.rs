@@ -190,6 +190,7 @@ impl Province {
             Outcome::DeadlineChanged { .. } => "deadline changed",
             Outcome::SpApplication(_) => "application",
             Outcome::TextsTaken(_) => "texts of an SP",
+            Outcome::ActWaits(_) => "an act that waits",
             Outcome::Done => "done",
         };
         self.note(what);

@@ -6,6 +6,7 @@ use mpss_core::home::{ChangeAccount, OpenAccount};
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::staff::Act;
 use mpss_domain::{AccountId, AccountKind, LogTime, Outcome, Refusal, Reply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -95,10 +96,12 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Answe
         language: (ask.language.as_ref())
             .map_or(Ok(Language::default()), |word| field::choice("language", word.as_str(), &LANGUAGES))?,
     };
+    api.check_number(&call, open.msisdn)?;
     api.admit(open.msisdn.number())?;
     if let Some(elsewhere) = api.home_elsewhere(open.msisdn)? {
         return api.pass_on(&call, elsewhere).await;
     }
+    Box::pin(api.note_request(&call, Act::AccountOpen, open.kind.name().to_owned(), Some(open.msisdn))).await?;
     let reply = api.home.open_account(call.request(key, &ask), open).await?;
     account_answer(&api, StatusCode::CREATED, &reply).await
 }
@@ -277,9 +280,13 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let ask: CloseAsk<'_> = call.json()?;
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     let agent = ask.pay_out_agent.as_ref().map(|agent| text::code("pay_out_agent", agent.as_str())).transpose()?;
+    api.check_agent(&call, ("pay_out_agent", agent.as_deref()), account.province())?;
     api.admit(account.bits())?;
     if let Some(elsewhere) = api.elsewhere(account.province()) {
         return api.pass_on(&call, elsewhere).await;
+    }
+    if agent.is_some() {
+        Box::pin(api.note_request(&call, Act::AccountUse, format!("pay out {account}"), None)).await?;
     }
     let reply = api.home.close_account(call.request(key, &ask), account, password, agent).await;
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await

@@ -37,7 +37,7 @@ pub(crate) struct ApiRequest {
     pub(crate) parts: Parts,
     pub(crate) body: Bytes,
     params: Vec<(String, String)>,
-    /// [`Caller::ANYBODY`] on routes that want no credential, unless a page of this node asks.
+    /// [`Caller::ANYBODY`] where nothing was proved.
     pub(crate) caller: Caller,
 }
 
@@ -63,7 +63,7 @@ impl FromRequest<ApiState> for ApiRequest {
         } else {
             Bytes::new()
         };
-        // Pages of this node have found out who asks; nobody else can put a value there.
+        // The door or a page of this node has found out who asks; nobody else can put a value there.
         let known = parts.extensions.remove::<Caller>();
         let credential = parts.extensions.get::<Credential>().copied();
         let mut call = Self { parts, body, params, caller: known.unwrap_or(Caller::ANYBODY) };
@@ -71,6 +71,7 @@ impl FromRequest<ApiState> for ApiRequest {
             call.caller = api.authenticate(&call, credential).await?;
         }
         call.caller.record();
+        call.check_names()?;
         Ok(call)
     }
 }

@@ -1,7 +1,7 @@
 //! Shared state of the public API's handlers.
 
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,10 +12,12 @@ use mpss_core::home::Home;
 use mpss_core::request_error::accepted;
 use mpss_core::serving::Serving;
 use mpss_core::sms::Words;
+use mpss_core::staff::Staff;
 use mpss_domain::number_plan::Belonging;
 use mpss_domain::{LogTime, Msisdn, Operator, ProvinceId, Reply, Verb};
 use mpss_secrets::message_signature::Nonces;
 
+use super::access::rates::CallerRates;
 use super::goods::NationalGoods;
 use super::leader::LeaderLink;
 use super::page::Recent;
@@ -94,6 +96,9 @@ pub(crate) struct ApiParts {
     pub(crate) sp_rates: Rates,
     /// The day's business, as the status page showed it last.
     pub(crate) today: Recent,
+    pub(crate) staff: Staff,
+    /// Made at first use: a node that proves nobody needs none.
+    pub(super) caller_rates: OnceLock<CallerRates>,
     rates: Rates,
 }
 
@@ -109,6 +114,8 @@ impl ApiState {
         let rates = Rates::new(options.subscriber_requests_per_second, &*context.seams.random);
         Self(Arc::new(ApiParts {
             today: Recent::default(),
+            staff: Staff::new(context.clone()),
+            caller_rates: OnceLock::new(),
             words: Words::new(context.clone()),
             calls: Calls::new(context.clone()),
             home,

@@ -131,6 +131,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let bank = digits("bank", ask.bank.as_str(), 8..=11)?.to_owned();
     let malformed = || Problem::field(EdgeCode::InvalidValue, "card_number", "no card has this number");
     let number = Pan::new(ask.card_number.reveal()).filter(Pan::is_checked).ok_or_else(malformed)?;
+    api.check_number(&call, msisdn)?;
     api.admit(msisdn.number())?;
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
         return api.pass_on(&call, elsewhere).await;

@@ -7,6 +7,8 @@ use axum::http::StatusCode;
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
 use mpss_core::request_error::RequestError;
 use mpss_domain::ProvinceId;
+use mpss_domain::command::PermitGroupChange;
+use mpss_domain::staff::Act;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
@@ -16,6 +18,7 @@ use super::answer;
 use super::leader::TO_LEADER;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
+use crate::http::staff::acts::permit_group_change;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, text};
@@ -131,8 +134,12 @@ impl ClusterBody {
     /// The group as this node's replica sees it.
     pub(crate) fn new(api: &ApiState) -> Self {
         let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
-        let provinces = api.context.settings.other_provinces().into_iter().map(|(province, settings)| {
-            ConnectedProvince { province: Shown(province), http_urls: settings.public_urls.clone() }
+        let provinces = api.context.peer_urls().into_keys().map(|province| {
+            let settings = api.context.settings.provinces.get(&province.to_string());
+            ConnectedProvince {
+                province: Shown(province),
+                http_urls: settings.map(|known| known.public_urls.clone()).unwrap_or_default(),
+            }
         });
         let status = &replica.watch().borrow().clone();
         let (versions, contact) = (replica.versions(), replica.contact());
@@ -291,6 +298,15 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
     let ask: MembersAsk<'_> = call.json()?;
     let change = field::choice("change", ask.change.as_str(), &CHANGES)?;
     ask.only_what_belongs_to(change)?;
+    let permit = ask.permit(change)?;
+    if call.caller.rights().is_some() {
+        permit_group_change(&api, &call, permit).await?;
+    }
+    // A group must be able to change before it has an audit log.
+    else if api.context.replica.read(|state| state.version() >= mpss_domain::StateVersion::STAFF) {
+        let act = if permit.of_members { Act::GroupChange } else { Act::LeaderTransfer };
+        api.note_request(&call, act, permit.change, None).await?;
+    }
     let replica = &api.context.replica;
     let done = match change {
         MembersChange::AddLearner => replica.add_learner(ask.node()?, ask.member()?).await,
@@ -313,6 +329,20 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
 }
 
 impl MembersAsk<'_> {
+    /// The change as its approver reads it.
+    fn permit(&self, change: MembersChange) -> Result<PermitGroupChange, Problem> {
+        let whom = match change {
+            MembersChange::AddLearner => {
+                let Member { raft_address, http_url } = self.member()?;
+                format!("{} {raft_address} {http_url}", self.node()?)
+            }
+            MembersChange::ChangeVoters => format!("{:?}", self.voters()?),
+            MembersChange::RemoveLearner | MembersChange::TransferLeadership => self.node()?.to_string(),
+        };
+        let of_members = !matches!(change, MembersChange::TransferLeadership);
+        Ok(PermitGroupChange { of_members, change: format!("{} {whom}", self.change.as_str()) })
+    }
+
     fn only_what_belongs_to(&self, change: MembersChange) -> Result<(), Problem> {
         let given = BTreeMap::from([
             ("node", self.node.is_some()),

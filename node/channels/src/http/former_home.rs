@@ -24,7 +24,7 @@ use crate::http::forward as pass_on;
 use crate::intake::Problem;
 
 /// Says that a request is for the home of before, which must not pass it on.
-static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former-home");
+pub(super) static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former-home");
 
 /// Fields of an answer that are read here.
 #[derive(Deserialize)]

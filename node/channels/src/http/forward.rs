@@ -51,7 +51,7 @@ impl ApiParts {
         let peer_call = PeerCall {
             method: call.method().as_str().to_owned(),
             path: call.target().to_owned(),
-            headers: headers.chain(more).collect(),
+            headers: headers.chain(more).chain(self.caller_header(call, to)?).collect(),
             body: call.body.clone(),
         };
         match self.context.dispatch.forward(to, peer_call).await {

@@ -3,13 +3,15 @@
 
 use axum::Router;
 use axum::body::Body;
-use axum::http::header::CONTENT_TYPE;
+use axum::http::header::{CONTENT_TYPE, LOCATION};
 use axum::http::request::Builder;
 use axum::http::{Request, StatusCode};
 use axum::response::Response;
 use http_body_util::BodyExt;
 use mpss_core::caller::Caller;
 use mpss_core::request_error::RequestError;
+use mpss_core::staff::Staff;
+use mpss_domain::staff::Name;
 use mpss_domain::{Msisdn, Refusal};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -23,7 +25,7 @@ use crate::intake::{EdgeCode, Problem, field};
 /// The public API without a socket. Cheap to clone.
 #[derive(Clone)]
 pub struct InProcessClient {
-    state: ApiState,
+    pub(super) state: ApiState,
     router: Router,
     caller: Caller,
 }
@@ -47,6 +49,12 @@ pub struct ApiProblem {
 impl From<Problem> for ApiProblem {
     fn from(problem: Problem) -> Self {
         serde_json::from_slice(&problem.to_json()).expect("a problem is written as one")
+    }
+}
+
+impl From<RequestError> for ApiProblem {
+    fn from(error: RequestError) -> Self {
+        Problem::from(error).into()
     }
 }
 
@@ -138,6 +146,20 @@ impl InProcessClient {
         Ok((msisdn, version))
     }
 
+    /// Judges the credentials of staff.
+    #[must_use]
+    pub fn staff(&self) -> &Staff {
+        &self.state.staff
+    }
+
+    /// Counts an attempt to sign in, against the same rates as the API's.
+    ///
+    /// # Errors
+    /// `too_many_requests`.
+    pub fn admit_sign_in(&self, name: Option<Name>, address: &str) -> Result<(), ApiProblem> {
+        Ok(self.state.admit_sign_in(name, address)?)
+    }
+
     /// A linearizable read of the state.
     pub async fn look<R: Send>(&self, look: impl Fn(&mpss_domain::State) -> R + Send + Sync) -> Result<R, ApiProblem> {
         let found = self.state.context.replica.read_linearizable(look).await;
@@ -153,6 +175,10 @@ fn target_of(path: &[&str]) -> String {
 /// Decodes the body of an answer.
 async fn told<T: DeserializeOwned>(response: Response) -> Result<T, ApiProblem> {
     let status = response.status();
+    if response.headers().get(LOCATION).is_some_and(|location| location.as_bytes().starts_with(b"/v1/acts/")) {
+        // A page must not go on as if it were done.
+        return Err(EdgeCode::AwaitsApproval.into());
+    }
     let body = response.into_body().collect().await.map(|body| body.to_bytes()).unwrap_or_default();
     let unclear = |error: serde_json::Error| {
         tracing::error!(%error, %status, "an answer of the callers' interface was not understood");

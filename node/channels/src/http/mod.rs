@@ -14,6 +14,7 @@ use std::sync::{Arc, LazyLock};
 
 use axum::Router;
 use axum::http::Method;
+use axum::middleware::from_fn_with_state;
 use bytes::Bytes;
 use mpss_core::context::Context;
 use mpss_core::home::Home;
@@ -27,6 +28,7 @@ use crate::intake::{EdgeCode, Problem};
 use crate::pacer::Pacer;
 use crate::route_metrics::RouteMetrics;
 
+mod access;
 mod account_body;
 mod accounts;
 mod answer;
@@ -76,6 +78,7 @@ mod sp;
 mod sp_admission;
 mod sp_keys;
 mod sps;
+pub(crate) mod staff;
 mod statement;
 mod subscribers;
 mod texts;
@@ -89,11 +92,13 @@ mod webhooks;
 #[cfg(test)]
 mod tests;
 
+pub use access::{Door, with_browser_headers};
 pub use api_state::{HttpOptions, MetricsText};
 pub use in_process_client::{ApiProblem, InProcessClient, encoded};
 pub use leader::TO_LEADER;
 pub(crate) use orders::QUANTITY_MAX;
 pub use rate_limit::Rates;
+pub use staff::acts::{ActBody, ActChange, ActPosting};
 
 use api_state::ApiState;
 
@@ -123,9 +128,37 @@ pub fn router_and_client(
     serving: Serving,
     options: HttpOptions,
 ) -> (Router, InFlight, InProcessClient) {
-    let Routes { router, document, served } = &*ROUTES;
-    let api = ApiState::new(context, home, serving, options, served.clone());
-    let metrics = RouteMetrics::new(document.paths.paths.iter().flat_map(|(path, item)| {
+    let api = ApiState::new(context, home, serving, options, served().clone());
+    let inside = InProcessClient::new(api.clone(), handlers().with_state(api.clone()));
+    (guarded(&api, handlers(), api.in_flight.clone()), api.in_flight.clone(), inside)
+}
+
+impl InProcessClient {
+    /// The API at one door, for proved callers. Staff and monitoring have places of their own, so that a crowd of buyers does
+    /// not lock them out.
+    pub fn door(&self, door: Door) -> Router {
+        let api = &self.state;
+        let in_flight = match door {
+            Door::Operator | Door::Metrics => InFlight::new(api.options.requests_in_flight_max),
+            Door::Public | Door::Sp | Door::Forwarded => api.in_flight.clone(),
+        };
+        guarded(api, handlers().layer(from_fn_with_state((api.clone(), Some(door)), access::admit)), in_flight)
+    }
+
+    /// The same client, held to the table of acts.
+    #[must_use]
+    pub fn with_access_control(&self) -> Self {
+        let router = handlers().layer(from_fn_with_state((self.state.clone(), None), access::admit));
+        Self::new(self.state.clone(), router.with_state(self.state.clone()))
+    }
+}
+
+fn handlers() -> Router<ApiState> {
+    ROUTES.router.clone().fallback(unknown_route).method_not_allowed_fallback(method_not_allowed)
+}
+
+fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Router {
+    let metrics = RouteMetrics::new(ROUTES.document.paths.paths.iter().flat_map(|(path, item)| {
         let methods = [
             (&item.get, Method::GET),
             (&item.post, Method::POST),
@@ -136,17 +169,14 @@ pub fn router_and_client(
     }));
     let guard = Guard(Arc::new(GuardParts {
         clock: Arc::clone(&api.context.seams.clock),
-        in_flight: api.in_flight.clone(),
+        in_flight,
         pacer: Pacer::new(&api.context.seams.spawner),
         deadline: api.options.request_deadline,
         body_deadline: api.options.body_deadline,
         metrics,
         deadline_header: None,
     }));
-    let in_flight = api.in_flight.clone();
-    let router = router.clone().fallback(unknown_route).method_not_allowed_fallback(method_not_allowed);
-    let inside = InProcessClient::new(api.clone(), router.clone().with_state(api.clone()));
-    (router.layer(guard).with_state(api), in_flight, inside)
+    router.layer(guard).with_state(api.clone())
 }
 
 /// The document that describes the public API.
@@ -164,15 +194,18 @@ fn served() -> &'static Bytes {
 struct Routes {
     router: Router<ApiState>,
     document: OpenApi,
+    operations: access::operations::Operations,
     /// The document as it is served.
     served: Bytes,
 }
 
 /// Made once: describing every route takes longer than the rest of a start, and a process may hold many nodes.
 static ROUTES: LazyLock<Routes> = LazyLock::new(|| {
-    let (router, document) = routes();
+    let (router, mut document) = routes();
+    let operations = access::operations::describe(&mut document);
+    openapi::complete(&mut document);
     let served = document.to_json().expect("a document can be written as JSON").into();
-    Routes { router, document, served }
+    Routes { router, document, operations, served }
 });
 
 /// Routes of every module, in the order of the OpenAPI document.
@@ -226,6 +259,7 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     trial_balance::routes,
     clearing::routes,
     cluster::routes,
+    staff::routes,
     health::routes,
     openapi::routes,
     docs::routes,
@@ -236,9 +270,7 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
 fn routes() -> (Router<ApiState>, OpenApi) {
     let frame = OpenApiRouter::with_openapi(openapi::frame());
     let all = MODULES.iter().fold(frame, |all, module| all.merge(module()));
-    let (router, mut document) = all.split_for_parts();
-    openapi::complete(&mut document);
-    (router, document)
+    all.split_for_parts()
 }
 
 async fn unknown_route() -> Problem {

@@ -12,7 +12,9 @@ use utoipa::openapi::header::HeaderBuilder;
 use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
 use utoipa::openapi::response::{Response as Described, ResponseBuilder};
 use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, Schema, SchemaType, Type};
-use utoipa::openapi::security::{ApiKey, ApiKeyValue, SecurityRequirement, SecurityScheme};
+use utoipa::openapi::security::{
+    ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme,
+};
 use utoipa::openapi::{OpenApi as Document, Ref, RefOr, Required, Server};
 use utoipa::{OpenApi, PartialSchema, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
@@ -36,6 +38,8 @@ Amounts are decimal texts in yuan with two places, never numbers. Times are RFC 
 Subscriber numbers have 11 digits; `+86`, `86` and `tel:` in front are normalised away. Unknown fields are refused.\n\n\
 Every change carries `Idempotency-Key`: the same key with the same content gets the first answer again, with `Idempotent-Replayed: true`; \
 with other content it is refused as `duplicate_request`. Any node of any province may be asked.\n\n\
+`x-mpss-door` names the listeners at which an operation is served, and `x-mpss-act` its lines in the table that `mpss acts` prints. \
+A demo or sandbox on loopback has one listener and asks for no bearer token.\n\n\
 Errors are `application/problem+json` (RFC 9457) with a stable `code` and `number`: 400 malformed, 404 not found, 422 refused by a business rule, \
 429 and 503 not now and nothing happened (`Retry-After`, `mpss-not-done: 1`), 504 unknown: ask again with the same key.",
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
@@ -50,6 +54,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "awards", description = "Prizes for bets (派奖): prize pools, awards, batch files"),
         (name = "transfers", description = "Transfers between subscribers (手机转账)"),
         (name = "number plan", description = "Number ranges, home provinces and ported numbers"),
+        (name = "staff", description = "Sessions, people, tokens, the second person and the audit log; where callers are proved"),
         (name = "operation", description = "Health, metrics, cluster and trial balance of a node"),
     ),
 )]
@@ -75,6 +80,10 @@ const SHARED_KEY: (&str, &str) = (
     "shared_key",
     "`t=MILLISECONDS,v1=HMAC` with the HMAC-SHA256 in hex of `MILLISECONDS\\nMETHOD\\nTARGET\\n` and the body, by the key agreed with whoever asks.",
 );
+
+/// The proof of subscribers, channels, people and scripts.
+const BEARER: &str = "`Authorization: Bearer` with a session or a token. A channel sends the subscriber's session beside its token, as \
+     `mpss-session`. Staff give their reason as `mpss-reason`.";
 
 /// Headers that any request may carry.
 fn traceparent() -> Parameter {
@@ -120,6 +129,8 @@ pub(crate) fn complete(document: &mut Document) {
         let key = ApiKeyValue::with_description(header, description);
         components.security_schemes.insert(name.to_owned(), SecurityScheme::ApiKey(ApiKey::Header(key)).into());
     }
+    let bearer = HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some(BEARER)).build();
+    components.security_schemes.insert("bearer".to_owned(), SecurityScheme::Http(bearer).into());
     openapi_forms::say(document);
 }
 
@@ -149,6 +160,8 @@ fn open_to_newer_codes(mut problem: RefOr<Schema>) -> RefOr<Schema> {
 }
 
 fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
+    problem(operation, "401", "Credential or signature missing or invalid; `code` says why", false);
+    problem(operation, "403", "The caller may not do this", false);
     if !path.starts_with("/v1/") {
         // Health and documents: no caller's request id, no rules; overload is all that can refuse.
         problem(operation, "503", "Temporarily unavailable; nothing happened", true);
@@ -157,9 +170,6 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     }
     if path.starts_with("/v1/sp/") {
         operation.security = Some(vec![SecurityRequirement::new(SP_SIGNATURE.0, [""; 0])]);
-    }
-    if operation.security.is_some() {
-        problem(operation, "401", "Signature missing or invalid; `code` says why", false);
     }
     let parameters = operation.parameters.get_or_insert_default();
     parameters.push(RefOr::T(traceparent()));
@@ -194,7 +204,7 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
         problem(operation, "415", "The body is of another media type", false);
     }
     problem(operation, "422", "Refused by a business rule; `code` and `number` name it", false);
-    problem(operation, "429", "Too many requests for one subscriber; nothing happened", true);
+    problem(operation, "429", "Too many requests of one caller; nothing happened", true);
     problem(operation, "500", "Internal error", false);
     problem(operation, "503", "Temporarily unavailable; nothing happened", true);
     if changes {

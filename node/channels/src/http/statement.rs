@@ -229,6 +229,8 @@ fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
         | JournalBody::TopUpFrom { .. }
         | JournalBody::CallSettles { .. }
         | JournalBody::PaidOutBy { .. }
-        | JournalBody::Ordered { .. } => false,
+        | JournalBody::Ordered { .. }
+        | JournalBody::Audited { .. }
+        | JournalBody::Checkpointed { .. } => false,
     }
 }

@@ -283,6 +283,7 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let ask: TopUpAsk<'_> = call.json()?;
     let money = ask.amount.as_ref().map(|text| amount("amount", text.as_str())).transpose()?;
     let agent = ask.agent_id.as_ref().map(|agent| text::code("agent_id", agent.as_str())).transpose()?;
+    api.check_agent(&call, ("agent_id", agent.as_deref()), account.province())?;
     let paid = match field::choice("method", ask.method.as_str(), &METHODS)? {
         Method::Cash => {
             ask.only(&["amount", "agent_id"], IN_CASH)?;

@@ -177,6 +177,13 @@ edge_codes! {
     InvalidCallState = 216 "invalid_call_state" 400 never "The call state does not match this step" "通话状态无效";
     /// The call has gone on for longer than one may.
     CallExpired = 217 "call_expired" 422 never "The call has exceeded its longest duration" "通话已超时";
+    /// The operation is not open to everybody.
+    CredentialNeeded = 220 "credential_needed" 401 never
+        "Send Authorization: Bearer with a subscriber's session (POST /v1/sessions), or a token of staff or a channel" "请先登录";
+    /// Unknown, ended, from another address, or at another door than its own.
+    CredentialInvalid = 221 "credential_invalid" 401 never "The session or token is not good here, or no longer" "会话或令牌无效";
+    /// Taken, and not done yet.
+    AwaitsApproval = 222 "awaits_approval" 202 never "Submitted. It takes effect when a second person approves it" "已提交，复核通过后生效";
 }
 
 #[cfg(test)]

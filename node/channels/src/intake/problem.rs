@@ -8,7 +8,7 @@ use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_core::request_error::RequestError;
-use mpss_domain::{OrderId, Refusal};
+use mpss_domain::{ActId, OrderId, Outcome, Refusal, Reply};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -34,6 +34,8 @@ pub struct Problem {
     detail: Option<Cow<'static, str>>,
     field: Option<Cow<'static, str>>,
     order: Option<OrderId>,
+    /// The act that waits, and its log index: the handler ends early, and nothing is wrong.
+    waiting: Option<Box<(ActId, u64)>>,
     retry_after_s: Option<u32>,
     replayed: bool,
 }
@@ -113,6 +115,7 @@ impl Problem {
             detail: None,
             field: None,
             order: None,
+            waiting: None,
             retry_after_s,
             replayed: false,
         }
@@ -140,10 +143,11 @@ impl Problem {
     pub fn refused(refusal: Refusal) -> Self {
         Self {
             cause: Cause::Refused(refusal),
-            status: 422,
+            status: if refusal == Refusal::NotPermitted { 403 } else { 422 },
             detail: None,
             field: None,
             order: None,
+            waiting: None,
             retry_after_s: (refusal == Refusal::SpBusy).then_some(RETRY_AFTER_S),
             replayed: false,
         }
@@ -278,6 +282,9 @@ impl From<RequestError> for Problem {
                 let known = EdgeCode::ALL.iter().copied().find(|known| known.code() == code);
                 Self::field(known.unwrap_or(EdgeCode::InvalidValue), field, what)
             }
+            RequestError::Waiting { act, index, replayed } => {
+                Self { waiting: Some(Box::new((act, index))), replayed, ..Self::edge(EdgeCode::AwaitsApproval) }
+            }
             RequestError::Busy { retry_after } => Self::edge(EdgeCode::Busy).retry_after(retry_after),
             RequestError::Unavailable(why) => Self::detailed(EdgeCode::Unavailable, why),
             RequestError::SealKey(why) => Self::detailed(EdgeCode::SealKeyUnavailable, why),
@@ -288,6 +295,12 @@ impl From<RequestError> for Problem {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
+        if let Some(&(act, index)) = self.waiting.as_deref() {
+            return crate::http::staff::taken(
+                &Reply { outcome: Outcome::ActWaits(act), index, replayed: self.replayed },
+                None,
+            );
+        }
         let mut response = Response::new(Body::from(self.to_json()));
         *response.status_mut() = StatusCode::from_u16(self.status).expect("the codes' statuses are HTTP's");
         let headers = response.headers_mut();

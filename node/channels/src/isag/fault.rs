@@ -148,7 +148,7 @@ impl From<RequestError> for Fault {
             RequestError::Busy { .. } | RequestError::Unavailable(_) | RequestError::SealKey(_) => {
                 Code::NoResources.with([])
             }
-            RequestError::Unknown => unknown(),
+            RequestError::Unknown | RequestError::Waiting { .. } => unknown(),
         }
     }
 }

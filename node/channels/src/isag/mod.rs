@@ -38,6 +38,7 @@ use super::in_flight::InFlight;
 use super::pacer::Pacer;
 use super::route_metrics::RouteMetrics;
 use super::whole_body::{BodyBounds, whole_body};
+use crate::accept::OverTls;
 use crate::intake::problem::PROBLEM_JSON;
 
 mod charging;
@@ -155,9 +156,15 @@ fn interface_named(name: &str) -> Option<Interface> {
 }
 
 /// Serves the description.
-async fn describe(State(door): State<IsagDoor>, Path(name): Path<String>, uri: Uri, headers: HeaderMap) -> Response {
+async fn describe(
+    State(door): State<IsagDoor>,
+    Path(name): Path<String>,
+    tls: Option<axum::Extension<OverTls>>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
     let part = Part::asked(uri.query().unwrap_or_default());
-    let services = format!("http://{}/isag/services", door.0.host(&headers));
+    let services = format!("{}://{}/isag/services", tls.map_or("http", |_| "https"), door.0.host(&headers));
     match (interface_named(&name), part) {
         (Some(interface), Some((part, family))) => {
             xml(StatusCode::OK, described(part, interface, family, &format!("{services}/{}", interface.name())))

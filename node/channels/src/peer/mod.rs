@@ -34,6 +34,7 @@ use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::context::Context;
 use mpss_core::home::{Home, PrizeToTake};
 use mpss_core::request_error::RequestError;
+use mpss_core::staff::checkpoints;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::time::IdError;
 use mpss_domain::fulfilment::bills::BillCustomer;
@@ -59,6 +60,10 @@ use crate::intake::{EdgeCode, Problem, field, json, text};
 use crate::pacer::Pacer;
 use crate::route_metrics::RouteMetrics;
 use crate::whole_body::{BodyBounds, whole_body};
+
+pub mod directory;
+pub mod forwarded;
+mod witness;
 
 const PAYMENTS: &str = "/peer/v1/payments";
 const PAYMENT: &str = "/peer/v1/payments/{id}";
@@ -94,6 +99,9 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (AWARDS, Method::POST),
         (CODES, Method::POST),
         (SEAL_KEY, Method::GET),
+        (checkpoints::PATH, Method::POST),
+        (directory::PATH, Method::POST),
+        (directory::PROBE_PATH, Method::POST),
     ];
     let in_flight = InFlight::new(door.requests_in_flight_max);
     let guard = Guard(Arc::new(GuardParts {
@@ -115,6 +123,9 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(AWARDS, post(award))
         .route(CODES, post(whose))
         .route(SEAL_KEY, get(seal_key))
+        .route(checkpoints::PATH, post(witness::cosign))
+        .route(directory::PATH, post(directory::announce))
+        .route(directory::PROBE_PATH, post(directory::probe))
         .fallback(|| async { Problem::edge(EdgeCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::edge(EdgeCode::MethodNotAllowed) })
         .layer(guard)

@@ -88,7 +88,7 @@ impl Serving {
             let row = self.home.whose_code(caller, by, code).await?;
             return Ok(CodeOwner { msisdn: row.msisdn, account: row.account });
         }
-        if !self.context.settings.provinces.contains_key(&home.to_string()) {
+        if !self.context.is_connected(home) {
             return Err(RequestError::not_connected(home));
         }
         match self.context.dispatch.whose_code(home, code.reveal()).await {

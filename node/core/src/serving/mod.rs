@@ -219,7 +219,7 @@ impl Serving {
     }
 
     fn is_connected(&self, home: ProvinceId) -> bool {
-        self.context.settings.provinces.contains_key(&home.to_string())
+        self.context.is_connected(home)
     }
 
     /// Finds the buyer's home province by this replica's number plan.
@@ -299,6 +299,7 @@ fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
         Err(RequestError::Malformed { code, .. }) => code,
         Err(RequestError::Busy { .. }) => "busy",
         Err(RequestError::Unavailable(_)) => "unavailable",
+        Err(RequestError::Waiting { .. }) => "waiting",
         Err(RequestError::SealKey(_)) => "seal_key_unavailable",
         Err(RequestError::Unknown) => "unknown",
     }

@@ -30,6 +30,7 @@ use crate::national_goods_puller::GoodsPuller;
 use crate::outbox::sms_dispatcher::SmsDispatcher;
 use crate::outbox::sms_relay::SmsRelay;
 use crate::outbox::sp_notice_dispatcher::SpNoticeDispatcher;
+use crate::staff::checkpoints::Checkpointer;
 use crate::{context::Context, outside::Outside};
 
 mod node_supervisor;
@@ -103,6 +104,10 @@ fn leader_children(context: &Context, outside: &Outside, leadership: &Leadership
     if !context.province.is_national() {
         let (context, leadership) = (context.clone(), leadership.clone());
         children.push(Child::new("goods puller", move || (GoodsPuller, (context.clone(), leadership.clone()))));
+    }
+    if !context.settings.audit.key.is_empty() {
+        let (context, leadership) = (context.clone(), leadership.clone());
+        children.push(Child::new("checkpointer", move || (Checkpointer, (context.clone(), leadership.clone()))));
     }
     children
 }

@@ -169,7 +169,8 @@ fn page(visit: &Visit, order: Order, why: Option<&ApiProblem>) -> Response {
     let refundable = order.refundable();
     let filled = |name: &str, usual: &str| visit.form.said(name).unwrap_or(usual).to_owned();
     let amount = filled("amount", refundable.as_deref().unwrap_or_default());
-    let buyer = order.msisdn.parse::<mpss_domain::Msisdn>().map_or_else(|_| String::new(), |buyer| buyer.masked());
+    let buyer =
+        order.msisdn.parse::<mpss_domain::Msisdn>().map_or_else(|_| order.msisdn.clone(), |buyer| buyer.masked());
     visit.shows(status, &OneOrder { p, order, buyer, refundable, amount, reason: filled("reason", "") })
 }
 

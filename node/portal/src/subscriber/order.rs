@@ -44,11 +44,12 @@ impl Visit {
         if id.parse::<OrderId>().is_err() {
             return Err(self.nowhere());
         }
-        if buyer.is_none() && signed_in.is_none() {
+        let Some(asker) = buyer.map(|(msisdn, _)| msisdn).or(signed_in) else {
             // Whether there is such an order is nobody's business; its buyer has to sign in.
             return Err(self.message(StatusCode::NOT_FOUND, self.w.not_signed_in, "not_signed_in"));
-        }
-        let order: Order = self.api().get(&["orders", id], &[]).await.map_err(|why| self.unless_found(&why))?;
+        };
+        let order: Order =
+            self.api_of_buyer(asker).get(&["orders", id], &[]).await.map_err(|why| self.unless_found(&why))?;
         let is = |msisdn: &Msisdn| order.msisdn == msisdn.to_string();
         if let Some(msisdn) = signed_in.filter(is) {
             return Ok(Own { order, msisdn, proved: true });
@@ -90,7 +91,8 @@ pub(super) async fn page(visit: &Visit, own: Own, why: Option<&ApiProblem>) -> R
     let mut tickets = Vec::new();
     if proved && order.product.application == "ticketing" && delivered {
         let number = msisdn.to_string();
-        let found = visit.api().get(&["orders", &order.order_id, "tickets"], &[("msisdn", &number)]).await;
+        let found =
+            visit.api_of_buyer(msisdn).get(&["orders", &order.order_id, "tickets"], &[("msisdn", &number)]).await;
         match found {
             Ok(Tickets { tickets: found }) => tickets = found,
             Err(why) => p.trouble = Some(Trouble::of(&why, visit.lang)),
@@ -133,5 +135,5 @@ pub(super) async fn reveal(visit: &Visit, order: &str, msisdn: Msisdn) -> Result
     // One request for each order: whoever reads the page again has not asked for anything else.
     let key = visit.portal.seal.request_key(&msisdn.to_string(), &format!("cards {order}"));
     let body = json!({ "msisdn": msisdn.to_string() });
-    visit.api().post(&["orders", order, "cards"], &key, Some(&body)).await
+    visit.api_of_buyer(msisdn).post(&["orders", order, "cards"], &key, Some(&body)).await
 }

@@ -17,7 +17,10 @@ pub(super) async fn record(visit: Visit) -> Response {
     let done = async {
         let key = visit.request_key(&number)?;
         let body = json!({ "msisdn": number });
-        visit.api().post::<Anything>(&["orders", &own.order.order_id, "receipt"], &key, Some(&body)).await
+        visit
+            .api_of_buyer(own.msisdn)
+            .post::<Anything>(&["orders", &own.order.order_id, "receipt"], &key, Some(&body))
+            .await
     };
     match done.await {
         Ok(Anything {}) => visit.goes_to(&format!("/orders/{}", own.order.order_id)),

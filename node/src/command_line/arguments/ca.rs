@@ -134,3 +134,14 @@ fn fingerprint(digits: &str) -> Result<String, String> {
     let is_one = (32..=64).contains(&digits.len()) && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
     is_one.then(|| digits.to_ascii_lowercase()).ok_or_else(|| "32 to 64 hex digits".to_owned())
 }
+
+/// `mpss check`.
+#[derive(Debug, clap::Subcommand)]
+pub enum CheckSubcommand {
+    /// On a running node: have every province probe every other one, and print the ways that fail
+    Nation {
+        /// Settings of this node
+        #[arg(long, value_name = "FILE", default_value = "/etc/mpss/node.toml")]
+        config: PathBuf,
+    },
+}

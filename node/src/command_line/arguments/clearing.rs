@@ -14,6 +14,11 @@ pub struct ClearingArguments {
     #[arg(long, value_name = "URL")]
     pub url: String,
 
+    /// Operator's door of another province that proves its callers; may be repeated. MPSS_TOKEN has a token of each province
+    /// then, the own first, with commas between
+    #[arg(long, value_name = "CODE=URL")]
+    pub other: Vec<String>,
+
     /// Compare item by item from this time on, with its offset; without it, from the first day
     #[arg(long, value_name = "TIME")]
     pub since: Option<Timestamp>,

@@ -24,6 +24,8 @@ pub(crate) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -
     };
     let (key, request) = (folder.read_key()?, folder.key.with_extension("request"));
     write(&request, &key.request()?)?;
+    // By this callers know the province's nodes while it has no nation.
+    write(&folder.key.with_extension("pem"), &key.anchor(jiff::Timestamp::now().as_second())?.to_pem())?;
     printer.line(format!("{} ({age}): the secret key of the province's CA, for all its nodes.", folder.key.display()));
     printer.line(format!("{}: for the national root to sign, if the province is to join others.", request.display()));
     printer.line(format!("  SHA-256 {}", key.fingerprint()));

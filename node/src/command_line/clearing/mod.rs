@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::arguments::ClearingArguments;
 use super::{Align, Failure, Printer, Table};
-use crate::demo::{Caller, yuan};
+use crate::demo::yuan;
 use items::{Items, Side};
 use journal::Journal;
 
@@ -51,7 +51,7 @@ pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Resul
 }
 
 async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Result<(ProvinceId, Compared), Failure> {
-    let caller = Caller::new("clearing")?;
+    let caller = super::staff_link::caller(&arguments.url, None)?;
     let urls = vec![arguments.url.trim_end_matches('/').to_owned()];
     let cluster = journal::get(&caller, &urls, "/v1/cluster").await?;
     let (here, connected) = provinces(&cluster).ok_or_else(|| journal::not_understood("list of provinces"))?;
@@ -59,8 +59,16 @@ async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Resul
     let from = since.checked_sub(LOOK_BACK).unwrap_or_default().max(Timestamp::UNIX_EPOCH);
 
     let mut ours = Journal::open(&caller, urls, from).await?;
-    let open = async |(there, urls)| {
-        let opened = Journal::open(&caller, urls, from).await.map(|theirs| {
+    let open = async |(there, known): (ProvinceId, Vec<String>)| {
+        let named = arguments.other.iter().find_map(|other| other.strip_prefix(&format!("{there}=")));
+        let urls = named.map_or(known, |url| vec![url.to_owned()]);
+        let opened = async {
+            let url = urls
+                .first()
+                .ok_or_else(|| Failure::usage(format!("name its operator's door as --other {there}=URL")))?;
+            Journal::open(&super::staff_link::caller(url, Some(there))?, urls, from).await
+        };
+        let opened = opened.await.map(|theirs| {
             let difference = ours.books.claims_on(there) + theirs.books.claims_on(here);
             (theirs, Items::new(since, difference))
         });

@@ -144,7 +144,11 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     if let Some(elsewhere) = sp.and_then(|sp| api.elsewhere(sp.province())) {
         return api.pass_on(&call, elsewhere).await;
     }
-    let whose = sp.map_or(Whose::AsEachLineSays, Whose::Usually);
+    let whose = match call.caller.rights().and_then(|rights| rights.sp) {
+        Some(own) if sp.is_some_and(|named| named != own) => return Err(mpss_domain::Refusal::SpNotFound.into()),
+        Some(own) => Whose::Only(own),
+        None => sp.map_or(Whose::AsEachLineSays, Whose::Usually),
+    };
     take(api, &call, key, whose, &by).await
 }
 

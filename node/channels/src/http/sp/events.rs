@@ -10,7 +10,6 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use mpss_cluster::history::HistoryError;
 use mpss_core::amount::Yuan;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::OrderEvent;
@@ -39,8 +38,6 @@ pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
 const EVENTS_MAX: usize = 1_000;
 /// Events in one answer when nothing is said.
 const EVENTS_USUAL: usize = 100;
-/// Time to wait for events that are decided but not in this node's history yet.
-const HISTORY_WAIT: Duration = Duration::from_secs(3);
 
 /// Events of an SP.
 #[derive(Debug, Serialize, ToSchema)]
@@ -165,7 +162,7 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
     if after > last_number {
         return Err(Problem::field(EdgeCode::InvalidCursor, "after", format!("the last event is {last_number}")));
     }
-    let records = api.sp_events(sp, after, limit, last_number).await?;
+    let records = mpss_core::streams::read(&api.context, sp.bits(), after, limit, last_number).await?;
     let events = records.iter().filter_map(SpEventBody::of).collect();
     let mut response = answer::found(&SpEventsBody { events, last_number });
     if let Some(wait) = wait {
@@ -198,33 +195,6 @@ impl ApiParts {
                 biased;
                 changed = changes.changed() => if changed.is_err() { return now },
                 () = &mut over => return now,
-            }
-        }
-    }
-
-    /// Events behind `after`, up to `last` or `limit` of them. What is decided reaches this node's history a moment
-    /// later: that moment is waited for. Once it has become long, those that are there are the answer; the SP reads on.
-    async fn sp_events(&self, sp: SpId, after: u64, limit: usize, last: u64) -> Result<Vec<JournalRecord>, Problem> {
-        let history = self.context.replica.history();
-        let mut fed = history.watch();
-        let mut over = self.context.seams.clock.sleep(HISTORY_WAIT);
-        let expected = usize::try_from(last.saturating_sub(after)).map_or(limit, |behind| behind.min(limit));
-        loop {
-            fed.borrow_and_update();
-            let found = match history.stream(sp.bits(), after, limit) {
-                Ok(records) if records.len() >= expected => return Ok(records),
-                Ok(records) => records,
-                Err(HistoryError::Missing(_)) => Vec::new(),
-                Err(error) => {
-                    tracing::error!(%error, "the history cannot be read");
-                    return Err(Problem::detailed(EdgeCode::Unavailable, "the history cannot be read here"));
-                }
-            };
-            let later = || Problem::detailed(EdgeCode::Unavailable, "this node's history is being rebuilt");
-            tokio::select! {
-                biased;
-                changed = fed.changed() => changed.map_err(|_| later())?,
-                () = &mut over => return if found.is_empty() { Err(later()) } else { Ok(found) },
             }
         }
     }

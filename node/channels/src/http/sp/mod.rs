@@ -16,6 +16,7 @@ use mpss_domain::sps::keys::{SpKey, SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::{LogTime, OrderId, Refusal, SpId, State as ProvinceState};
 use mpss_secrets::message_signature::{CheckKey, Fault, Kind, Message, NonceFault, Presented};
 
+use crate::accept::OverTls;
 use crate::guard::is_change;
 use crate::http::api_request::ApiRequest;
 use crate::http::api_state::ApiParts;
@@ -50,7 +51,11 @@ impl ApiParts {
         }
         let message = Message {
             method: call.method().as_str(),
-            scheme: &self.context.settings.sp.target_scheme,
+            scheme: call
+                .parts
+                .extensions
+                .get::<OverTls>()
+                .map_or(self.context.settings.sp.target_scheme.as_str(), |_| "https"),
             authority: authority.unwrap_or_default(),
             path: uri.path(),
             query: uri.query(),

@@ -43,7 +43,10 @@ async fn what_is_described_is_served_and_nothing_else_is() {
             let described = item.get(method.to_lowercase()).is_some();
             assert_ne!(told.status, 404, "{method} {path} is described and not served");
             assert_eq!(told.status != 405, described, "{method} {path}: {}", told.status);
-            let signed = item[method.to_lowercase()]["security"].is_array();
+            // On loopback only partners prove themselves, and those whose operations are about their own rows as staff.
+            let operation = &item[method.to_lowercase()];
+            let signed = operation["x-mpss-act"][0] == "partner.call"
+                || operation["tags"][0] == "staff" && operation["security"][0].is_object();
             assert_eq!(told.status == 401, signed, "{method} {path} without a signature: {}", told.status);
         }
     }
@@ -408,4 +411,15 @@ fn words_of_answers_are_all_there_are() {
     assert_eq!(said("Order", "status"), names(&mpss_domain::OrderStatus::ALL.map(mpss_domain::OrderStatus::name)));
     assert_eq!(said("Notice", "application"), names(&Application::ALL.map(Application::name)));
     assert!(said("TrialBalanceLine", "name").is_empty(), "names of accounts are open");
+}
+
+#[test]
+fn every_operation_has_an_act_and_a_door_and_every_act_an_operation() {
+    let mut used = BTreeSet::new();
+    for (path, method, operation) in operations(&described()) {
+        let has_all = operation["x-mpss-door"][0].is_string() && operation["security"].is_array();
+        assert!(has_all, "{method} {path} needs a line in http/access/operations.rs");
+        used.extend(operation["x-mpss-act"].as_array().unwrap().iter().map(|act| act.as_str().unwrap().to_owned()));
+    }
+    assert_eq!(used, mpss_domain::staff::Act::ALL.iter().map(|act| act.rule().name.to_owned()).collect());
 }

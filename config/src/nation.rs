@@ -1,0 +1,39 @@
+//! The source of other provinces' addresses.
+
+use serde::Deserialize;
+
+use crate::check::{Checked, number};
+use crate::key::{Key, Kind};
+
+pub(crate) const KEYS: &[Key] = &[
+    Key { path: "nation.directory", kind: Kind::OneOf(&["settings", "national"]) },
+    number("nation.directory_ms", 100, 120_000, "ms"),
+    Key { path: "nation.peer_address", kind: Kind::HostPortOrEmpty },
+];
+
+/// Section `[nation]`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NationSettings {
+    directory: String,
+    /// Time between two announcements, in ms.
+    pub directory_ms: u64,
+    /// `host:port` at which other provinces reach this node; empty for the usual one.
+    pub peer_address: String,
+}
+
+impl NationSettings {
+    /// True when the national platform's directory counts beside `[provinces]`.
+    #[must_use]
+    pub fn has_directory(&self) -> bool {
+        self.directory == "national"
+    }
+}
+
+pub(crate) fn check(checked: &mut Checked) {
+    let knows_platform = checked.text("node.province") == Some("00") || checked.names("provinces").contains("00");
+    if checked.text("nation.directory") == Some("national") && (checked.text("tls.dir") == Some("") || !knows_platform)
+    {
+        checked.add("nation.directory", "needs tls.dir, and provinces.00.peer_urls to begin with".to_owned());
+    }
+}

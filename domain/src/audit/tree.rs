@@ -1,0 +1,76 @@
+//! The Merkle tree of RFC 6962 §2.1, kept as its right edge.
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+/// A SHA-256 of the tree.
+pub type Hash = [u8; 32];
+
+/// An append-only tree: one hash for each bit that is set in its size.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tree {
+    size: u64,
+    edge: Vec<Hash>,
+}
+
+/// The hash of a leaf.
+#[must_use]
+pub fn leaf(line: &[u8]) -> Hash {
+    Sha256::new().chain_update([0]).chain_update(line).finalize().into()
+}
+
+fn node(left: &Hash, right: &Hash) -> Hash {
+    Sha256::new().chain_update([1]).chain_update(left).chain_update(right).finalize().into()
+}
+
+impl Tree {
+    /// A tree from [`Self::size`] and [`Self::edge`]; `None` when they do not fit.
+    #[must_use]
+    pub fn resume(size: u64, edge: Vec<Hash>) -> Option<Self> {
+        (size < 1 << 63 && edge.len() == size.count_ones() as usize).then_some(Self { size, edge })
+    }
+
+    /// Number of leaves.
+    #[must_use]
+    pub const fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// Roots of its perfect subtrees, largest first.
+    #[must_use]
+    pub fn edge(&self) -> &[Hash] {
+        &self.edge
+    }
+
+    /// Appends the hash of a leaf.
+    pub fn push(&mut self, leaf: Hash) {
+        let kept = self.edge.len() - self.size.trailing_ones() as usize;
+        let merged = self.edge.drain(kept..).rfold(leaf, |right, left| node(&left, &right));
+        self.edge.push(merged);
+        self.size += 1;
+    }
+
+    /// The Merkle tree hash.
+    #[must_use]
+    pub fn root(&self) -> Hash {
+        let root = self.edge.iter().rev().copied().reduce(|right, left| node(&left, &right));
+        root.unwrap_or_else(|| Sha256::digest([]).into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn roots_are_those_of_certificate_transparency() {
+        let leaves =
+            ["", "00", "10", "2021", "3031", "40414243", "5051525354555657", "606162636465666768696a6b6c6d6e6f"];
+        let roots = ["6e340b9c", "fac54203", "aeb6bcfe", "d37ee418", "4e3bbb1f", "76e67dad", "ddb89be4", "5dc9da79"];
+        let mut tree = Tree::default();
+        for (bytes, root) in leaves.into_iter().zip(roots) {
+            tree.push(leaf(&hex::decode(bytes).expect("hex")));
+            assert_eq!(hex::encode(&tree.root()[..4]), root);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! The table of acts: everything a caller can have done, with the roles that begin and approve it. Stopping something
+//! takes one person; starting it again, or moving money, takes two.
+//!
+//! `apply` asks this table, so a changed line of a command's act needs a new state version.
+
+use super::Role::{self, *};
+use Outsider::*;
+
+/// A caller without a role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outsider {
+    /// No credential beyond the password or code in the request itself.
+    Nobody,
+    /// A subscriber with a session, for their own rows.
+    Subscriber,
+    /// A channel (渠道) with its token.
+    Channel,
+    /// A channel that takes cash.
+    Agent,
+    /// An SP, the bank, the UPP, the SMS centre or a voice gateway, by its signature.
+    Partner,
+    /// A node of this province, by its certificate.
+    Replica,
+}
+
+impl Outsider {
+    /// The stable name.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        ["nobody", "subscriber", "channel", "agent", "partner", "replica"][self as usize]
+    }
+}
+
+/// One line of the table.
+#[derive(Debug)]
+pub struct Rule {
+    /// Stable name of the act.
+    pub name: &'static str,
+    /// Roles that begin it; [`Role::Sp`] for its own SP only.
+    pub begins: &'static [Role],
+    /// Roles of the second person; empty when one person does it.
+    pub approves: &'static [Role],
+    /// Callers without a role that may do it.
+    pub outsiders: &'static [Outsider],
+    /// Its title in Chinese.
+    pub zh: &'static str,
+    /// Its title in English.
+    pub en: &'static str,
+}
+
+macro_rules! acts {
+    ($($act:ident $name:literal $begins:tt => $approves:tt $outsiders:tt $zh:literal $en:literal;)*) => {
+        /// Something a caller can have done.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum Act { $(#[doc = $en] $act,)* }
+
+        impl Act {
+            /// Every act, in the order of the table.
+            pub const ALL: &'static [Self] = &[$(Self::$act,)*];
+
+            /// Its line of the table.
+            #[must_use]
+            pub const fn rule(self) -> &'static Rule {
+                match self {
+                    $(Self::$act => &Rule { name: $name, begins: &$begins, approves: &$approves, outsiders: &$outsiders, zh: $zh, en: $en },)*
+                }
+            }
+        }
+    };
+}
+
+const EVERY_ROLE: [Role; 9] = Role::ALL;
+
+acts! {
+    HealthRead "health.read" [] => [] [Nobody] "健康检查" "Probe health";
+    DocsRead "docs.read" [] => [] [Nobody] "查看接口文档" "Read the API's documents and public keys";
+    CatalogueRead "catalogue.read" [] => [] [Nobody] "查看商品目录" "Read catalogue, bills, draws and number plan";
+    AccountUse "account.use" [] => [] [Nobody] "凭支付密码或验证码交易" "Use an account, by payment password or code";
+    TicketCheck "ticket.check" [] => [] [Nobody] "验票" "Check a ticket, by its code";
+    AccountOpen "account.open" [] => [] [Subscriber, Channel] "开户" "Open an account";
+    CashTopUp "account.top_up_cash" [] => [] [Agent] "现金充值" "Top up in cash, within the day's ceiling";
+    OwnUse "own.use" [] => [] [Subscriber] "查看本人卡密与票券" "Read own PINs, tickets and bank balance; confirm receipt; link a card";
+    PartnerCall "partner.call" [] => [] [Partner] "合作方调用" "Call as SP, bank, UPP, SMS centre or voice gateway";
+
+    SubscriberLook "subscriber.look" [Service1, Service2, Finance, Auditor] => [] [Subscriber] "查询用户" "Look at a subscriber";
+    SubscriberTier "subscriber.tier" [Service1, Service2] => [] [] "登记实名等级" "Record a real-name tier";
+    OrderLook "order.look" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] "查询订单" "Look at an order";
+    OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] "冲正" "Reverse an order";
+    OrderRefund "order.refund" [Service1, Service2] => [Service2] [] "退款" "Refund an order";
+    OrderSettleDelivery "order.settle_delivery" [Service2] => [Operator] [] "代商户确认发货" "Record delivery for a silent SP";
+    OwnOrder "order.serve" [Sp] => [] [] "商户处理订单" "Deliver, ship, reverse or refund an SP's own order";
+
+    GoodsLook "goods.look" [Operator, National, Security, Reviewer, Service1, Service2, Finance, Auditor] => [] [] "查看商户与商品" "List SPs and products";
+    SpLook "sp.look" EVERY_ROLE => [] [] "查看商户详情" "Look at an SP, its keys, a product, its stock";
+    ProductUpload "product.upload" [Reviewer, Sp] => [] [] "上传商品" "Upload or change a product";
+    ProductReview "product.review" [Reviewer] => [] [] "审核商品" "Review somebody else's upload";
+    ProductPublish "product.publish" [Reviewer, Sp] => [] [] "上架商品" "Publish a product";
+    ProductWithdraw "product.withdraw" [Reviewer, Sp] => [] [] "下架商品" "Withdraw a product";
+    ProductDelete "product.delete" [Reviewer, Sp] => [] [] "删除商品" "Delete a product";
+    DrawSet "draw.set" [Reviewer, Sp] => [] [] "设置期次" "Set a lottery's draw";
+    DrawCancel "draw.cancel" [Reviewer, Sp] => [Finance] [] "取消期次并退款" "Cancel a draw and return its bets";
+    CardsLoad "cards.load" [Reviewer, Sp] => [] [] "导入卡密" "Load PIN cards";
+
+    ApplicationLook "sp_application.look" [Operator, Reviewer, Finance, Auditor] => [] [] "查看入网申请" "Look at applications of SPs";
+    SpEnter "sp.enter" [Reviewer, Operator] => [] [] "录入入网申请" "Enter an SP's application";
+    SpAdmit "sp.admit" [Reviewer] => [] [] "审核入网申请" "Decide an application that somebody else entered";
+    SpAdd "sp.add" [Reviewer, Operator] => [Reviewer] [] "直接新增商户" "Add an SP without an application";
+    SpDocument "sp.document" [Reviewer, Operator] => [Reviewer] [] "更新商户证照" "Renew an SP's document";
+    SpSuspend "sp.suspend" [Reviewer, Operator, Service2] => [] [] "暂停商户" "Suspend an SP";
+    SpResume "sp.resume" [Reviewer] => [Operator] [] "恢复商户" "Resume an SP";
+    SpKeySet "sp_key.set" [Sp, Reviewer] => [Security] [] "设置商户密钥" "Set an SP's key";
+    SpKeyEnd "sp_key.end" [Sp, Reviewer, Security] => [] [] "停用商户密钥" "End an SP's key";
+
+    AwardLook "award.look" [Finance, Auditor, Sp] => [] [] "查看派奖与奖池" "Look at an award or a prize pool";
+    PoolIn "prize_pool.in" [Finance] => [] [] "奖池注资" "Fund a prize pool";
+    PoolOut "prize_pool.out" [Finance] => [Finance] [] "奖池提款" "Withdraw from a prize pool";
+    AwardAsk "award.ask" [Finance, Sp] => [] [] "申请派奖" "Ask for an award; a large one waits for award.decide";
+    AwardDecide "award.decide" [Finance] => [] [] "审批派奖" "Decide an award that somebody else asked for";
+    BooksRead "books.read" [Operator, National, Finance, Auditor] => [] [] "查看账务与策略" "Read trial balance, clearing and policies";
+    PolicySet "policy.set" [Operator, Finance] => [Finance] [] "修改策略" "Set a policy";
+
+    PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] "更新号段表" "Install a number plan";
+    NumberPort "number.port" [Operator, National] => [Operator, National] [] "携号转网" "Port a number";
+    GroupLook "group.look" [Operator, National, Auditor] => [] [Replica] "查看集群" "Look at the group";
+    MetricsRead "metrics.read" [Operator, National, Auditor] => [] [] "读取监控指标" "Read metrics";
+    LeaderTransfer "leader.transfer" [Operator] => [] [Replica] "切换主节点" "Transfer leadership";
+    GroupChange "group.change" [Operator] => [Operator, Security] [Replica] "变更集群成员" "Change the group's members";
+
+    SignIn "person.sign_in" [] => [] [Nobody] "登录" "Sign in, or enrol by invitation";
+    SignOut "person.sign_out" EVERY_ROLE => [] [] "退出登录" "Sign out everywhere";
+    PeopleLook "people.look" [Security, Operator, Auditor] => [] [] "查看人员与令牌" "List people, tokens and channels";
+    PersonAdd "person.add" [Security] => [Security] [] "新增人员" "Add a person";
+    PersonRole "person.role" [Security] => [Security] [] "变更角色" "Set a person's roles";
+    PersonFactor "person.factor" [Security] => [Security] [] "重置登录凭据" "Invite a person anew, also a suspended one";
+    PersonSuspend "person.suspend" [Security, Operator] => [] [] "停用人员" "Suspend a person";
+    PersonRecover "person.recover" [] => [] [Replica] "紧急恢复登录" "Invite the first two people; from two nodes, anybody anew";
+    TokenMake "token.make" EVERY_ROLE => [] [] "创建令牌" "Make a token with roles of one's own";
+    TokenEnd "token.end" [Security, Operator] => [] [] "吊销令牌" "End a token";
+    ChannelSet "channel.set" [Operator] => [Security] [] "设置渠道" "Set a channel, with a new token";
+    ChannelEnd "channel.end" [Security, Operator] => [] [] "停用渠道" "End a channel";
+    ActLook "act.look" EVERY_ROLE => [] [] "查看复核事项" "Look at acts one has asked for or may approve";
+    ActDecide "act.decide" EVERY_ROLE => [] [] "复核" "Approve or reject by this table; withdraw one's own";
+    AuditRead "audit.read" [Auditor] => [] [] "查看审计日志" "Read the audit log";
+    AuditExport "audit.export" [Auditor] => [] [] "导出审计日志" "Read the audit log's checkpoints";
+}
+
+impl Act {
+    /// True when no token may do it: approvals, and the making of credentials.
+    #[must_use]
+    pub const fn needs_person(self) -> bool {
+        use Act::*;
+        matches!(self, ProductReview | SpAdmit | AwardDecide | ActDecide | SignOut)
+            || matches!(self, PersonAdd | PersonRole | PersonFactor | TokenMake | ChannelSet)
+    }
+
+    /// True for reading that the audit log has before anything is shown.
+    #[must_use]
+    pub const fn is_recorded_look(self) -> bool {
+        use Act::*;
+        matches!(self, SubscriberLook | OrderLook | AwardLook | ApplicationLook | AuditRead | AuditExport)
+    }
+
+    /// The act of this stable name.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|act| act.rule().name == name)
+    }
+}

@@ -1,0 +1,191 @@
+//! People: added, given roles, suspended, and invited to set their factors.
+
+use serde::{Deserialize, Serialize};
+
+use super::sign_in::Factors;
+use super::{Act, DAY_MS, Name, Role, SecretDigest, tokens};
+use crate::audit::{self, Line};
+use crate::base::ids::{Msisdn, SpId};
+use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// People that one node may add; from then on people add each other.
+const FOUNDERS: usize = 2;
+/// Time within which a second node must ask for the same recovery, in ms.
+const RECOVERY_MS: u64 = 600_000;
+
+/// Roles of a person, with their bounds.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grant {
+    /// At least one.
+    pub roles: Vec<Role>,
+    /// Set exactly with [`Role::Sp`].
+    pub sp: Option<SpId>,
+    /// The person's own number, about which they neither ask nor decide.
+    pub msisdn: Option<Msisdn>,
+    /// The `sub` of the person's account at the company's OpenID Connect provider.
+    pub company_account: Option<String>,
+}
+
+/// A member of the staff or of an SP.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Person {
+    /// Roles in force.
+    pub grant: Grant,
+    /// A suspended person has no rights.
+    pub suspended: bool,
+    /// `None` until the invitation is taken.
+    pub factors: Option<Factors>,
+    /// The open invitation, and its end.
+    pub invitation: Option<(SecretDigest, LogTime)>,
+    /// Sessions that began at this log index or before have ended.
+    pub sessions_from: u64,
+    pub(super) wrong: u8,
+    pub(super) locked_until: LogTime,
+    /// Time step of the last one-time code that was taken.
+    pub(super) step: u64,
+    /// The node that asked for a recovery first, and its time.
+    pub(super) recovery: Option<(u64, LogTime)>,
+}
+
+/// Add or change a person.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ChangePerson {
+    /// The sign-in name.
+    pub name: Name,
+    /// The change.
+    pub change: PersonChange,
+}
+
+/// A change of a person.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum PersonChange {
+    /// A new person, with an invitation that is good for a day.
+    Add(Grant, SecretDigest),
+    /// Other roles.
+    Grant(Grant),
+    /// A new invitation; ends factors, sessions, tokens and a suspension.
+    Invite(SecretDigest),
+    /// Ends all rights, and an open invitation.
+    Suspend,
+    /// Ends all sessions.
+    SignOut,
+}
+
+pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Outcome, Refusal> {
+    if let PersonChange::Add(grant, _) | PersonChange::Grant(grant) = &ask.change {
+        check_grant(state, grant)?;
+        let holder = grant.company_account.as_ref().and_then(|account| state.person_with_account(account));
+        if holder.is_some_and(|(name, _)| *name != ask.name) {
+            return Err(Refusal::NameTaken);
+        }
+    }
+    let mut person = match (&ask.change, state.person(ask.name)) {
+        (PersonChange::Add(..), Some(_)) => return Err(Refusal::NameTaken),
+        (PersonChange::Add(grant, _), None) => Person {
+            grant: grant.clone(),
+            suspended: false,
+            factors: None,
+            invitation: None,
+            sessions_from: 0,
+            wrong: 0,
+            locked_until: LogTime(0),
+            step: 0,
+            recovery: None,
+        },
+        (_, known) => known.cloned().ok_or(Refusal::PersonNotFound)?,
+    };
+    match &ask.change {
+        PersonChange::Grant(grant) => person.grant = grant.clone(),
+        PersonChange::Add(_, digest) | PersonChange::Invite(digest) => {
+            person.invitation = Some((*digest, state.now.plus_ms(DAY_MS)));
+            (person.factors, person.recovery, person.suspended) = (None, None, false);
+            (person.wrong, person.locked_until, person.step) = (0, LogTime(0), 0);
+            // A thief of the old factors may have made some.
+            tokens::end_all_of(state, ask.name);
+        }
+        PersonChange::Suspend => (person.suspended, person.invitation) = (true, None),
+        PersonChange::SignOut => {}
+    }
+    if matches!(ask.change, PersonChange::Invite(_) | PersonChange::Suspend) {
+        super::approval::lapse_all_of(state, ask);
+    }
+    let keeps_account =
+        state.person(ask.name).is_some_and(|old| old.grant.company_account == person.grant.company_account);
+    if !(keeps_account && matches!(ask.change, PersonChange::Grant(_))) {
+        person.sessions_from = state.index;
+    }
+    put(state, ask.name, person);
+    Ok(Outcome::Done)
+}
+
+pub(super) fn put(state: &mut State, name: Name, person: Person) {
+    state.entry.digest.feed(&(name, &person));
+    state.access.staff.people.insert(name, person);
+}
+
+fn check_grant(state: &State, Grant { roles, sp, .. }: &Grant) -> Result<(), Refusal> {
+    let conflict = roles.iter().any(|one| roles.iter().any(|other| one.conflicts_with(*other)));
+    let misplaced = roles.contains(&Role::National) && !state.province.is_national();
+    if roles.is_empty() || conflict || misplaced || roles.contains(&Role::Sp) != sp.is_some() {
+        return Err(Refusal::RolesConflict);
+    }
+    sp.map_or(Ok(()), |sp| state.sp(sp).map(drop).ok_or(Refusal::SpNotFound))
+}
+
+/// Invite a person on the word of nodes: each of the first two security officers from one node, anybody anew from two.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RecoverPerson {
+    /// The sign-in name.
+    pub name: Name,
+    /// Number of the node that asks.
+    pub node: u64,
+    /// Digest of the invitation.
+    pub invitation: SecretDigest,
+    /// Drawn by the proposer; the first becomes the key of subscribers' digests in the audit log.
+    pub salt: u128,
+}
+
+pub(crate) fn recover_person(state: &mut State, ask: &RecoverPerson) -> Result<Outcome, Refusal> {
+    state.access.audit.salt.get_or_insert(ask.salt);
+    let mut line = Line::new(Act::PersonRecover, format!("node:{}", ask.node)).about(ask.name);
+    let change = match state.person(ask.name).cloned() {
+        None if state.access.staff.people.len() < FOUNDERS => {
+            Ok(PersonChange::Add(Grant { roles: vec![Role::Security], ..Grant::default() }, ask.invitation))
+        }
+        None => Err(Refusal::PersonNotFound),
+        Some(Person { recovery: Some((first, at)), .. })
+            if first != ask.node && state.now.ms_since(at) <= RECOVERY_MS =>
+        {
+            line.second = Some(std::mem::replace(&mut line.who, format!("node:{first}")));
+            Ok(PersonChange::Invite(ask.invitation))
+        }
+        Some(person) => {
+            put(state, ask.name, Person { recovery: Some((ask.node, state.now)), ..person });
+            Err(Refusal::SecondNodeNeeded)
+        }
+    };
+    let result = change.and_then(|change| change_person(state, &ChangePerson { name: ask.name, change }));
+    audit::record(state, line, result)
+}
+
+impl State {
+    /// A person of this province.
+    #[must_use]
+    pub fn person(&self, name: Name) -> Option<&Person> {
+        self.access.staff.people.get(&name)
+    }
+
+    /// The person for whom a company account was entered.
+    #[must_use]
+    pub fn person_with_account(&self, account: &str) -> Option<(&Name, &Person)> {
+        self.people().find(|(_, person)| person.grant.company_account.as_deref() == Some(account))
+    }
+
+    /// All people, by name.
+    pub fn people(&self) -> impl Iterator<Item = (&Name, &Person)> {
+        self.access.staff.people.iter()
+    }
+}

@@ -1,0 +1,171 @@
+//! Bearer tokens of scripts and channels, kept by their digests.
+
+use serde::{Deserialize, Serialize};
+
+use super::{DAY_MS, Name, Role, SecretDigest};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::{BusinessDay, LogTime};
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// A token ends when it was not used for so long, in ms.
+const UNUSED_MS: u64 = 60 * DAY_MS;
+/// Tokens of one person at most.
+const OF_ONE_MAX: usize = 32;
+
+/// The holder of a token.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Holder {
+    /// A script, which acts for its maker.
+    Script {
+        /// The person who answers for it.
+        maker: Name,
+        /// Good for as long as the maker has them.
+        roles: Vec<Role>,
+    },
+    /// A channel: an app's backend, a WAP gateway, an agent's counter.
+    Channel {
+        /// Ceiling of its cash top-ups in one business day, in fen; zero unless it is an agent.
+        cash_a_day: Money,
+    },
+}
+
+/// Make a token. It replaces the one of its name that is the same maker's, or the same channel's.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct MakeToken {
+    /// One name space for scripts and channels.
+    pub name: Name,
+    /// Digest of the token.
+    pub digest: SecretDigest,
+    /// Its holder.
+    pub holder: Holder,
+    /// Networks it may come from, in CIDR notation; empty for all.
+    pub from: Vec<String>,
+    /// Validity in days.
+    pub days: u16,
+}
+
+/// A token.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Token {
+    /// Its terms.
+    pub made: MakeToken,
+    /// End of its validity.
+    pub until: LogTime,
+    /// Its last use, to the hour; at first the time it was made.
+    pub used_at: LogTime,
+    /// Cash taken on one day, in fen.
+    cash: (BusinessDay, Money),
+}
+
+impl Token {
+    /// True until it has expired, or was left unused for 60 days.
+    #[must_use]
+    pub fn is_good_at(&self, now: LogTime) -> bool {
+        now < self.until && now.ms_since(self.used_at) < UNUSED_MS
+    }
+}
+
+impl MakeToken {
+    /// The maker of a script's token.
+    #[must_use]
+    pub const fn maker(&self) -> Option<Name> {
+        match self.holder {
+            Holder::Script { maker, .. } => Some(maker),
+            Holder::Channel { .. } => None,
+        }
+    }
+}
+
+pub(crate) fn make_token(state: &mut State, ask: &MakeToken) -> Result<Outcome, Refusal> {
+    let old = state.token(ask.name);
+    if old.is_some_and(|old| old.made.maker() != ask.maker()) {
+        return Err(Refusal::NameTaken);
+    }
+    if let Holder::Script { maker, roles } = &ask.holder {
+        let own = &state.person(*maker).ok_or(Refusal::PersonNotFound)?.grant.roles;
+        if !roles.iter().all(|role| own.contains(role)) {
+            return Err(Refusal::NotPermitted);
+        }
+        if old.is_none() && names_of(state, *maker).len() >= OF_ONE_MAX {
+            return Err(Refusal::TooManyOfOnePerson);
+        }
+    }
+    let cash = old.map_or((state.now.business_day(), Money::ZERO), |old| old.cash);
+    let until = state.now.plus_ms(u64::from(ask.days) * DAY_MS);
+    remove(state, ask.name);
+    state.entry.digest.feed(ask);
+    state.access.staff.by_digest.insert(ask.digest, ask.name);
+    state.access.staff.tokens.insert(ask.name, Token { made: ask.clone(), until, used_at: state.now, cash });
+    Ok(Outcome::Done)
+}
+
+/// End the token of a script or a channel.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct EndToken {
+    /// Its name.
+    pub name: Name,
+}
+
+pub(crate) fn end_token(state: &mut State, ask: &EndToken) -> Result<Outcome, Refusal> {
+    remove(state, ask.name).map(|_| Outcome::Done).ok_or(Refusal::TokenNotFound)
+}
+
+pub(super) fn end_all_of(state: &mut State, maker: Name) {
+    for name in names_of(state, maker) {
+        remove(state, name);
+    }
+}
+
+fn names_of(state: &State, maker: Name) -> Vec<Name> {
+    state.tokens().filter(|token| token.made.maker() == Some(maker)).map(|token| token.made.name).collect()
+}
+
+fn remove(state: &mut State, name: Name) -> Option<Name> {
+    let token = state.access.staff.tokens.remove(&name)?;
+    state.access.staff.by_digest.remove(&token.made.digest)
+}
+
+pub(crate) fn note_use(state: &mut State, name: Name) {
+    let now = state.now;
+    if let Some(token) = state.access.staff.tokens.get_mut(&name).filter(|token| token.is_good_at(now)) {
+        token.used_at = now;
+    }
+}
+
+/// Runs a cash top-up of `amount` fen when it fits under the agent's ceiling of the day, and counts it.
+pub(super) fn within_ceiling(
+    state: &mut State,
+    (agent, amount): (Name, Money),
+    top_up: impl FnOnce(&mut State) -> Result<Outcome, Refusal>,
+) -> Result<Outcome, Refusal> {
+    let mut token = state.token(agent).ok_or(Refusal::NotPermitted)?.clone();
+    let Holder::Channel { cash_a_day } = token.made.holder else { return Err(Refusal::NotPermitted) };
+    let today = state.now.business_day();
+    let taken = if token.cash.0 == today { token.cash.1 } else { Money::ZERO };
+    token.cash =
+        (today, taken.checked_add(amount).filter(|sum| *sum <= cash_a_day).ok_or(Refusal::AgentCeilingExceeded)?);
+    let outcome = top_up(state)?;
+    state.access.staff.tokens.insert(agent, token);
+    Ok(outcome)
+}
+
+impl State {
+    /// A token by its name.
+    #[must_use]
+    pub fn token(&self, name: Name) -> Option<&Token> {
+        self.access.staff.tokens.get(&name)
+    }
+
+    /// A token by its digest.
+    #[must_use]
+    pub fn token_with(&self, digest: &SecretDigest) -> Option<&Token> {
+        self.token(*self.access.staff.by_digest.get(digest)?)
+    }
+
+    /// All tokens, by name.
+    pub fn tokens(&self) -> impl Iterator<Item = &Token> {
+        self.access.staff.tokens.iter().map(|(_, token)| token)
+    }
+}

@@ -1,0 +1,323 @@
+//! Rights, the second person and the audit log, as the state machine alone enforces them.
+
+use mpss_domain::audit::tree::{Tree, leaf};
+use mpss_domain::command::*;
+use mpss_domain::staff::approval::ActStatus;
+use mpss_domain::staff::people::{Grant, PersonChange};
+use mpss_domain::staff::sign_in::{Factors, SignInVerdict};
+use mpss_domain::staff::tokens::Holder;
+use mpss_domain::staff::{Actor, DAY_MS, Name, Role};
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{AccountId, ActId, Command, Money, OrderId, Outcome, Scope, SpId, StateVersion};
+use proptest::prelude::*;
+
+use crate::world::{World, buying, msisdn, province};
+
+const PEOPLE: [(&str, Role); 6] = [
+    ("mei", Role::Service1),
+    ("chen", Role::Service2),
+    ("lu", Role::Service2),
+    ("cai", Role::Finance),
+    ("an", Role::Security),
+    ("bao", Role::Security),
+];
+
+fn name(text: &str) -> Name {
+    text.parse().expect("a name")
+}
+
+/// `mei` is a person, `mei-script` her token, `counter` an agent.
+fn actor(text: &str) -> Actor {
+    if text.ends_with("-script") || text == "counter" { Actor::Token(name(text)) } else { Actor::Person(name(text)) }
+}
+
+fn grant(role: Role) -> Grant {
+    Grant { roles: vec![role], ..Grant::default() }
+}
+
+fn change(whom: &str, change: PersonChange) -> Verb {
+    Verb::ChangePerson(Box::new(ChangePerson { name: name(whom), change }))
+}
+
+fn token(text: &str, holder: Holder) -> Verb {
+    Verb::MakeToken(Box::new(MakeToken {
+        name: name(text),
+        digest: leaf(text.as_bytes()),
+        holder,
+        from: Vec::new(),
+        days: 90,
+    }))
+}
+
+fn enrol(text: &str) -> Verb {
+    let factors = Factors { sealed: String::new(), recovery_codes: vec![[7; 32]] };
+    Verb::Enrol(Box::new(Enrol { name: name(text), invitation: [1; 32], factors }))
+}
+
+/// A province with those people, a token of each, and a delivered order of 100.00.
+struct Office {
+    world: World,
+    account: AccountId,
+    sp: SpId,
+    order: OrderId,
+    lines: Vec<String>,
+    asked: Vec<ActId>,
+}
+
+impl Office {
+    fn new() -> Self {
+        let mut world = World::new(44);
+        world.ask(Verb::RaiseVersion(RaiseVersion { to: StateVersion::STAFF }));
+        let (account, sp) = (world.open(msisdn(44, 0), Some((100, 1_000))), world.admit());
+        world.top_up(account, 100);
+        let product = world.publish(sp, Scope::Local, Money::yuan(100));
+        let Outcome::Order(order) = world.ask(buying(msisdn(44, 0), province(44), province(44), product, 1)) else {
+            panic!("no order")
+        };
+        world.ask(Verb::RecordDeliveries(RecordDeliveries { answers: vec![(order, true)] }));
+        let mut office = Self { world, account, sp, order, lines: Vec::new(), asked: Vec::new() };
+        for (who, role) in PEOPLE {
+            let script = token(&format!("{who}-script"), Holder::Script { maker: name(who), roles: vec![role] });
+            for verb in [change(who, PersonChange::Add(grant(role), [1; 32])), enrol(who), script] {
+                assert_eq!(office.apply(verb), "done");
+            }
+        }
+        office
+    }
+
+    fn apply(&mut self, verb: Verb) -> &'static str {
+        let applied = self.world.batch(vec![Command::internal(verb)]);
+        for record in applied.journal {
+            if let JournalBody::Audited { line, .. } = record.body {
+                self.lines.push(line);
+            }
+        }
+        match applied.replies[0].outcome {
+            Outcome::Refused(refusal) => refusal.code(),
+            Outcome::ActWaits(id) => {
+                self.asked.push(id);
+                "waits"
+            }
+            _ => "done",
+        }
+    }
+
+    fn ask(&mut self, by: &str, verb: Verb) -> &'static str {
+        self.apply(Verb::AskAct(Box::new(AskAct { by: actor(by), reason: String::new(), verb })))
+    }
+
+    fn refund(&mut self, by: &str, yuan: i64) -> &'static str {
+        self.ask(
+            by,
+            Verb::RefundOrder(RefundOrder {
+                order: self.order,
+                amount: Money::yuan(yuan),
+                note: "重复\"扣款\"".into(),
+            }),
+        )
+    }
+
+    fn decide(&mut self, by: &str, place: usize, approved: bool) -> &'static str {
+        self.apply(Verb::DecideAct(Box::new(DecideAct {
+            act: self.asked[place],
+            by: actor(by),
+            approved,
+            reason: String::new(),
+        })))
+    }
+
+    fn refunded(&self) -> Money {
+        self.world.state.order(self.order).expect("it is kept").refunded
+    }
+
+    fn wait(&mut self, ms: u64) {
+        self.world.at = self.world.at.plus_ms(ms);
+    }
+
+    fn sign_in(&mut self, verdict: SignInVerdict) -> bool {
+        let judged_at = self.world.state.person(name("mei")).expect("a person").sessions_from;
+        self.apply(Verb::SignIn(Box::new(SignIn { name: name("mei"), address: String::new(), judged_at, verdict })))
+            == "done"
+    }
+}
+
+#[test]
+fn a_refund_is_done_once_by_a_second_person_and_its_line_is_frozen() {
+    let mut office = Office::new();
+    assert_eq!(
+        [office.refund("cai", 60), office.refund("lu", 101), office.refund("lu-script", 60)],
+        ["not_permitted", "refund_exceeds_paid", "waits"]
+    );
+    let refused = ["lu", "lu-script", "chen-script", "mei"].map(|by| office.decide(by, 0, true));
+    assert_eq!(refused, ["decided_by_maker", "decided_by_maker", "not_permitted", "not_permitted"]);
+    assert_eq!(office.refunded(), Money::ZERO);
+    assert_eq!(office.decide("chen", 0, true), "done");
+    assert_eq!(office.lines.last().expect("a line"), include_str!("audit_line.json").trim_end());
+    assert_eq!((office.decide("chen", 0, true), office.refunded()), ("act_decided", Money::yuan(60)));
+}
+
+#[test]
+fn an_act_lapses_after_a_day_and_its_row_goes_after_a_week() {
+    let mut office = Office::new();
+    office.refund("mei", 60);
+    office.wait(DAY_MS);
+    assert_eq!(office.decide("chen", 0, true), "act_lapsed", "also before a tick");
+    office.apply(Verb::Tick);
+    assert!(office.lines.last().expect("a line").contains(r#""outcome":"lapsed""#));
+    assert_eq!(office.world.state.asked_act(office.asked[0]).map(|row| row.status), Some(ActStatus::Lapsed));
+    office.wait(6 * DAY_MS);
+    office.apply(Verb::Tick);
+    assert_eq!((office.decide("chen", 0, true), office.refunded()), ("act_not_found", Money::ZERO));
+}
+
+#[test]
+fn small_refunds_for_one_customer_add_up_to_one_that_finance_approves() {
+    let mut office = Office::new();
+    (0..11).for_each(|_| assert_eq!(office.refund("mei", 99), "waits"));
+    assert_eq!([office.decide("cai", 9, true), office.decide("chen", 10, true)], ["not_permitted"; 2]);
+    assert_eq!([office.decide("cai", 10, true), office.decide("chen", 9, true)], ["done", "refund_exceeds_paid"]);
+}
+
+#[test]
+fn staff_keep_out_of_their_own_affairs_and_an_sp_out_of_anothers() {
+    let mut office = Office::new();
+    office.apply(change("chen", PersonChange::Grant(Grant { msisdn: Some(msisdn(44, 0)), ..grant(Role::Service2) })));
+    assert_eq!(
+        [office.refund("chen", 1), office.refund("mei", 1), office.decide("chen", 0, true)],
+        ["own_affair", "waits", "own_affair"]
+    );
+    let with =
+        |role| change("bao", PersonChange::Grant(Grant { roles: vec![Role::Security, role], ..Grant::default() }));
+    assert_eq!(
+        [office.ask("an", with(Role::Finance)), office.ask("an", with(Role::Reviewer))],
+        ["roles_conflict", "waits"]
+    );
+    assert_eq!(office.decide("bao", 1, true), "own_affair");
+    for (sp, outcome) in [(office.world.admit(), "sp_not_found"), (office.sp, "done")] {
+        office.apply(change("lu", PersonChange::Grant(Grant { sp: Some(sp), ..grant(Role::Sp) })));
+        assert_eq!(office.refund("lu", 1), outcome);
+    }
+}
+
+#[test]
+fn a_token_has_no_more_than_its_maker_and_ends_unused() {
+    let mut office = Office::new();
+    let of = |maker, role| token("x-script", Holder::Script { maker: name(maker), roles: vec![role] });
+    assert_eq!(
+        [office.ask("mei", of("cai", Role::Finance)), office.ask("mei-script", of("mei", Role::Service1))],
+        ["not_permitted"; 2]
+    );
+    assert_eq!(office.ask("an", Verb::Tick), "not_permitted", "a command without an act");
+    office.wait(30 * DAY_MS);
+    office.apply(Verb::NoteActs(NoteActs { used: vec![name("mei-script")], ..NoteActs::default() }));
+    office.wait(30 * DAY_MS);
+    assert_eq!([office.refund("mei-script", 1), office.refund("lu-script", 1)], ["waits", "not_permitted"]);
+    office.apply(change("mei", PersonChange::Invite([1; 32])));
+    assert_eq!([office.apply(enrol("mei")), office.apply(enrol("mei"))], ["done", "invitation_unknown"]);
+    assert_eq!([office.refund("mei-script", 1), office.decide("chen", 0, true)], ["not_permitted", "act_lapsed"]);
+}
+
+#[test]
+fn an_agent_takes_cash_up_to_its_ceiling_of_the_day() {
+    let mut office = Office::new();
+    let (account, agent) = (office.account, || token("counter", Holder::Channel { cash_a_day: Money::yuan(100) }));
+    let cash = |yuan| Verb::TopUpCash(TopUpCash { account, amount: Money::yuan(yuan), agent: "another".into() });
+    office.apply(agent());
+    assert_eq!([60, 41, 40].map(|yuan| office.ask("counter", cash(yuan))), ["done", "agent_ceiling_exceeded", "done"]);
+    office.apply(agent());
+    assert_eq!(
+        [office.ask("counter", cash(1)), office.ask("cai", cash(1))],
+        ["agent_ceiling_exceeded", "not_permitted"]
+    );
+    office.wait(DAY_MS);
+    assert_eq!(office.ask("counter", cash(100)), "done");
+}
+
+#[test]
+fn each_code_is_taken_once_and_five_wrong_attempts_lock_a_name() {
+    use SignInVerdict::*;
+    let mut office = Office::new();
+    let attempts = [Code(5), Code(5), Code(4), Recovery([7; 32]), Recovery([7; 32]), Wrong, Wrong, Wrong, Code(6)];
+    assert_eq!(attempts.map(|verdict| u8::from(office.sign_in(verdict))), [1, 0, 0, 1, 0, 0, 0, 0, 1]);
+    assert_eq!([Wrong, Wrong, Wrong, Wrong, Wrong, Code(7)].map(|verdict| office.sign_in(verdict)), [false; 6]);
+    assert!(office.sign_in(Company));
+    office.wait(15 * 60_000);
+    assert!(office.sign_in(Code(7)));
+}
+
+#[test]
+fn a_recovery_takes_two_nodes_within_ten_minutes() {
+    let mut office = Office::new();
+    let from = |node, who| {
+        Verb::RecoverPerson(Box::new(RecoverPerson { name: name(who), node, invitation: [1; 32], salt: 1 }))
+    };
+    assert_eq!(office.apply(from(1, "new")), "person_not_found");
+    assert_eq!([office.apply(from(1, "an")), office.apply(from(1, "an"))], ["second_node_needed"; 2]);
+    office.wait(11 * 60_000);
+    assert_eq!([office.apply(from(2, "an")), office.apply(from(3, "an"))], ["second_node_needed", "done"]);
+}
+
+#[test]
+fn the_approver_of_a_number_plan_sees_the_range_that_moves() {
+    let state = Office::new().world.state;
+    let mut plan = NumberPlan::clone(state.plan());
+    plan.ranges[0].province = province(65);
+    let case = state.case_of(&Verb::InstallNumberPlan(Box::new(plan)), false).expect("a case");
+    assert!(case.after["lines"][0].to_string().contains(" 65 ") && case.after["lines"][1].is_null(), "{}", case.after);
+}
+
+#[test]
+fn a_witness_follows_one_history() {
+    let mut office = Office::new();
+    let mut show = |history: &str, after: usize| {
+        let (leaves, mut tree): (Vec<_>, _) = (history.bytes().map(|line| leaf(&[line])).collect(), Tree::default());
+        leaves.iter().for_each(|leaf| tree.push(*leaf));
+        let head = (tree.size(), tree.root());
+        office.apply(Verb::WitnessTree(Box::new(WitnessTree {
+            province: province(51),
+            after: after as u64,
+            leaves: leaves[after..].into(),
+            head,
+        })));
+        office.world.state.witnessed_tree(province(51)) == tree
+    };
+    let shown = [("abc", 0), ("aXc", 0), ("aXcd", 0), ("aXcd", 3), ("ab", 0), ("abcde", 3)];
+    assert_eq!(shown.map(|(history, after)| show(history, after)), [true, false, false, false, false, true]);
+}
+
+proptest! {
+    /// Against a model that knows the rule of refunds alone: service asks, another person of the second line approves, both
+    /// by the roles they have then.
+    #[test]
+    fn nobody_acts_beyond_their_rights(steps in prop::collection::vec((0..9_u8, 0..4_usize, prop::bool::weighted(0.2), 0..64_usize), 0..60)) {
+        let mut office = Office::new();
+        let mut roles = PEOPLE.map(|(_, role)| role);
+        let (mut waiting, mut refunded) = (Vec::new(), 0);
+        for (step, person, is_script, pick) in steps {
+            let may_ask = |(person, is_script): (usize, bool)| {
+                matches!(roles[person], Role::Service1 | Role::Service2) && !(is_script && roles[person] != PEOPLE[person].1)
+            };
+            let (by, lines) = (format!("{}{}", PEOPLE[person].0, if is_script { "-script" } else { "" }), office.lines.len());
+            if step == 0 {
+                roles[person] = [Role::Service1, Role::Service2, Role::Finance][pick % 3];
+                office.apply(change(PEOPLE[person].0, PersonChange::Grant(grant(roles[person]))));
+                continue;
+            } else if step < 3 || waiting.is_empty() {
+                prop_assert_eq!(office.refund(&by, 1) == "waits", may_ask((person, is_script)));
+                waiting.resize(office.asked.len(), Some((person, is_script)));
+            } else {
+                let (place, approves, is_second_line) = (pick % waiting.len(), step > 3, roles[person] == Role::Service2);
+                let may = !is_script && waiting[place].is_some_and(|maker| {
+                    if approves { is_second_line && maker.0 != person && may_ask(maker) } else { is_second_line || maker.0 == person }
+                });
+                prop_assert_eq!(office.decide(&by, place, approves) == "done", may);
+                waiting[place].take_if(|_| may);
+                refunded += i64::from(may && approves);
+            }
+            prop_assert_eq!((office.refunded(), office.lines.len()), (Money::yuan(refunded), lines + 1));
+        }
+        let mut tree = Tree::default();
+        office.lines.iter().for_each(|line| tree.push(leaf(line.as_bytes())));
+        prop_assert_eq!(office.world.state.audit_tree(), &tree);
+    }
+}

@@ -1,0 +1,95 @@
+//! Rate limits by kind of caller, for each node.
+
+use std::net::IpAddr;
+
+use mpss_core::caller::{Caller, Who};
+use mpss_core::context::Context;
+use mpss_domain::staff::{Name, Rights};
+
+use super::Visitor;
+use crate::http::Rates;
+use crate::http::api_state::ApiParts;
+use crate::intake::Problem;
+
+/// Sign-ins a second for one name.
+const SIGN_INS_OF_NAME: u32 = 1;
+/// Sign-ins a second from one address.
+const SIGN_INS_OF_ADDRESS: u32 = 5;
+
+/// Buckets of each kind.
+pub(crate) struct CallerRates {
+    addresses: Rates,
+    subscribers: Rates,
+    channels: Rates,
+    people: Rates,
+    tokens: Rates,
+    provinces: Rates,
+    sign_in_names: Rates,
+    sign_in_addresses: Rates,
+}
+
+impl CallerRates {
+    fn new(context: &Context) -> Self {
+        let (door, rates) = (&context.settings.door, |per_second| Rates::new(per_second, &*context.seams.random));
+        Self {
+            addresses: rates(door.address_requests_per_second),
+            subscribers: rates(door.subscriber_requests_per_second),
+            channels: rates(door.channel_requests_per_second),
+            people: rates(door.person_requests_per_second),
+            tokens: rates(door.token_requests_per_second),
+            provinces: rates(door.province_requests_per_second),
+            sign_in_names: rates(SIGN_INS_OF_NAME),
+            sign_in_addresses: rates(SIGN_INS_OF_ADDRESS),
+        }
+    }
+}
+
+fn key_of(name: impl ToString) -> u64 {
+    let digest = mpss_secrets::staff_keys::digest(&name.to_string());
+    u64::from_be_bytes(std::array::from_fn(|place| digest[place]))
+}
+
+/// One IPv6 caller has a whole /64.
+fn key_of_address(address: Option<IpAddr>) -> u64 {
+    match address.map(|address| address.to_canonical()) {
+        Some(IpAddr::V4(address)) => address.to_bits().into(),
+        Some(IpAddr::V6(address)) => !(address.to_bits() >> 64) as u64,
+        None => u64::MAX,
+    }
+}
+
+impl ApiParts {
+    fn take(&self, kind: fn(&CallerRates) -> &Rates, whose: u64) -> Result<(), Problem> {
+        let rates = self.caller_rates.get_or_init(|| CallerRates::new(&self.context));
+        kind(rates).admit(whose, self.context.seams.clock.monotonic())
+    }
+
+    /// Lets an attempt to sign in pass, or tells it to slow down.
+    pub(in crate::http) fn admit_sign_in(&self, name: Option<Name>, address: &str) -> Result<(), Problem> {
+        self.take(|rates| &rates.sign_in_addresses, key_of_address(address.parse().ok()))?;
+        name.map_or(Ok(()), |name| self.take(|rates| &rates.sign_in_names, key_of(name)))
+    }
+}
+
+impl Visitor<'_> {
+    pub(super) fn within_rate(&self, caller: &Caller) -> Result<(), Problem> {
+        match (&caller.who, self.forwarder()) {
+            // Pages have their own bound, and one page asks many times.
+            _ if self.door.is_none() => Ok(()),
+            (Who::Replica(_), _) => Ok(()),
+            (_, Some(province)) => self.api.take(|rates| &rates.provinces, !u64::from(province.code())),
+            (Who::Subscriber(msisdn), _) => self.api.take(|rates| &rates.subscribers, msisdn.number()),
+            (Who::Staff(rights, _), _) => self.within_rate_of(rights),
+            _ => self.api.take(|rates| &rates.addresses, key_of_address(self.address())),
+        }
+    }
+
+    pub(super) fn within_rate_of(&self, rights: &Rights) -> Result<(), Problem> {
+        let kind: fn(&CallerRates) -> &Rates = match rights.channel {
+            Some(_) => |rates| &rates.channels,
+            None if rights.is_person() => |rates| &rates.people,
+            None => |rates| &rates.tokens,
+        };
+        self.api.take(kind, key_of(rights.actor))
+    }
+}

@@ -1,0 +1,155 @@
+//! The leader's actor that signs the head of the audit log and has witnesses cosign it.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use mpss_domain::audit::{LINES, tree};
+use mpss_domain::command::Checkpoint;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{ProvinceId, Verb};
+use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use serde::{Deserialize, Serialize};
+
+use crate::actors::leadership::LeadershipTerm;
+use crate::actors::tasks::{Report, Task};
+use crate::context::Context;
+
+/// The route of witnesses.
+pub const PATH: &str = "/peer/v1/audit-checkpoints";
+const WITNESSES: usize = 3;
+/// Leaves in one message.
+const LEAVES_MAX: usize = 200;
+/// Messages to one witness for one checkpoint; one that is further behind goes on with the next.
+const MESSAGES_MAX: usize = 500;
+
+/// A request to a witness.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct WitnessMessage {
+    /// The signed note.
+    pub checkpoint: String,
+    /// Size of the tree before `leaves`.
+    pub after: u64,
+    /// Hashes of the next lines, in hex.
+    pub leaves: Vec<String>,
+}
+
+/// Its answer.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct WitnessAnswer {
+    /// Size of the tree that the witness has now.
+    pub size: u64,
+    /// Its signature line, once that is the checkpoint's size.
+    pub cosignature: Option<String>,
+    /// Its verifier key.
+    pub key: String,
+}
+
+pub(crate) struct Checkpointer;
+
+impl Actor for Checkpointer {
+    type Msg = ();
+    type State = Task;
+    type Arguments = (Context, LeadershipTerm);
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<()>,
+        (context, term): Self::Arguments,
+    ) -> Result<Task, ActorProcessingErr> {
+        let key = AuditKey::of(&context.settings).ok_or("audit.key is not set")?;
+        let (report, seams) = (Report::new(myself, ()), context.seams.clone());
+        let work = async move {
+            let _report = report;
+            let lacking = Lacking(metrics::gauge!("mpss_audit_not_witnessed"));
+            loop {
+                context.seams.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
+                let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
+                lacking.0.set(checkpoint(&context, &term, &key, &witnesses).await as f64);
+            }
+        };
+        Ok(Task::start(&seams, "checkpointer", Box::pin(work)))
+    }
+
+    async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
+        Err("the checkpointer has ended".into())
+    }
+}
+
+/// The gauge is the leader's: a former one must not keep an alarm up.
+struct Lacking(metrics::Gauge);
+
+impl Drop for Lacking {
+    fn drop(&mut self) {
+        self.0.set(0);
+    }
+}
+
+/// The national platform, then the connected provinces whose codes follow ours.
+fn witnesses_of(here: ProvinceId, mut others: Vec<ProvinceId>) -> Vec<ProvinceId> {
+    others.sort_by_key(|other| (!other.is_national(), *other < here, *other));
+    others.truncate(WITNESSES);
+    others
+}
+
+/// Gives the number of witnesses that have not cosigned.
+async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, witnesses: &[ProvinceId]) -> usize {
+    let (head, last) = context.replica.read(|state| {
+        (
+            Head::of(context.province, state.audit_tree()),
+            state.audit_checkpoint().map(|(_, last)| (last.size, last.keys.len())),
+        )
+    });
+    if head.size == 0 || last > Some((head.size, witnesses.len())) {
+        return 0;
+    }
+    let (mut note, mut keys) = (format!("{head}\n{}", key.sign(&head)), vec![key.public.to_string()]);
+    let answers = join_all(witnesses.iter().map(|witness| cosigned_by(context, *witness, &head, &note))).await;
+    for (witness, answer) in witnesses.iter().zip(answers) {
+        match answer {
+            Ok((line, key)) => {
+                note.push_str(&line);
+                keys.push(key);
+            }
+            Err(why) => tracing::warn!(alarm = "audit_not_witnessed", %witness, %why, "the audit log is not cosigned"),
+        }
+    }
+    let lacking = witnesses.len() + 1 - keys.len();
+    if last < Some((head.size, keys.len()))
+        && let Err(error) = term.record(Verb::RecordCheckpoint(Checkpoint { size: head.size, note, keys })).await
+    {
+        tracing::info!(%error, "a checkpoint was not recorded");
+    }
+    lacking
+}
+
+/// The first message has no leaves, and asks how far the witness is.
+async fn cosigned_by(
+    context: &Context,
+    witness: ProvinceId,
+    head: &Head,
+    note: &str,
+) -> Result<(String, String), ActorProcessingErr> {
+    let mut message = WitnessMessage { checkpoint: note.to_owned(), after: 0, leaves: Vec::new() };
+    for _ in 0..MESSAGES_MAX {
+        let reply = context.dispatch.post_once(witness, PATH, serde_json::to_vec(&message)?).await?;
+        if reply.status != 200 {
+            let problem: serde_json::Value = serde_json::from_slice(&reply.body)?;
+            return Err(format!("{} {:.64}", reply.status, problem["code"].to_string()).into());
+        }
+        let answer: WitnessAnswer = serde_json::from_slice(&reply.body)?;
+        if let Some(line) = answer.cosignature {
+            let is_good = VerifierKey::parse(&answer.key)
+                .is_some_and(|key| key.province == witness && key.has_signed(head, &line));
+            return if is_good { Ok((line, answer.key)) } else { Err("its signature is wrong".into()) };
+        }
+        let lacks = head.size.saturating_sub(answer.size).min(LEAVES_MAX as u64);
+        let records = crate::streams::read(context, LINES, answer.size, lacks as usize, head.size).await?;
+        let leaves = records.into_iter().filter_map(|record| match record.body {
+            JournalBody::Audited { line, .. } => Some(hex::encode(tree::leaf(line.as_bytes()))),
+            _ => None,
+        });
+        (message.after, message.leaves) = (answer.size, leaves.collect());
+    }
+    Err("it is catching up".into())
+}

@@ -1,0 +1,184 @@
+//! Staff at a node: enrolment, sign-in, sessions, and the lines that doors add to the audit log.
+
+use std::sync::Arc;
+
+use mpss_domain::command::{Enrol, SignIn};
+use mpss_domain::staff::sign_in::{Factors, SignInVerdict};
+use mpss_domain::staff::{Actor, Name, Rights, SecretDigest};
+use mpss_domain::{LogTime, Refusal, Reply, State, Verb};
+use mpss_secrets::long_password;
+use mpss_secrets::staff_keys::{StaffKeys, digest, draw, totp_step};
+use mpss_secrets::token::{is_same, mac};
+use tokio::sync::{Semaphore, oneshot};
+use zeroize::Zeroizing;
+
+use crate::caller::{Caller, CallerRequest};
+use crate::context::Context;
+use crate::request_error::{RequestError, accepted};
+
+pub mod checkpoints;
+mod notes;
+mod session;
+
+pub use session::{Session, SessionOf};
+
+/// Begins an invitation that is good only with [`Staff::approver_code`]. The maker has the link and the approver the code, so
+/// neither can become the new person alone.
+pub const NEEDS_APPROVER: &str = "2-";
+/// Recovery codes of one person.
+const RECOVERY_CODES: usize = 10;
+/// Digits of a one-time code.
+const CODE_DIGITS: usize = 6;
+
+/// Judges the credentials of staff. Cheap to clone.
+#[derive(Clone)]
+pub struct Staff {
+    context: Context,
+    keys: Arc<StaffKeys>,
+    hashing: Arc<Semaphore>,
+    gathered: Arc<parking_lot::Mutex<Option<mpss_domain::command::NoteActs>>>,
+}
+
+/// The rights of a person whose session began at log index `begun`; `None` once it has ended.
+#[must_use]
+pub fn rights_in_session(state: &State, name: Name, begun: u64) -> Option<Rights> {
+    state
+        .rights_of(Actor::Person(name), state.now())
+        .filter(|_| state.person(name).is_some_and(|row| begun > row.sessions_from))
+}
+
+impl Staff {
+    /// With the keys that the settings give.
+    #[must_use]
+    pub fn new(context: Context) -> Self {
+        let keys = Arc::new(StaffKeys::new(&context.settings.password.pepper_keys()));
+        let hashing = Arc::new(Semaphore::new(context.settings.portal.hashes_at_once_max));
+        Self { context, keys, hashing, gathered: Arc::default() }
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.context.seams.clock.wall_ms()
+    }
+
+    /// The approver's half of the invitation with this digest: 48 bits, keyed with the highest pepper.
+    #[must_use]
+    pub fn approver_code(&self, invitation: &SecretDigest) -> String {
+        let (_, pepper) = self
+            .context
+            .settings
+            .password
+            .pepper_keys()
+            .into_iter()
+            .max_by_key(|(version, _)| *version)
+            .unwrap_or_default();
+        hex::encode(&mac(&pepper, &[b"mpss-approver-v1", invitation])[..6])
+    }
+
+    /// True when `code` goes with the invitation, or that needs none.
+    #[must_use]
+    pub fn is_approver_code(&self, invitation: &str, code: &str) -> bool {
+        !invitation.starts_with(NEEDS_APPROVER)
+            || is_same(self.approver_code(&digest(invitation)).as_bytes(), code.to_ascii_lowercase().as_bytes())
+    }
+
+    /// Checks an invitation without taking it.
+    ///
+    /// # Errors
+    /// [`Refusal::InvitationUnknown`]; those of a linearizable read.
+    pub async fn check_invitation(&self, name: Name, invitation: &str) -> Result<(), RequestError> {
+        match self.context.replica.read_linearizable(|state| state.person(name)?.invitation).await? {
+            Some((open, until)) if open == digest(invitation) && LogTime(self.now_ms()) <= until => Ok(()),
+            _ => Err(RequestError::refused(Refusal::InvitationUnknown)),
+        }
+    }
+
+    /// Takes an invitation, with a password and the Base32 secret of one-time codes. Gives the recovery codes.
+    ///
+    /// # Errors
+    /// [`Refusal::InvitationUnknown`]; those of a proposal.
+    pub async fn enrol(
+        &self,
+        name: Name,
+        invitation: &str,
+        password: &str,
+        totp: &str,
+    ) -> Result<Vec<String>, RequestError> {
+        let random = self.context.seams.random.clone();
+        let (password, salts) = (Zeroizing::new(password.to_owned()), random.clone());
+        let hash = self.hashed(move || long_password::hash(&password, &*salts)).await?;
+        let codes: Vec<_> = (0..RECOVERY_CODES).map(|_| draw::<10>(&*random)).collect();
+        let factors = Factors {
+            sealed: self.keys.seal(&purpose(name), Zeroizing::new(format!("{hash} {totp}")).as_bytes(), &*random),
+            recovery_codes: codes.iter().map(|code| digest(code)).collect(),
+        };
+        self.propose(Verb::Enrol(Box::new(Enrol { name, invitation: digest(invitation), factors }))).await?;
+        Ok(codes)
+    }
+
+    /// Signs in by password and a one-time or recovery code. An unknown name costs the same.
+    ///
+    /// # Errors
+    /// [`Refusal::SignInRefused`]; those of a proposal.
+    pub async fn sign_in(&self, name: Name, password: &str, code: &str, address: &str) -> Result<Reply, RequestError> {
+        let person = self.context.replica.read_linearizable(|state| state.person(name).cloned()).await?;
+        let judged_at = person.as_ref().map_or(0, |person| person.sessions_from);
+        let lacking = || RequestError::Unavailable("this node lacks a version of password.peppers".to_owned());
+        let opened =
+            person.and_then(|person| person.factors).map(|factors| self.keys.open(&purpose(name), &factors.sealed));
+        let opened = opened.map(|opened| opened.ok_or_else(lacking)).transpose()?.unwrap_or_default();
+        let (hash, totp) =
+            str::from_utf8(&opened).ok().and_then(|text| text.split_once(' ')).unwrap_or((long_password::NOBODYS, ""));
+        let (password, hash) = (Zeroizing::new(password.to_owned()), hash.to_owned());
+        let verdict = match self.hashed(move || long_password::is_right(&password, &hash)).await? {
+            false => SignInVerdict::Wrong,
+            true if code.len() == CODE_DIGITS => {
+                totp_step(totp, code, self.now_ms()).map_or(SignInVerdict::Wrong, SignInVerdict::Code)
+            }
+            true => SignInVerdict::Recovery(digest(&code.to_ascii_uppercase())),
+        };
+        self.propose(Verb::SignIn(Box::new(SignIn { name, address: address.to_owned(), judged_at, verdict }))).await
+    }
+
+    /// Signs in the person for whom a company account was entered; `None` when the provider's word did not hold.
+    ///
+    /// # Errors
+    /// [`Refusal::SignInRefused`]; those of a proposal.
+    pub async fn sign_in_by_company(
+        &self,
+        account: Option<&str>,
+        address: &str,
+    ) -> Result<(Name, Reply), RequestError> {
+        let find = |state: &State| state.person_with_account(account?).map(|(name, row)| (*name, row.sessions_from));
+        let unknown = (mpss_domain::audit::UNKNOWN.parse().expect("a visible character"), 0);
+        let (name, judged_at) = self.context.replica.read_linearizable(find).await?.unwrap_or(unknown);
+        let attempt = SignIn { name, address: address.to_owned(), judged_at, verdict: SignInVerdict::Company };
+        Ok((name, self.propose(Verb::SignIn(Box::new(attempt))).await?))
+    }
+
+    async fn propose(&self, verb: Verb) -> Result<Reply, RequestError> {
+        accepted(self.context.propose(&CallerRequest::without_id(Caller::ANYBODY), verb).await?)
+    }
+
+    /// Runs argon2id on a thread of its own, few at a time.
+    ///
+    /// # Errors
+    /// [`RequestError::Unavailable`] while the node stops.
+    pub async fn hashed<R: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> R + Send + 'static,
+    ) -> Result<R, RequestError> {
+        let place = self.hashing.clone().acquire_owned().await;
+        let (tell, told) = oneshot::channel();
+        let work = async move {
+            // The caller may have hung up.
+            let _ = tell.send(work());
+            drop(place);
+        };
+        let _running = self.context.seams.spawner.spawn_dedicated("password", Box::pin(work));
+        told.await.map_err(|_| RequestError::Unavailable("the node stops".to_owned()))
+    }
+}
+
+fn purpose(name: Name) -> String {
+    format!("factors {name}")
+}

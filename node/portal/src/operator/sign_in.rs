@@ -1,0 +1,65 @@
+//! Sign-in by password and one-time code; signing out at every node.
+
+use askama::Template;
+use axum::response::Response;
+use mpss_channels::http::ApiProblem;
+use mpss_core::request_error::RequestError;
+use mpss_domain::staff::Name;
+use mpss_domain::{Refusal, Reply};
+
+use super::SIGN_IN;
+use crate::page::Page;
+use crate::session::Who;
+use crate::view::Anything;
+use crate::visit::{Shown, Visit};
+
+#[derive(Template)]
+#[template(path = "portal/operator/sign_in.html")]
+struct SignIn<'a> {
+    p: Page,
+    person: &'a str,
+    has_company: bool,
+}
+
+pub(super) async fn show(visit: Visit) -> Response {
+    page(&visit, None)
+}
+
+pub(super) fn page(visit: &Visit, why: Option<&ApiProblem>) -> Response {
+    let (mut p, status) = visit.page_with(visit.w.sign_in, SIGN_IN, why);
+    // Without the provider's code.
+    p.other_language = format!("{SIGN_IN}?lang={}", visit.lang.other().word());
+    let has_company = !visit.portal.context.settings.operator.oidc.issuer.is_empty();
+    visit.shows(status, &SignIn { p, person: visit.form.get("name"), has_company })
+}
+
+pub(super) async fn judge(visit: Visit) -> Response {
+    let (form, api) = (&visit.form, &visit.portal.api);
+    let judged = async {
+        let name =
+            form.get("name").to_ascii_lowercase().parse().map_err(|_| RequestError::refused(Refusal::SignInRefused))?;
+        api.admit_sign_in(Some(name), &visit.address)?;
+        let code = mpss_domain::without_grouping(form.get("one_time_code"));
+        Ok((name, api.staff().sign_in(name, form.get("password"), &code, &visit.address).await?))
+    };
+    let judged = judged.await;
+    enter(visit, judged)
+}
+
+pub(super) fn enter(mut visit: Visit, judged: Result<(Name, Reply), ApiProblem>) -> Response {
+    match judged {
+        Ok((name, reply)) => {
+            visit.begin_session(Who::Staff { name: name.to_string(), begun: reply.index });
+            visit.goes_to("/operator")
+        }
+        Err(why) => page(&visit, Some(&why)),
+    }
+}
+
+pub(super) async fn end(mut visit: Visit) -> Shown {
+    if visit.rights.is_some() {
+        let Anything {} = visit.told(visit.api().post(&["staff-sessions", "end"], "sign-out", None).await)?;
+    }
+    visit.end_session();
+    Ok(visit.goes_to(SIGN_IN))
+}

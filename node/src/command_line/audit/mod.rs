@@ -1,0 +1,141 @@
+//! `mpss audit`. An export is a folder of four files:
+//!
+//! | file | holds |
+//! |---|---|
+//! | `lines.jsonl` | the lines, up to the checkpoint's size |
+//! | `checkpoints` | that checkpoint, a signed note |
+//! | `keys.pem` | the keys of its signatures, as the exporter has them |
+//! | `proof` | size and edge of the tree before the first line; then the hash of each line, by which a wrong one is named |
+
+use std::fs::File;
+use std::io::{BufWriter, Write};
+use std::path::Path;
+
+use indicatif::ProgressBar;
+use jiff::Timestamp;
+use mpss_domain::audit::tree::{Tree, leaf};
+use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::arguments::staff::{AuditSubcommand, DoorArguments};
+use super::staff::{OperatorDoor, settings_of};
+use super::{Failure, Printer};
+
+mod verify;
+
+pub(super) fn run(door: &DoorArguments, action: &AuditSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let said = match action {
+        AuditSubcommand::Export { dir, from, to } => {
+            export(&OperatorDoor::of(door)?, dir, from.unwrap_or_default(), *to)?;
+            format!("{}: {}", dir.display(), verify::verify(dir, &[]).map_err(Failure::check)?)
+        }
+        AuditSubcommand::Verify { dir, witness } => {
+            let key = |text: &String| {
+                VerifierKey::parse(text)
+                    .ok_or_else(|| Failure::usage(format!("--witness {text}: no key of `mpss audit key`")))
+            };
+            verify::verify(dir, &witness.iter().map(key).collect::<Result<Vec<_>, _>>()?).map_err(Failure::check)?
+        }
+        AuditSubcommand::Key { config } => AuditKey::of(&settings_of(config)?)
+            .ok_or_else(|| Failure::usage("audit.key is not set"))?
+            .public
+            .to_string(),
+        AuditSubcommand::Find { msisdn } => {
+            return each_line(&OperatorDoor::of(door)?, &format!("&msisdn={msisdn}"), u64::MAX, |line| {
+                printer.line(line);
+                Ok(())
+            });
+        }
+    };
+    printer.line(said);
+    Ok(())
+}
+
+#[derive(Deserialize)]
+struct Page {
+    lines: Vec<String>,
+    upto: u64,
+    newest: u64,
+}
+
+#[derive(Deserialize)]
+struct Checkpoint {
+    number: u64,
+    at: String,
+    note: String,
+    keys: Vec<String>,
+}
+
+fn get<T: DeserializeOwned>(door: &OperatorDoor, path: &str) -> Result<T, Failure> {
+    serde_json::from_value(door.get(path)?).map_err(|error| Failure::check(format!("{path}: {error}")))
+}
+
+fn each_line(
+    door: &OperatorDoor,
+    filter: &str,
+    mut last: u64,
+    mut take: impl FnMut(&str) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let (mut after, progress) = (0, ProgressBar::no_length());
+    while after < last {
+        let page: Page = get(door, &format!("/v1/audit?after={after}{filter}"))?;
+        last = last.min(page.newest);
+        page.lines.iter().take(last.saturating_sub(after) as usize).try_for_each(|line| take(line))?;
+        after = page.upto;
+        progress.set_length(last);
+        progress.set_position(after);
+    }
+    Ok(())
+}
+
+/// The time of a line, as it is written.
+fn time_of(line: &[u8]) -> String {
+    serde_json::from_slice::<serde_json::Value>(line).unwrap_or_default()["at"].as_str().unwrap_or_default().to_owned()
+}
+
+/// The first checkpoint after `to`, else the newest.
+fn checkpoint(door: &OperatorDoor, to: Option<Timestamp>) -> Result<Checkpoint, Failure> {
+    let mut last: Option<Checkpoint> = None;
+    loop {
+        let after = last.as_ref().map_or(0, |last| last.number);
+        let mut page: Vec<Checkpoint> = get(door, &format!("/v1/audit-checkpoints?after={after}"))?;
+        if let Some(place) = page.iter().position(|one| to.is_some() && one.at.parse().ok() > to) {
+            return Ok(page.swap_remove(place));
+        }
+        if page.is_empty() {
+            return last
+                .ok_or_else(|| Failure::check("there is no checkpoint yet; one is made every audit.checkpoint_ms"));
+        }
+        last = page.pop();
+    }
+}
+
+fn export(door: &OperatorDoor, dir: &Path, from: Timestamp, to: Option<Timestamp>) -> Result<(), Failure> {
+    let Checkpoint { note, keys, .. } = checkpoint(door, to)?;
+    let (head, _) = Head::of_note(&note).ok_or_else(|| Failure::check("the node's checkpoint is no signed note"))?;
+    let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", dir.display()));
+    std::fs::create_dir_all(dir).map_err(failed)?;
+    let create = |name| File::create_new(dir.join(name)).map(BufWriter::new).map_err(failed);
+    let (mut lines, mut proof, mut before) = (create("lines.jsonl")?, create("proof")?, Some(Tree::default()));
+    each_line(door, "", head.size, |line| {
+        if let Some(tree) = before.take_if(|_| time_of(line.as_bytes()).parse().ok() >= Some(from)) {
+            let words: Vec<_> =
+                [tree.size().to_string()].into_iter().chain(tree.edge().iter().map(hex::encode)).collect();
+            writeln!(proof, "{}", words.join(" ")).map_err(failed)?;
+        }
+        match &mut before {
+            Some(tree) => tree.push(leaf(line.as_bytes())),
+            None => writeln!(lines, "{line}")
+                .and(writeln!(proof, "{}", hex::encode(leaf(line.as_bytes()))))
+                .map_err(failed)?,
+        }
+        Ok(())
+    })?;
+    if before.is_some() {
+        return Err(Failure::check("no checkpoint covers a line of that time"));
+    }
+    let keys: String = keys.iter().filter_map(|key| Some(VerifierKey::parse(key)?.to_pem())).collect();
+    let written = std::fs::write(dir.join("checkpoints"), note).and(std::fs::write(dir.join("keys.pem"), keys));
+    written.and(lines.flush()).and(proof.flush()).map_err(failed)
+}

@@ -1,0 +1,76 @@
+//! Verification of an export from its files alone: signatures, then the hashes against the signed root, then each line against
+//! its hash.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+
+use hex::FromHex;
+use mpss_domain::audit::tree::{Hash, Tree, leaf};
+use mpss_secrets::checkpoint::{Head, VerifierKey};
+
+/// One sentence on a good export; else its first fault.
+pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, String> {
+    let unreadable = |name: &str, error: std::io::Error| format!("{}: {error}", dir.join(name).display());
+    let read = |name| std::fs::read_to_string(dir.join(name)).map_err(|error| unreadable(name, error));
+    let note = read("checkpoints")?;
+    let (head, signatures) = Head::of_note(&note).ok_or("checkpoints: it is no signed note")?;
+    let has_signed = |key: &VerifierKey| signatures.iter().any(|line| key.has_signed(&head, line));
+    if !read("keys.pem")?
+        .lines()
+        .filter_map(VerifierKey::parse)
+        .any(|key| key.province == head.province && has_signed(&key))
+    {
+        return Err(format!("checkpoints: not signed by the key of {} in keys.pem", head.province));
+    }
+    if let Some(key) = trusted.iter().find(|key| !has_signed(key)) {
+        return Err(format!("checkpoints: not signed by {key}"));
+    }
+
+    let (mut tree, leaves) = proof(&read("proof")?).ok_or("proof: it is damaged")?;
+    let first = tree.size() + 1;
+    leaves.iter().for_each(|leaf| tree.push(*leaf));
+    if Head::of(head.province, &tree) != head {
+        return Err(format!("proof: its {} lines do not give the signed root of {} lines", tree.size(), head.size));
+    }
+
+    let lines = File::open(dir.join("lines.jsonl")).map_err(|error| unreadable("lines.jsonl", error))?;
+    let (mut count, mut ends) = (0, [Vec::new(), Vec::new()]);
+    let fault =
+        |place: usize, what: &str| Err(format!("lines.jsonl: line {} (n {}) {what}", place + 1, first + place as u64));
+    for line in BufReader::new(lines).split(b'\n') {
+        let line = line.map_err(|error| unreadable("lines.jsonl", error))?;
+        let hash = leaf(&line);
+        match leaves[count..].iter().position(|known| *known == hash) {
+            Some(0) => {}
+            Some(_) => return fault(count, "is missing or out of place"),
+            None if count == leaves.len() => return fault(count, "is too many"),
+            None => return fault(count, "is not the one that was signed"),
+        }
+        if count == 0 {
+            ends[0].clone_from(&line);
+        }
+        (count, ends[1]) = (count + 1, line);
+    }
+    if count < leaves.len() {
+        return fault(count, "is missing");
+    }
+
+    let [from, to] = ends.map(|line| super::time_of(&line).chars().take("2026-12-01".len()).collect::<String>());
+    let witnesses: Vec<_> =
+        trusted.iter().filter(|key| key.province != head.province).map(|key| key.province.to_string()).collect();
+    let vouched = if witnesses.is_empty() {
+        "but without --witness nobody except the province itself vouches for it".to_owned()
+    } else {
+        format!("cosigned by {}", witnesses.join(", "))
+    };
+    Ok(format!("{count} lines of {} (n {first} to {}), {from} to {to}, whole, {vouched}", head.province, head.size))
+}
+
+fn proof(text: &str) -> Option<(Tree, Vec<Hash>)> {
+    let hash = |text| Hash::from_hex(text).ok();
+    let mut lines = text.lines();
+    let mut words = lines.next()?.split(' ');
+    let before = Tree::resume(words.next()?.parse().ok()?, words.map(hash).collect::<Option<_>>()?)?;
+    Some((before, lines.map(hash).collect::<Option<Vec<_>>>().filter(|leaves| !leaves.is_empty())?))
+}

@@ -1,0 +1,64 @@
+//! `mpss check nation`: every province probes every other one.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use mpss_channels::peer::directory::{PROBE_PATH, Probe, Way};
+use mpss_config::Settings;
+use mpss_routing::PeerCall;
+use mpss_routing::http::NodeLink;
+
+use super::arguments::CheckSubcommand;
+use super::{Failure, Printer, client_runtime};
+use crate::node::NodeTls;
+
+/// The ways from one province, by the code of the other.
+type Ways = BTreeMap<String, Way>;
+
+pub(super) fn run(CheckSubcommand::Nation { config }: &CheckSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let all = client_runtime()?.block_on(ask_all(&super::staff::settings_of(config)?))?;
+    let (mut failed, count) = (0, all.len() * (all.len() - 1));
+    for (from, ways) in &all {
+        let Some(ways) = ways else {
+            printer.line(format!("✗ {from} → all: it does not answer this node"));
+            failed += all.len() - 1;
+            continue;
+        };
+        for to in all.keys().filter(|to| *to != from) {
+            if let Some(why) = ways.get(to).map_or(Some("it knows no address"), |way| way.failure.as_deref()) {
+                printer.line(format!("✗ {from} → {to}: {}", why.escape_debug()));
+                failed += 1;
+            }
+        }
+    }
+    if failed > 0 {
+        return Err(Failure::check(format!("{failed} of {count} ways fail")));
+    }
+    printer.line(format!("{count} of {count} ways work, between {}", all.into_keys().collect::<Vec<_>>().join(", ")));
+    Ok(())
+}
+
+async fn ask_all(settings: &Settings) -> Result<BTreeMap<String, Option<Ways>>, Failure> {
+    let link = NodeTls::open(settings).map_err(|error| Failure::usage(crate::demo::told(&error)))?.link();
+    let (here, own, deadline) =
+        (&settings.node.province, [format!("https://{}", settings.listen.peer)], settings.door.request_deadline());
+    let ways = ask(&*link, here, &own, deadline).await;
+    let ways = ways
+        .ok_or_else(|| Failure::check(format!("this node does not answer at {}; it must run, with tls.dir", own[0])))?;
+    let others = ways.iter().map(async |(code, way)| (code.clone(), ask(&*link, code, &way.urls, deadline).await));
+    let others = futures::future::join_all(others).await;
+    Ok(others.into_iter().chain([(here.clone(), Some(ways))]).collect())
+}
+
+async fn ask(link: &dyn NodeLink, province: &str, urls: &[String], deadline: Duration) -> Option<Ways> {
+    let body = serde_json::json!(Probe { onward: true }).to_string().into();
+    let call = PeerCall { method: "POST".to_owned(), path: PROBE_PATH.to_owned(), headers: Vec::new(), body };
+    for url in urls {
+        if let Ok(reply) = link.ask_province(province.parse().ok()?, url, &call, deadline).await
+            && let Ok(ways) = serde_json::from_slice(&reply.body)
+        {
+            return Some(ways);
+        }
+    }
+    None
+}

@@ -1,0 +1,220 @@
+//! `mpss acts`, `login`, `person` and `token`.
+
+use std::io::IsTerminal;
+use std::path::Path;
+
+use mpss_config::Settings;
+use mpss_domain::ProvinceId;
+use mpss_domain::staff::{Act, Role};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::arguments::staff::{DoorArguments, GrantArguments, PersonSubcommand, StaffSubcommand, TokenSubcommand};
+use super::{Align, Failure, Printer, Table, client_runtime, staff_link};
+use crate::demo::{Caller, told};
+use crate::node::NodeTls;
+
+pub(super) fn run(command: &StaffSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    match command {
+        StaffSubcommand::Acts { role, json } => acts(role.as_deref(), *json, printer),
+        StaffSubcommand::Login { url, province, name } => login(url, *province, name, printer),
+        StaffSubcommand::Person { door, action } => person(door, action, printer),
+        StaffSubcommand::Token { door, action } => token(&OperatorDoor::of(door)?, action, printer),
+        StaffSubcommand::Audit { door, action } => super::audit::run(door, action, printer),
+    }
+}
+
+/// A blocking client of one node.
+pub(super) struct OperatorDoor {
+    url: String,
+    caller: Caller,
+    runtime: tokio::runtime::Runtime,
+}
+
+impl OperatorDoor {
+    pub(super) fn of(door: &DoorArguments) -> Result<Self, Failure> {
+        let url = door.url.as_ref().filter(|url| url.starts_with("https://"));
+        let url =
+            url.ok_or_else(|| Failure::usage("--url or MPSS_URL must be https://host:port: see `mpss login --help`"))?;
+        Self::new(url, staff_link::caller(url, None)?)
+    }
+
+    fn new(url: &str, caller: Caller) -> Result<Self, Failure> {
+        Ok(Self { url: url.trim_end_matches('/').to_owned(), caller, runtime: client_runtime()? })
+    }
+
+    pub(super) fn get(&self, path: &str) -> Result<Value, Failure> {
+        self.ask(Method::GET, path, None)
+    }
+
+    fn ask(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
+        let answer = self.runtime.block_on(self.caller.request(&self.url, method, path, body))?;
+        let field = answer.body["field"].as_str().map(|field| format!("{field}: ")).unwrap_or_default();
+        if answer.is_done() {
+            Ok(answer.body)
+        } else {
+            Err(Failure::check(format!("{field}{} ({})", answer.text("detail"), answer.code())))
+        }
+    }
+
+    /// Prints the secret alone on standard output, for scripts, and what is true now on standard error.
+    fn change(&self, method: Method, path: &str, body: &Value, printer: &mut Printer) -> Result<(), Failure> {
+        let taken = self.ask(method, path, Some(body))?;
+        if let Some(secret) = taken["secret"].as_str() {
+            printer.line(format!("{}{secret}", if secret.starts_with('/') { &self.url } else { "" }));
+            printer.flush();
+        }
+        match taken["act_id"].as_str() {
+            Some(act) => eprintln!("{act} waits for a second person at {}/operator/waiting", self.url),
+            None => eprintln!("done"),
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn settings_of(config: &Path) -> Result<Settings, Failure> {
+    Settings::load(Some(config), std::env::vars()).map_err(|error| Failure::usage(told(&error)))
+}
+
+/// One column for each JSON pointer.
+fn table(rows: &Value, columns: &[&str]) -> Table {
+    fn cell(value: &Value) -> String {
+        match value {
+            Value::Null => String::new(),
+            Value::String(text) => text.clone(),
+            Value::Array(all) if all.len() == Role::ALL.len() && all[0] == Role::ALL[0].name() => {
+                "every role".to_owned()
+            }
+            Value::Array(all) => all.iter().map(cell).collect::<Vec<_>>().join(" "),
+            other => other.to_string(),
+        }
+    }
+    let mut table = Table::new(
+        &columns.iter().map(|path| (path.rsplit('/').next().unwrap_or_default(), Align::Left)).collect::<Vec<_>>(),
+    );
+    for row in rows.as_array().into_iter().flatten() {
+        table.row(columns.iter().map(|path| row.pointer(path).map(cell).unwrap_or_default()));
+    }
+    table
+}
+
+fn acts(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), Failure> {
+    let names = |roles: &[Role]| roles.iter().map(|role| role.name()).collect::<Vec<_>>();
+    if role.is_some_and(|role| !names(&Role::ALL).contains(&role)) {
+        return Err(Failure::usage(format!("--role: one of {}", names(&Role::ALL).join(", "))));
+    }
+    let rows = Act::ALL.iter().filter_map(|act| {
+        let rule = act.rule();
+        let (begins, approves) = (names(rule.begins), names(rule.approves));
+        let others: Vec<_> = rule.outsiders.iter().map(|outsider| outsider.name()).collect();
+        role.is_none_or(|role| begins.contains(&role) || approves.contains(&role)).then(|| {
+            json!({
+                "act": rule.name, "begins": begins, "approves": approves, "others": others, "needs_person": act.needs_person(),
+                "title": rule.en, "title_zh": rule.zh,
+            })
+        })
+    });
+    let rows: Value = rows.collect();
+    if as_json {
+        printer.line(rows.to_string())
+    } else {
+        printer.table(&table(&rows, &["/act", "/approves", "/others", "/begins"]))
+    }
+    Ok(())
+}
+
+fn login(url: &str, province: ProvinceId, name: &str, printer: &mut Printer) -> Result<(), Failure> {
+    let door = OperatorDoor::new(url, staff_link::with_token(url, province, None)?)?;
+    let read = |prompt: &str| {
+        let line = if std::io::stdin().is_terminal() {
+            rpassword::prompt_password(prompt).ok()
+        } else {
+            std::io::stdin().lines().next()?.ok()
+        };
+        line.map(|line| line.trim().to_owned())
+    };
+    let (password, code) = read("Password: ")
+        .zip(read("One-time code: "))
+        .ok_or_else(|| Failure::usage("no password and code were given"))?;
+    let session = door.ask(
+        Method::POST,
+        "/v1/staff-sessions",
+        Some(&json!({ "name": name, "password": password, "code": code })),
+    )?;
+    // A shell will run this line.
+    let quoted = |text: &str| format!("'{}'", text.replace('\'', ""));
+    printer.line(format!(
+        "export MPSS_URL={} MPSS_TOKEN={}",
+        quoted(&door.url),
+        quoted(session["token"].as_str().unwrap_or_default())
+    ));
+    Ok(())
+}
+
+fn person(door: &DoorArguments, action: &PersonSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let grant = |ask: &GrantArguments| json!({ "roles": ask.role, "sp_id": ask.sp, "msisdn": ask.msisdn, "company_account": ask.company_account });
+    let door =
+        if let PersonSubcommand::Recover { config, .. } = action { own_node(config)? } else { OperatorDoor::of(door)? };
+    let (method, path, body) = match action {
+        PersonSubcommand::Add(ask) => (Method::POST, ask.name.clone(), grant(ask)),
+        PersonSubcommand::Role(ask) => (Method::PUT, ask.name.clone(), grant(ask)),
+        PersonSubcommand::Invite { name } => (Method::POST, format!("{name}/invitation"), json!({})),
+        PersonSubcommand::Suspend { name } => (Method::POST, format!("{name}/suspend"), json!({})),
+        PersonSubcommand::Recover { name, .. } => (Method::POST, format!("{name}/recovery"), json!({})),
+        PersonSubcommand::List => {
+            let columns =
+                ["/name", "/status", "/grant/roles", "/grant/sp_id", "/grant/msisdn", "/grant/company_account"];
+            printer.table(&table(&door.get("/v1/people")?, &columns));
+            return Ok(());
+        }
+    };
+    door.change(method, &format!("/v1/people/{path}"), &body, printer)
+}
+
+/// The node of these settings, asked with its own certificate.
+fn own_node(config: &Path) -> Result<OperatorDoor, Failure> {
+    let settings = settings_of(config)?;
+    let runtime = client_runtime()?;
+    let tls = runtime.block_on(async { NodeTls::open(&settings) }).map_err(|error| Failure::usage(told(&error)))?;
+    if !tls.is_for_callers() {
+        return Err(Failure::usage("people need tls.dir, and door.callers = \"proved\" or \"trusted\""));
+    }
+    Ok(OperatorDoor {
+        url: format!("https://{}", settings.listen.operator),
+        caller: Caller::over("recover", tls.link())?,
+        runtime,
+    })
+}
+
+fn token(door: &OperatorDoor, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let (kind, token, mut body) = match action {
+        TokenSubcommand::Make { token, role } => ("tokens", token, json!({ "roles": role })),
+        TokenSubcommand::Channel { token, daily_ceiling } => {
+            ("channels", token, json!({ "daily_ceiling": daily_ceiling }))
+        }
+        TokenSubcommand::End { name } => {
+            return door.change(Method::POST, &format!("/v1/tokens/{name}/end"), &json!({}), printer);
+        }
+        TokenSubcommand::List => {
+            let columns = ["/name", "/good", "/maker", "/roles", "/daily_ceiling", "/from", "/until", "/used_at"];
+            printer.table(&table(&door.get("/v1/tokens")?, &columns));
+            return Ok(());
+        }
+    };
+    (body["days"], body["from"]) = (json!(token.days), json!(token.from));
+    door.change(Method::PUT, &format!("/v1/{kind}/{}", token.name), &body, printer)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_documents_have_the_table_of_acts() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        acts(None, false, &mut Printer::to(Box::new(file.reopen().expect("it is there")))).expect("a table");
+        let table = std::fs::read_to_string(file.path()).expect("a text");
+        assert!(table.lines().count() > Act::ALL.len());
+        assert!(include_str!("../../../docs/ACCESS.md").contains(&table), "docs/ACCESS.md must have:\n{table}");
+    }
+}

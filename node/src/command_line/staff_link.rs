@@ -1,0 +1,73 @@
+//! The command line's way to the operator's door: TLS by the CA in `MPSS_CA`, and the credential in `MPSS_TOKEN`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_domain::ProvinceId;
+use mpss_routing::http::{NoReply, NodeLink, sockets_of};
+use mpss_routing::{PeerCall, PeerReply};
+use mpss_runtime::BoxFuture;
+use mpss_secrets::staff_keys::issuer_of;
+use parking_lot::Mutex;
+
+use super::exit::Failure;
+use crate::demo::{Caller, place, told};
+
+struct StaffLink {
+    province: ProvinceId,
+    ca: String,
+    /// Each answer to a session renews it, so long work outlasts its 15 minutes.
+    token: Mutex<Option<String>>,
+    last_failure: Arc<Mutex<String>>,
+}
+
+/// A caller for nodes like the one at `url`. `MPSS_TOKEN` may have one credential for each province, with commas between;
+/// without `province` the first counts.
+pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Caller, Failure> {
+    if url.starts_with("http://") {
+        return Caller::new("staff");
+    }
+    let tokens = std::env::var("MPSS_TOKEN").unwrap_or_default();
+    let mut tokens = tokens.split(',').filter_map(|token| Some((issuer_of(token)?.0, token)));
+    let found = tokens.find(|(issuer, _)| province.is_none_or(|wanted| wanted == *issuer));
+    let (province, token) = found.ok_or_else(|| {
+        Failure::usage(format!("MPSS_TOKEN has no session or token for {url}: see `mpss login --help`"))
+    })?;
+    with_token(url, province, Some(token.to_owned()))
+}
+
+pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>) -> Result<Caller, Failure> {
+    let path = std::env::var_os("MPSS_CA")
+        .ok_or_else(|| Failure::usage(format!("MPSS_CA must name root.pem or {province}.pem")))?;
+    let ca = mpss_tls::folder::read(path.as_ref(), |text| Ok(text.to_owned()))?;
+    drop(mpss_tls::client_of(url, province, &ca)?);
+    let link = StaffLink { province, ca, token: Mutex::new(token), last_failure: Arc::default() };
+    Caller::over(&place::pepper()[..32], Arc::new(link))
+}
+
+impl NodeLink for StaffLink {
+    fn ask<'a>(
+        &'a self,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        Box::pin(async move {
+            let (builder, named) = mpss_tls::client_of(url, self.province, &self.ca).map_err(|_| NoReply::NotSent)?;
+            let (mut call, last) = (call.clone(), self.last_failure.clone());
+            call.headers.extend(
+                self.token.lock().as_ref().map(|token| ("authorization".to_owned(), format!("Bearer {token}"))),
+            );
+            let tell_once = move |error: &reqwest::Error| {
+                if std::mem::replace(&mut *last.lock(), told(error)) != told(error) {
+                    eprintln!("mpss: {}", told(error));
+                }
+            };
+            let reply = sockets_of(builder, Box::new(tell_once)).ask(&named, &call, deadline).await?;
+            if let Some(renewed) = reply.header("mpss-session") {
+                *self.token.lock() = Some(renewed.to_owned());
+            }
+            Ok(reply)
+        })
+    }
+}

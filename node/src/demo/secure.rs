@@ -1,0 +1,108 @@
+//! `mpss demo --secure`: every door as in production, and people of every role to try them with.
+
+use std::path::Path;
+
+use mpss_core::context::Context;
+use mpss_core::request_error::{RequestError, accepted};
+use mpss_core::staff::Staff;
+use mpss_domain::command::{AdmitSp, ChangePerson, MakeToken, RecoverPerson};
+use mpss_domain::staff::people::{Grant, PersonChange};
+use mpss_domain::staff::tokens::Holder;
+use mpss_domain::staff::{Name, Role};
+use mpss_domain::{Command, Money, Outcome, StateVersion, Verb};
+use mpss_runtime::real::OsRandom;
+use mpss_secrets::staff_keys::{digest, draw, draw_token};
+use serde_json::{Value, json};
+
+use super::nation::{Nation, provinces};
+use super::place::Place;
+use crate::command_line::{Failure, Printer, ready_file};
+
+/// Two of each role that approves its own kind; the security officers come first, as in a real province.
+const PEOPLE: [(&str, Role); 13] = [
+    ("an", Role::Security),
+    ("bao", Role::Security),
+    ("mei", Role::Service1),
+    ("chen", Role::Service2),
+    ("wei", Role::Operator),
+    ("yun", Role::Operator),
+    ("hua", Role::Reviewer),
+    ("lin", Role::Reviewer),
+    ("cai", Role::Finance),
+    ("jin", Role::Finance),
+    ("shen", Role::Auditor),
+    ("zhu", Role::Sp),
+    ("guo", Role::National),
+];
+
+/// Enters the people, and writes their credentials and the doors to the ready file.
+pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) -> Result<(), Failure> {
+    let ca = super::certificates::root(nation.folder());
+    let mut ready = json!({ "ca": ca, "simulators": nation.simulators() });
+    printer.heading("MPSS: the national platform and 3 provinces, every door as in production");
+    for province in provinces() {
+        let (code, places) = (province.to_string(), nation.map().of(province).collect::<Vec<_>>());
+        let urls = |scheme: &str, door: &dyn Fn(&Place) -> Option<std::net::SocketAddr>| {
+            places.iter().filter_map(|place| Some(format!("{scheme}{}", door(place)?))).collect::<Value>()
+        };
+        let doors = json!({
+            "public": urls("https://", &|place| Some(place.public)),
+            "sp": urls("https://", &|place| Some(place.proved?[0])),
+            "operator": urls("https://", &|place| Some(place.proved?[1])),
+            "metrics": urls("http://", &|place| Some(place.proved?[2])),
+            "peer": urls("https://", &|place| Some(place.peer)),
+            "raft": urls("", &|place| Some(place.raft)),
+        });
+        printer.line(format!("  {code}  {}/operator", doors["operator"][0].as_str().unwrap_or_default()));
+        *if province.is_national() { &mut ready["national"] } else { &mut ready["provinces"][&code] } =
+            doors["public"].clone();
+        ready["portals"][&code] = urls("https://", &|place| place.portal);
+        ready["doors"][&code] = doors;
+        let staffed = staff(nation.context(places[0]), &nation.map().sp_url()).await;
+        (ready["people"][&code], ready["tokens"][&code]) =
+            staffed.map_err(|error| Failure::start(format!("the people of {province} were not entered: {error}")))?;
+    }
+    printer.line(format!("\nPeople, their passwords and tokens are in {}.", file.display()));
+    printer.line(format!("Certificates are for names like 44.mpss.internal, from {}. Ctrl-C ends it.", ca.display()));
+    ready_file::write_private(file, &ready)
+}
+
+async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestError> {
+    // Ends with the node, whose first proposal says so.
+    let mut changes = context.replica.watch();
+    while context.replica.read(|state| state.version() < StateVersion::STAFF) && changes.changed().await.is_ok() {}
+    let propose = async |verb| accepted(context.replica.propose(Command::internal(verb)).await?);
+    let named = |name: &str| name.parse::<Name>().expect("names of the demo are short");
+    let sp = AdmitSp { name: "珠江商户".to_owned(), notice_url: format!("{sps}/sps/portal/notices") };
+    let Outcome::Sp(sp) = propose(Verb::AdmitSp(sp)).await?.outcome else { return Err(RequestError::Unknown) };
+    let (mut people, mut tokens, staff) = (json!({}), json!({}), Staff::new(context.clone()));
+    for (text, role) in PEOPLE.into_iter().filter(|(_, role)| *role != Role::National || context.province.is_national())
+    {
+        let [link, password, totp, salt] = std::array::from_fn(|_| draw::<20>(&OsRandom));
+        let (name, invitation, sp) = (named(text), digest(&link), Some(sp).filter(|_| role == Role::Sp));
+        let verb = if role == Role::Security {
+            let salt = u128::from_be_bytes(std::array::from_fn(|place| digest(&salt)[place]));
+            Verb::RecoverPerson(Box::new(RecoverPerson { name, node: context.number, invitation, salt }))
+        } else {
+            let grant =
+                Grant { roles: vec![role], sp, msisdn: None, company_account: Some(format!("{text}@example.com")) };
+            Verb::ChangePerson(Box::new(ChangePerson { name, change: PersonChange::Add(grant, invitation) }))
+        };
+        propose(verb).await?;
+        let codes = staff.enrol(name, &link, &password, &totp).await?;
+        people[text] = json!({
+            "password": password, "totp": totp, "recovery_codes": codes, "roles": [role.name()], "sp_id": sp.map(|sp| sp.to_string()),
+        });
+    }
+    for (name, holder) in [
+        ("app", Holder::Channel { cash_a_day: Money::ZERO }),
+        ("counter", Holder::Channel { cash_a_day: Money::yuan(5_000) }),
+        ("nightly", Holder::Script { maker: named("shen"), roles: vec![Role::Auditor] }),
+    ] {
+        let token = draw_token(context.province, &OsRandom);
+        let made = MakeToken { name: named(name), digest: digest(&token), holder, from: Vec::new(), days: 30 };
+        propose(Verb::MakeToken(Box::new(made))).await?;
+        tokens[name] = token.into();
+    }
+    Ok((people, tokens))
+}

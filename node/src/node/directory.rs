@@ -1,0 +1,88 @@
+//! Announces this node to the national platform, and puts the directory of the state in force.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_channels::peer::directory::PATH;
+use mpss_core::actors::tasks::Task;
+use mpss_core::context::Context;
+use mpss_domain::directory::{Announcement, DirectoryChange};
+use mpss_domain::{Command, ProvinceId, Verb};
+use mpss_routing::http::HttpPeers;
+
+use super::NodeTls;
+
+/// Time between two looks at the state; after a start the log brings the directory back.
+const LOOK: Duration = Duration::from_secs(1);
+
+pub(super) fn keep(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Task {
+    let own = context.clone();
+    let work = async move {
+        tokio::join!(put_in_force(&own, &peers, &tls), keep_announced(&own, &tls));
+    };
+    Task::start(&context.seams, "directory", Box::pin(work))
+}
+
+async fn put_in_force(context: &Context, peers: &HttpPeers, tls: &NodeTls) {
+    loop {
+        let mut provinces = peers.provinces();
+        for (province, urls) in context.peer_urls() {
+            provinces.entry(province).or_default().peer = urls;
+        }
+        if provinces != peers.provinces() {
+            tracing::info!(provinces = provinces.len(), "a new directory is in force");
+            peers.set_provinces(provinces);
+        }
+        tls.offer_list(&context.replica.read(|state| state.directory().clone()).revoked);
+        context.seams.clock.sleep(LOOK).await;
+    }
+}
+
+async fn keep_announced(context: &Context, tls: &NodeTls) {
+    let (pause, mut failures) = (Duration::from_millis(context.settings.nation.directory_ms), 0_u32);
+    loop {
+        failures = match announce(context, tls).await {
+            Ok(()) => 0,
+            Err(error) => {
+                if failures >= 4 && failures.is_power_of_two() {
+                    tracing::warn!(%error, "the directory stays as it was");
+                }
+                failures.saturating_add(1)
+            }
+        };
+        context.seams.clock.sleep(if failures == 0 { pause } else { pause.min(LOOK * failures) }).await;
+    }
+}
+
+async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error + Send + Sync>> {
+    let known = context.replica.read_linearizable(|state| state.directory().clone()).await?;
+    let (status, settings) = (context.replica.watch().borrow().clone(), &context.settings);
+    // A node that was taken out of its group hears no leader, and so does not put itself back.
+    let member = status
+        .voters
+        .get(&status.node)
+        .filter(|_| context.replica.contact().is_led)
+        .ok_or("this node does not vote")?;
+    let (host, _) = member.raft_address.rsplit_once(':').ok_or("its raft address has no port")?;
+    let url = match settings.nation.peer_address.as_str() {
+        "" => format!("https://{host}:{}", settings.listen.peer.port()),
+        address => format!("https://{address}"),
+    };
+    let leads = status.leader == Some(status.node);
+    let own = Announcement { url, members: leads.then(|| status.voters.keys().copied().collect()) };
+    let changes = if context.province.is_national() {
+        vec![DirectoryChange::Announced(context.province, status.node, own), DirectoryChange::Revoked(tls.list())]
+    } else {
+        let reply = context.dispatch.post_once(ProvinceId::NATIONAL, PATH, serde_json::to_vec(&own)?).await?;
+        if reply.status != 200 {
+            return Err(format!("the national platform answers {}", reply.status).into());
+        }
+        if leads { vec![DirectoryChange::Copied(serde_json::from_slice(&reply.body)?)] } else { Vec::new() }
+    };
+    for change in changes.into_iter().filter(|change| known.changed(change).is_some()) {
+        let reply = context.replica.propose(Command::internal(Verb::ChangeDirectory(Box::new(change)))).await?;
+        mpss_core::request_error::accepted(reply)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,113 @@
+//! Server TLS at the doors for callers, and its client for the command line.
+
+use std::io;
+use std::sync::Arc;
+
+use mpss_domain::ProvinceId;
+use mpss_runtime::BoxFuture;
+use mpss_runtime::real::handshake::{Clear, Greeted, Handshake, HandshakeBounds, Stream};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::server::{Acceptor, ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+use tokio::net::TcpStream;
+use tokio_rustls::LazyConfigAcceptor;
+
+use crate::certificate::domain_of;
+use crate::door::begins_with_tls;
+use crate::link::OneHost;
+use crate::verifier::node_of;
+use crate::{Credentials, TlsError};
+
+/// The ALPN protocol by which a node asks for mutual TLS. Browsers are never asked for a certificate that way.
+pub(crate) const NODE_PROTOCOL: &[u8] = b"mpss-node";
+
+/// TLS at one door for callers.
+pub struct CallersDoor {
+    /// The node's certificates.
+    pub credentials: Arc<Credentials>,
+    /// Takes TLS 1.2 beside 1.3.
+    pub takes_tls12: bool,
+    /// Takes HTTP in the clear as well, while callers move over.
+    pub takes_clear: bool,
+    /// Bounds of its handshakes.
+    pub bounds: HandshakeBounds,
+}
+
+impl Handshake for CallersDoor {
+    fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<Greeted>> {
+        Box::pin(async move {
+            if self.takes_clear && !begins_with_tls(&socket).await? {
+                metrics::counter!("mpss_tls_clear_connections_total", "door" => "public").increment(1);
+                return Clear.accept(socket).await;
+            }
+            let start = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
+            let is_node = start.client_hello().alpn().is_some_and(|mut all| all.any(|one| one == NODE_PROTOCOL));
+            let current = self.credentials.current.load_full();
+            let config = match (is_node, self.takes_tls12) {
+                (true, _) => &current.for_replicas,
+                (false, true) => &current.for_callers,
+                (false, false) => &current.for_staff,
+            };
+            let stream = start.into_stream(config.clone()).await?;
+            let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+            let node = certificate.map(node_of).transpose().map_err(io::Error::other)?;
+            Ok((Box::new(stream) as Box<dyn Stream>, node))
+        })
+    }
+
+    fn connect(&self, _: TcpStream, _: u64) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
+        Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
+    }
+
+    fn bounds(&self) -> HandshakeBounds {
+        self.bounds
+    }
+}
+
+/// The operator's own certificate, from a CA that browsers know; exchanged while the node runs.
+pub(crate) type ServerCertificate = Arc<arc_swap::ArcSwapOption<CertifiedKey>>;
+
+/// Reads `server.pem`: the chain, and its key.
+pub(crate) fn server_certificate(text: &str) -> Result<Arc<CertifiedKey>, TlsError> {
+    let chain = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<_, _>>().map_err(TlsError::new)?;
+    let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| TlsError::new("it has no private key"))?;
+    certified(chain, key)
+}
+
+pub(crate) fn certified(
+    chain: Vec<CertificateDer<'static>>,
+    key: PrivateKeyDer<'static>,
+) -> Result<Arc<CertifiedKey>, TlsError> {
+    CertifiedKey::from_der(chain, key, &rustls::crypto::aws_lc_rs::default_provider())
+        .map(Arc::new)
+        .map_err(TlsError::new)
+}
+
+/// Shows the node's certificate for the province's own names, and the operator's for all others.
+#[derive(Debug)]
+pub(crate) struct ByName {
+    pub(crate) domain: String,
+    pub(crate) node: Arc<CertifiedKey>,
+    pub(crate) server: ServerCertificate,
+}
+
+impl ResolvesServerCert for ByName {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let is_internal = hello.server_name().is_some_and(|name| name.ends_with(&self.domain));
+        Some(self.server.load_full().filter(|_| !is_internal).unwrap_or_else(|| self.node.clone()))
+    }
+}
+
+/// A client for the node of `province` at `url`, which trusts the certificates in `ca`; and the URL to ask it by.
+///
+/// # Errors
+/// A URL that is not `https://host:port`; a `ca` without certificates.
+pub fn client_of(url: &str, province: ProvinceId, ca: &str) -> Result<(reqwest::ClientBuilder, String), TlsError> {
+    let address = url.trim_end_matches('/').strip_prefix("https://").and_then(|rest| rest.rsplit_once(':'));
+    let (host, port) = address.ok_or_else(|| TlsError::new(format!("{url} is not https://host:port")))?;
+    let anchors = crate::Certificate::all_in(ca)?;
+    let anchors: Result<Vec<_>, _> = anchors.iter().map(|anchor| reqwest::Certificate::from_der(&anchor.der)).collect();
+    let builder = reqwest::Client::builder().no_proxy().tls_certs_only(anchors.map_err(TlsError::new)?);
+    Ok((builder.dns_resolver(OneHost(host.to_owned())), format!("https://{}:{port}", domain_of(province))))
+}

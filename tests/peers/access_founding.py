@@ -1,0 +1,73 @@
+"""A province set up by the commands of docs/ACCESS.md, moving from trusted to proved callers. Used by `access_peer.py`."""
+
+import shlex
+from pathlib import Path
+
+from access_client import SOON, Door, Pages, answers_in_the_clear, mpss, one_time_code
+from play import expect, until
+from tls_nation import DOOR, SETTINGS, Node, command, free_ports
+
+CA, PASSWORD = "44/tls/44.pem", "correct horse battery"
+
+
+def founding(program, ending):
+    port, hosts = free_ports(7), ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
+    nodes = [Node("44", number, port) for number in (1, 2, 3)]
+
+    def run(line, signed_in=None, typed="", code=0):
+        ended, *said = mpss(program, line, typed, MPSS_CA=CA, **signed_in or {})
+        expect(f"mpss {line}: {said}", ended, code)
+        return said
+
+    def start(node, callers):
+        node.start(program, {"MPSS__DOOR__CALLERS": callers})
+        ending.callback(node.process.wait), ending.callback(node.process.kill)
+
+    def enrol(name, link, approver_code=""):
+        pages = Pages(doors[0])
+        pages.go(link[link.index("/operator") :])
+        code = one_time_code(pages.hidden["totp"], 1)
+        form = {"name": name, "password": PASSWORD, "password_again": PASSWORD, "code": code, "approver_code": approver_code}
+        expect("enrolment", pages.go("/operator/enrol", **form).status, 200)
+        exports = run(f"login {doors[0].url} --province 44 --name {name}", typed=f"{PASSWORD}\n{code}\n")[0]
+        return dict(word.split("=", 1) for word in shlex.split(exports)[1:])
+
+    def approved(line, maker):
+        secret, waits = run(line, maker)
+        doors[1].must(f"POST /v1/acts/{waits.split()[0]}/decision", bao["MPSS_TOKEN"], {"approved": True})
+        return secret, doors[1].must(f"GET /v1/acts/{waits.split()[0]}", bao["MPSS_TOKEN"])["approver_code"]
+
+    run(f"init 44 --province 44 --port {port} --nodes {','.join(hosts)}")
+    own = "req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.crt -subj /CN=pay -addext subjectAltName=DNS:pay.example.com"
+    command("openssl", *own.split())
+    Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())
+    doors = [Door(f"https://{host}:{port + 5}", "44", CA) for host in hosts]
+    for node, host in zip(nodes, hosts):
+        config = Path(node.config)
+        config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + DOOR)
+        start(node, "trusted")
+    until("three nodes", SOON, lambda: all(door.is_ready() for door in doors))
+    as_before = Door(f"http://{hosts[0]}:{port}", "44", CA)
+    until("the newest rules", SOON, lambda: as_before.must("GET /v1/cluster")["state_version"] >= 7)
+
+    an, bao = (enrol(name, run(f"person first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
+    run(f"person first eve --config {nodes[0].config}", code=1)
+    wei = enrol("wei", *approved("person add wei --role operator", an))
+    channel, monitor = approved("token channel app", wei)[0], run("token make prometheus --role operator", wei)[0]
+    expect("trusted: nobody, a channel", [as_before.ask("GET /v1/texts", token).status for token in (None, channel)], [200, 403])
+    for node, door in zip(nodes, doors):
+        node.process.terminate(), node.process.wait()
+        start(node, "proved")
+        until("the node is back", SOON, door.is_ready)
+
+    expect("plain HTTP", answers_in_the_clear(as_before.url), False)
+    public, metrics = Door(f"https://{hosts[0]}:{port}", "", "server.crt"), Door(f"http://{hosts[0]}:{port + 6}", "44", CA)
+    public.name = "pay.example.com"
+    public.must("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
+    metrics.must("GET /metrics")
+    run("status " + " ".join(f"--url {door.url}" for door in doors), {"MPSS_TOKEN": monitor})
+    expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("person list", an)[0]], [True, True])
+    expect("one node", "second_node_needed" in run(f"person recover an --config {nodes[0].config}", code=1)[1], True)
+    enrol("an", run(f"person recover an --config {nodes[1].config}")[0])
+    run("person list", an, code=1)
+    return "two officers, an operator, a channel, a token; proved node by node, under a certificate of its own; a recovery from two nodes"
