@@ -3,23 +3,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::tree::{Hash, Tree};
+use crate::audit::Checkpoint;
+use crate::audit::tree::{Hash, Tree};
 use crate::base::ids::ProvinceId;
 use crate::base::refusal::Refusal;
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
-
-/// A signed head of the own tree.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Checkpoint {
-    /// Lines that it covers.
-    pub size: u64,
-    /// The signed note, with its cosignatures.
-    pub note: String,
-    /// Verifier keys of its signatures, the province's own first.
-    pub keys: Vec<String>,
-}
 
 pub(crate) fn record_checkpoint(state: &mut State, new: &Checkpoint) -> Outcome {
     let last = state.access.audit.checkpoint.as_ref();
@@ -57,10 +47,22 @@ pub(crate) fn witness_tree(state: &mut State, ask: &WitnessTree) -> Result<Outco
     Ok(Outcome::Done)
 }
 
+/// Forget the tree of a province that was restored from a backup. The act's own audit line keeps its last head.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct WitnessAnew {
+    /// That province.
+    pub province: ProvinceId,
+}
+
+pub(crate) fn witness_anew(state: &mut State, ask: &WitnessAnew) -> Outcome {
+    state.access.audit.witnessed.remove(&ask.province);
+    Outcome::Done
+}
+
 impl State {
     /// The newest checkpoint, with its number.
     #[must_use]
-    pub const fn audit_checkpoint(&self) -> Option<&(u64, Checkpoint)> {
+    pub fn audit_checkpoint(&self) -> Option<&(u64, Checkpoint)> {
         self.access.audit.checkpoint.as_ref()
     }
 

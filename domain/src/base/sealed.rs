@@ -8,7 +8,7 @@ macro_rules! sealed {
     ($($(#[doc = $doc:literal])* $name:ident;)*) => {$(
         $(#[doc = $doc])*
         #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-        pub struct $name(Vec<u8>);
+        pub struct $name(pub(crate) Vec<u8>);
 
         impl $name {
             /// Most bytes of one sealed secret.

@@ -2,13 +2,12 @@
 //! gathers it and each province keeps a copy. It says where and never who, so a wrong one cuts off and cannot deceive.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::ProvinceId;
-use crate::state::State;
-use crate::state::outcome::Outcome;
+
+pub(crate) mod change;
 
 /// Nodes of one province at most.
 const NODES_MAX: usize = 16;
@@ -89,22 +88,6 @@ fn is_door(url: &str) -> bool {
     };
     let address = url.strip_prefix("https://").and_then(|rest| rest.rsplit_once(':'));
     url.len() <= URL_BYTES_MAX && address.is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok())
-}
-
-pub(crate) fn change_directory(state: &mut State, change: &DirectoryChange) -> Outcome {
-    if let Some(new) = state.directory().changed(change) {
-        state.entry.digest.feed(&new);
-        state.access.directory = Arc::new(new);
-    }
-    Outcome::Done
-}
-
-impl State {
-    /// The directory as it is known here.
-    #[must_use]
-    pub const fn directory(&self) -> &Arc<Directory> {
-        &self.access.directory
-    }
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use crate::products::{goods_reference, national_goods};
 use crate::rails::{bank_top_up, binding, binding_request, payment_calls, recharge, upp};
 use crate::sms;
 use crate::sps::{admission, events, keys};
-use crate::staff::approval;
+use crate::staff::waiting;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -88,7 +88,11 @@ pub(crate) const CAPABILITIES: &[Capability] = &[
         prune: cancellation::prune_draws,
         ..PLAIN
     },
-    Capability { check: |state, _| approval::check_asked(state), ..PLAIN },
+    Capability {
+        check: |state, _| waiting::check_asked(state),
+        prune: |state, _, rows_max| waiting::prune_approvals(state, rows_max),
+        ..PLAIN
+    },
 ];
 
 /// Does what a timer is for: one line for each kind.
@@ -107,7 +111,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::ReceiptDue(order) => shipping::steps::receipt_due(state, order),
         TimerKind::CardEnds(card) => pin_cards::reservation::card_ends(state, timer, card),
         TimerKind::DrawCancelled(cancellation) => cancellation::give_bets_back(state, timer, cancellation),
-        TimerKind::ActLapses(act) => approval::act_lapses(state, timer, act),
+        TimerKind::ActLapses(act) => waiting::act_lapses(state, timer, act),
         TimerKind::Thaw(account) => freeze_account::thaw_due(state, timer, account),
     }
 }

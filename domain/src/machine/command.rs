@@ -23,8 +23,10 @@ pub use crate::accounts::password_check::CheckPassword;
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
 pub use crate::accounts::transfer_money::{CreditTransfer, RecordTransferCredit, TransferOrder};
-pub use crate::audit::NoteActs;
-pub use crate::audit::witness::{Checkpoint, WitnessTree};
+pub use crate::audit::Checkpoint;
+pub use crate::audit::notes::NoteActs;
+pub use crate::audit::signatures::Signed;
+pub use crate::audit::witness::{WitnessAnew, WitnessTree};
 use crate::base::refusal::Refusal;
 use crate::base::version::StateVersion;
 pub use crate::directory::DirectoryChange;
@@ -44,6 +46,7 @@ pub use crate::fulfilment::tickets::admit::CheckTicket;
 pub use crate::machine::acknowledge::AcknowledgeEffects;
 pub use crate::machine::compare_digest::CompareDigest;
 pub use crate::machine::raise_version::RaiseVersion;
+pub use crate::machine::reseal::Reseal;
 pub use crate::number_plan::NumberPlan;
 pub use crate::number_plan::install::PortNumber;
 pub use crate::orders::Purchase;
@@ -79,10 +82,11 @@ pub use crate::sps::admission::documents::RenewDocument;
 pub use crate::sps::admit::{AdmitSp, SetSpSuspended};
 pub use crate::sps::keys::SetSpKey;
 pub use crate::sps::keys::set::EndSpKey;
-pub use crate::staff::approval::{AskAct, DecideAct, PermitGroupChange};
-pub use crate::staff::people::{ChangePerson, RecoverPerson};
+pub use crate::staff::people::{ChangePerson, RecoverPerson, TakeOverPerson};
 pub use crate::staff::sign_in::{Enrol, SignIn};
-pub use crate::staff::tokens::{EndToken, MakeToken};
+pub use crate::staff::tokens::EndToken;
+pub use crate::staff::waiting::{AskAct, DecideAct, PermitGroupChange};
+pub use crate::staff::{ActPolicy, MakeToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::{accounts, audit, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps, staff};
@@ -242,19 +246,29 @@ commands! {
     96 since 5 RecordSettledCalls(RecordCalls) => rails::engine::record_calls;
     97 since 5 HearOrder(HearOrder) => sms::inbound::hear_order;
     98 since 6 UnfreezeByOffice(UnfreezeByOffice) => accounts::office_freeze::unfreeze_by_office;
-    99 since 7 AskAct(Box<AskAct>) => staff::approval::ask_act;
-    100 since 7 DecideAct(Box<DecideAct>) => staff::approval::decide_act;
-    101 since 7 PermitGroupChange(PermitGroupChange) => staff::approval::permit;
+    99 since 7 AskAct(Box<AskAct<Verb>>) => envelope;
+    100 since 7 DecideAct(Box<DecideAct>) => envelope;
+    101 since 7 PermitGroupChange(PermitGroupChange) => staff::waiting::permit;
     102 since 7 ChangePerson(Box<ChangePerson>) => staff::people::change_person;
     103 since 7 RecoverPerson(Box<RecoverPerson>) => staff::people::recover_person;
     104 since 7 Enrol(Box<Enrol>) => staff::sign_in::enrol;
     105 since 7 SignIn(Box<SignIn>) => staff::sign_in::sign_in;
     106 since 7 MakeToken(Box<MakeToken>) => staff::tokens::make_token;
     107 since 7 EndToken(EndToken) => staff::tokens::end_token;
-    108 since 7 NoteActs(NoteActs) => audit::note_acts;
+    108 since 7 NoteActs(NoteActs) => audit::notes::note_acts;
     109 since 7 RecordCheckpoint(Checkpoint) => audit::witness::record_checkpoint;
     110 since 7 WitnessTree(Box<WitnessTree>) => audit::witness::witness_tree;
-    111 since 7 ChangeDirectory(Box<DirectoryChange>) => directory::change_directory;
+    111 since 7 ChangeDirectory(Box<DirectoryChange>) => directory::change::change_directory;
+    112 since 7 SetActPolicy(ActPolicy) => staff::waiting::set_act_policy;
+    113 since 7 TakeOverPerson(Box<TakeOverPerson>) => staff::people::take_over_person;
+    114 since 7 WitnessAnew(WitnessAnew) => audit::witness::witness_anew;
+    115 since 7 Signed(Box<Signed<Verb>>) => envelope;
+    116 since 7 Reseal(Reseal) => machine::reseal::reseal;
+}
+
+/// A command that runs another one is opened by `machine::execute`, above this table. Inside an act it is refused.
+const fn envelope<T>(_: &mut State, _: &T) -> Result<Outcome, Refusal> {
+    Err(Refusal::NotPermitted)
 }
 
 impl Verb {

@@ -10,13 +10,16 @@ pub mod compare_digest;
 pub(crate) mod forget;
 pub(crate) mod raise_version;
 pub(crate) mod readable;
+pub mod reseal;
 pub(crate) mod tick;
 
+use crate::audit::signatures;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::machine::batch::{Batch, Command};
 use crate::machine::command::{RefundOrder, RevealCards, ReverseOrder, Verb};
+use crate::staff::approval;
 use crate::state::State;
 use crate::state::entry::BATCH_COMMANDS_MAX;
 use crate::state::outcome::{Applied, Outcome, Reply};
@@ -98,7 +101,13 @@ fn execute(state: &mut State, verb: &Verb) -> Outcome {
     if verb.since() > state.version {
         return Outcome::Refused(Refusal::NotYet);
     }
-    verb.decide(state).unwrap_or_else(Outcome::Refused)
+    let result = match verb {
+        Verb::AskAct(ask) => approval::ask_act(state, ask),
+        Verb::DecideAct(decision) => approval::decide_act(state, decision),
+        Verb::Signed(ask) => Ok(signatures::keep(state, ask, execute)),
+        _ => verb.decide(state),
+    };
+    result.unwrap_or_else(Outcome::Refused)
 }
 
 /// Chains the digest of what this entry did, and hands it out.

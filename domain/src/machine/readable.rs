@@ -9,8 +9,10 @@ impl Verb {
     /// The state version from which on every replica can read the verb and what it carries.
     #[must_use]
     pub fn readable_since(&self) -> StateVersion {
-        if let Self::AskAct(ask) = self {
-            return self.since().max(ask.verb.readable_since());
+        match self {
+            Self::AskAct(ask) => return self.since().max(ask.verb.readable_since()),
+            Self::Signed(ask) => return self.since().max(ask.verb.readable_since()),
+            _ => {}
         }
         let is_newer = matches!(
             self,

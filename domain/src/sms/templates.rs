@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::{AccountKind, Language};
-use crate::base::ids::{Msisdn, OrderId, TrackingNumber, TransferId};
+use crate::base::ids::{Msisdn, OrderId, StaffName, TrackingNumber, TransferId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -97,6 +97,7 @@ impl SmsText {
             Self::AwardWaits { order, amount } => {
                 format!("恭喜您中奖！订单{order}奖金{amount}元（税后）待领取：开通或解冻账户后自动到账。")
             }
+            Self::Approved(order, by) => format!("订单{order}的退款已由客服{}受理，并经{}复核。", by[0], by[1]),
             Self::AwardTooLarge { order, amount } => {
                 format!(
                     "恭喜您中奖！订单{order}奖金{amount}元（税后）待领取：到账后账户余额将超过上限，请先使用余额，或办理实名核验提高上限，之后自动到账；奖金本身超过上限的，请联系客服领取。"
@@ -230,6 +231,9 @@ impl SmsText {
                 format!(
                     "You have won! {amount} yuan after tax for order {order} wait for you: open an account, or have yours thawed."
                 )
+            }
+            Self::Approved(order, by) => {
+                format!("Order {order}: your refund was handled by {} and approved by {}.", by[0], by[1])
             }
             Self::AwardTooLarge { order, amount } => {
                 format!(
@@ -570,6 +574,8 @@ pub enum SmsText {
         /// The prize in fen, after tax.
         amount: Money,
     },
+    /// Staff return money of this order: the one who asked, and the one who approved.
+    Approved(OrderId, Box<[StaffName; 2]>),
 }
 
 impl SmsText {

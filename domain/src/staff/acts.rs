@@ -125,6 +125,8 @@ acts! {
     MetricsRead "metrics.read" [Operator, National, Auditor] => [] [] "读取监控指标" "Read metrics";
     LeaderTransfer "leader.transfer" [Operator] => [] [Replica] "切换主节点" "Transfer leadership";
     GroupChange "group.change" [Operator] => [Operator, Security] [Replica] "变更集群成员" "Change the group's members";
+    CaInstall "ca.install" [] => [] [Replica] "更新省级证书" "Put the root's answer, or a new CA, in force at a node";
+    SecretRotate "secret.rotate" [] => [] [Replica] "轮换密钥" "Seal the vault anew, with the key in use";
 
     SignIn "person.sign_in" [] => [] [Nobody] "登录" "Sign in, or enrol by invitation";
     SignOut "person.sign_out" EVERY_ROLE => [] [] "退出登录" "Sign out everywhere";
@@ -141,6 +143,7 @@ acts! {
     ActLook "act.look" EVERY_ROLE => [] [] "查看复核事项" "Look at acts one has asked for or may approve";
     ActDecide "act.decide" EVERY_ROLE => [] [] "复核" "Approve or reject by this table; withdraw one's own";
     AuditRead "audit.read" [Auditor] => [] [] "查看审计日志" "Read the audit log";
+    WitnessAnew "audit.witness_anew" [Security] => [Security] [] "重新见证他省审计日志" "Witness the audit log of a restored province anew";
     AuditExport "audit.export" [Auditor] => [] [] "导出审计日志" "Read the audit log's checkpoints";
 }
 

@@ -7,14 +7,13 @@ use std::fmt::Display;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::people::{Grant, PersonChange};
-use super::tokens::Holder;
-use super::{Act, Name, Role};
 use crate::base::ids::{Msisdn, OrderId, ProductId, SpId};
 use crate::base::money::Money;
 use crate::machine::command::Verb;
 use crate::number_plan::NumberPlan;
 use crate::sps::keys::SpKeyMaterial;
+use crate::staff::people::PersonChange;
+use crate::staff::{Act, Grant, Holder, Name, Role};
 use crate::state::State;
 
 /// A command as rights, second person and audit log see it. Holds no secret.
@@ -32,6 +31,7 @@ pub struct Case {
     pub after: Value,
     /// The SP that owns all rows concerned.
     pub(super) sp: Option<SpId>,
+    pub(super) order: Option<OrderId>,
     /// Money that goes back to the customer, in fen.
     pub(super) returned: Money,
 }
@@ -39,7 +39,16 @@ pub struct Case {
 impl Case {
     fn new(act: Act, about: impl Display) -> Self {
         let (before, after) = (Value::Null, Value::Null);
-        Self { act, about: vec![about.to_string()], customer: None, before, after, sp: None, returned: Money::ZERO }
+        Self {
+            act,
+            about: vec![about.to_string()],
+            customer: None,
+            before,
+            after,
+            sp: None,
+            order: None,
+            returned: Money::ZERO,
+        }
     }
 
     fn from(self, before: impl Serialize) -> Self {
@@ -69,6 +78,7 @@ fn amount(amount: Money) -> Value {
 fn of_orders(state: &State, verb: &Verb, by_sp: bool) -> Option<Case> {
     let order = |act, id: OrderId| Case {
         customer: state.order(id).map(|order| order.msisdn),
+        order: Some(id),
         sp: state.order(id).map(|order| order.sp),
         ..Case::new(if by_sp { Act::OwnOrder } else { act }, id)
     };
@@ -163,6 +173,12 @@ fn of_province(state: &State, verb: &Verb) -> Option<Case> {
     };
     Some(match verb {
         Verb::SetPolicy(new) => policy("policy").from(state.policy()).to(new),
+        Verb::SetActPolicy(new) => policy("act-policy").from(state.act_policy()).to(new),
+        Verb::WitnessAnew(ask) => {
+            let tree = state.witnessed_tree(ask.province);
+            Case::new(Act::WitnessAnew, ask.province)
+                .from(json!({ "lines": tree.size(), "root": hex::encode(tree.root()) }))
+        }
         Verb::SetBillPolicy(new) => policy("bill-policy").from(state.bill_policy()).to(new),
         Verb::SetAwardPolicy(new) => policy("award-policy").from(state.award_policy()).to(new),
         Verb::SetAdmissionPolicy(new) => policy("sp-admission-policy").from(state.admission_policy()).to(new),

@@ -6,21 +6,25 @@
 //! ```
 
 use std::fmt;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{ActId, Msisdn, SpId};
+use crate::base::ids::{ActId, Msisdn, OrderId, SpId};
+use crate::base::money::Money;
 use crate::base::table::Table;
-use crate::base::time::LogTime;
-use crate::state::State;
+use crate::base::time::{BusinessDay, LogTime};
 
 pub mod acts;
 pub mod approval;
 pub mod case;
 pub mod people;
+mod rights;
 mod role;
 pub mod sign_in;
 pub mod tokens;
+pub mod waiting;
 
 pub use acts::{Act, Outsider};
 pub use role::Role;
@@ -34,10 +38,15 @@ pub type SecretDigest = [u8; 32];
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct StaffRows {
     /// Never removed: a name in the audit log means one person for ever.
-    people: Table<Name, people::Person, 32>,
-    tokens: Table<Name, tokens::Token, 32>,
+    people: Table<Name, Person, 32>,
+    tokens: Table<Name, Token, 32>,
     by_digest: Table<SecretDigest, Name, 32>,
-    asked: Table<ActId, approval::AskedAct, 32>,
+    asked: Table<ActId, AskedAct, 32>,
+    /// Kept as long as the order.
+    approvals: Table<(OrderId, ActId), Approval, 32>,
+    policy: ActPolicy,
+    /// People that a node has invited as the first.
+    founders: u8,
 }
 
 pub use crate::base::ids::StaffName as Name;
@@ -112,29 +121,194 @@ impl fmt::Display for Rights {
     }
 }
 
-impl State {
-    /// The rights of `actor`; `None` when it is unknown, suspended, without factors, or has ended.
+/// Roles of a person, with their bounds.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grant {
+    /// At least one.
+    pub roles: Vec<Role>,
+    /// Set exactly with [`Role::Sp`].
+    pub sp: Option<SpId>,
+    /// The person's own number, about which they neither ask nor decide.
+    pub msisdn: Option<Msisdn>,
+    /// The `sub` of the person's account at the company's OpenID Connect provider.
+    pub company_account: Option<String>,
+}
+
+/// A member of the staff or of an SP.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Person {
+    /// Roles in force.
+    pub grant: Grant,
+    /// A suspended person has no rights.
+    pub suspended: bool,
+    /// `None` until the invitation is taken.
+    pub factors: Option<Factors>,
+    /// The open invitation, and its end.
+    pub invitation: Option<(SecretDigest, LogTime)>,
+    /// Sessions that began at this log index or before have ended.
+    pub sessions_from: u64,
+    /// Client certificates from before this time count for nothing.
+    invited_at: LogTime,
+    /// Came from `[portal_people]`, and has had neither factors nor an invitation of people since.
+    is_moving_over: bool,
+    wrong: u8,
+    locked_until: LogTime,
+    /// Time step of the last one-time code that was taken.
+    step: u64,
+    /// The node that asked for a recovery first, and its time.
+    recovery: Option<(u64, LogTime)>,
+}
+
+/// The factors of a person.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Factors {
+    /// The password's hash and the secret of one-time codes, sealed with a key that is not in the log.
+    pub sealed: String,
+    /// Recovery codes that are not used yet.
+    pub recovery_codes: Vec<SecretDigest>,
+}
+
+/// A token ends when it was not used for so long, in ms.
+const UNUSED_MS: u64 = 60 * DAY_MS;
+
+/// The holder of a token.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Holder {
+    /// A script, which acts for its maker.
+    Script {
+        /// The person who answers for it.
+        maker: Name,
+        /// Good for as long as the maker has them.
+        roles: Vec<Role>,
+    },
+    /// A channel: an app's backend, a WAP gateway, an agent's counter.
+    Channel {
+        /// Ceiling of its cash top-ups in one business day, in fen; zero unless it is an agent.
+        cash_a_day: Money,
+    },
+}
+
+/// Make a token. It replaces the one of its name that is the same maker's, or the same channel's.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct MakeToken {
+    /// One name space for scripts and channels.
+    pub name: Name,
+    /// Digest of the token.
+    pub digest: SecretDigest,
+    /// Its holder.
+    pub holder: Holder,
+    /// Networks it may come from, in CIDR notation; empty for all.
+    pub from: Vec<String>,
+    /// Validity in days.
+    pub days: u16,
+}
+
+/// A token.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Token {
+    /// Its terms.
+    pub made: MakeToken,
+    /// End of its validity.
+    pub until: LogTime,
+    /// Its last use, to the hour; at first the time it was made.
+    pub used_at: LogTime,
+    /// Cash taken on one day, in fen.
+    cash: (BusinessDay, Money),
+}
+
+impl Token {
+    /// The time at which it was made.
     #[must_use]
-    pub fn rights_of(&self, actor: Actor, now: LogTime) -> Option<Rights> {
-        match actor {
-            Actor::Person(name) => {
-                let person = self.person(name).filter(|person| {
-                    !person.suspended && (person.factors.is_some() || person.grant.company_account.is_some())
-                })?;
-                let people::Grant { roles, sp, msisdn, .. } = person.grant.clone();
-                Some(Rights { actor, name, roles, sp, msisdn, channel: None })
-            }
-            Actor::Token(name) => match &self.token(name).filter(|token| token.is_good_at(now))?.made.holder {
-                tokens::Holder::Script { maker, roles } => {
-                    let mut rights = self.rights_of(Actor::Person(*maker), now)?;
-                    rights.roles.retain(|role| roles.contains(role));
-                    Some(Rights { actor, ..rights })
-                }
-                tokens::Holder::Channel { cash_a_day } => {
-                    let kind = if cash_a_day.is_positive() { Outsider::Agent } else { Outsider::Channel };
-                    Some(Rights { actor, name, roles: Vec::new(), sp: None, msisdn: None, channel: Some(kind) })
-                }
-            },
+    pub fn made_at(&self) -> LogTime {
+        LogTime(self.until.0 - u64::from(self.made.days) * DAY_MS)
+    }
+
+    /// True until it has expired, or was left unused for 60 days.
+    #[must_use]
+    pub fn is_good_at(&self, now: LogTime) -> bool {
+        now < self.until && now.ms_since(self.used_at) < UNUSED_MS
+    }
+}
+
+impl MakeToken {
+    /// The maker of a script's token.
+    #[must_use]
+    pub const fn maker(&self) -> Option<Name> {
+        match self.holder {
+            Holder::Script { maker, .. } => Some(maker),
+            Holder::Channel { .. } => None,
         }
     }
+}
+
+/// An act that needs a second person.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct AskedAct {
+    /// Its id.
+    pub id: ActId,
+    /// The person behind the caller.
+    pub maker: Name,
+    /// The maker's reason; may be empty.
+    pub reason: String,
+    /// The time at which it lapses undecided.
+    pub lapses_at: LogTime,
+    /// Roles that may approve it.
+    pub approvers: Vec<Role>,
+    /// Its status.
+    pub status: ActStatus,
+    by: Actor,
+    at: LogTime,
+    /// The command, encoded as in the log: commands stand on the state, so no row can name their type.
+    command: Arc<[u8]>,
+    /// Stable name of its act.
+    act: String,
+    customer: Option<Msisdn>,
+    /// Fen that go back to the customer.
+    returned: Money,
+}
+
+/// Status of an act.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ActStatus {
+    /// Nothing has happened yet.
+    Waiting,
+    /// Approved and done, by this person at this time.
+    Done(Name, LogTime),
+    /// Rejected or withdrawn, by this person at this time.
+    Rejected(Name, LogTime),
+    /// Not decided in time.
+    Lapsed,
+}
+
+/// Thresholds of the second person. They can only be stricter than the default.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActPolicy {
+    /// Rises with each policy.
+    pub version: u64,
+    /// Finance approves once one person has asked to return so many fen to one customer within a day.
+    pub finance_from: Money,
+    /// Time that an act waits, in ms.
+    pub asked_lapses_ms: u64,
+}
+
+impl ActPolicy {
+    /// The bounds of [`Self::asked_lapses_ms`]. A shorter time could leave nobody able to approve the next policy.
+    pub const LAPSES_MS: RangeInclusive<u64> = 600_000..=DAY_MS;
+}
+
+impl Default for ActPolicy {
+    fn default() -> Self {
+        Self { version: 0, finance_from: Money::yuan(1_000), asked_lapses_ms: DAY_MS }
+    }
+}
+
+/// The two people behind a change of an order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Approval {
+    /// The person who asked.
+    pub maker: Name,
+    /// The person who approved.
+    pub second: Name,
+    /// Log index of the change.
+    pub index: u64,
 }

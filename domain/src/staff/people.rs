@@ -2,53 +2,18 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::sign_in::Factors;
-use super::{Act, DAY_MS, Name, Role, SecretDigest, tokens};
-use crate::audit::{self, Line};
-use crate::base::ids::{Msisdn, SpId};
+use crate::audit::line::{self, Line};
+use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::staff::{Act, DAY_MS, Grant, Name, Person, Role, SecretDigest, tokens, waiting};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
 /// People that one node may add; from then on people add each other.
-const FOUNDERS: usize = 2;
+const FOUNDERS: u8 = 2;
 /// Time within which a second node must ask for the same recovery, in ms.
 const RECOVERY_MS: u64 = 600_000;
-
-/// Roles of a person, with their bounds.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Grant {
-    /// At least one.
-    pub roles: Vec<Role>,
-    /// Set exactly with [`Role::Sp`].
-    pub sp: Option<SpId>,
-    /// The person's own number, about which they neither ask nor decide.
-    pub msisdn: Option<Msisdn>,
-    /// The `sub` of the person's account at the company's OpenID Connect provider.
-    pub company_account: Option<String>,
-}
-
-/// A member of the staff or of an SP.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Person {
-    /// Roles in force.
-    pub grant: Grant,
-    /// A suspended person has no rights.
-    pub suspended: bool,
-    /// `None` until the invitation is taken.
-    pub factors: Option<Factors>,
-    /// The open invitation, and its end.
-    pub invitation: Option<(SecretDigest, LogTime)>,
-    /// Sessions that began at this log index or before have ended.
-    pub sessions_from: u64,
-    pub(super) wrong: u8,
-    pub(super) locked_until: LogTime,
-    /// Time step of the last one-time code that was taken.
-    pub(super) step: u64,
-    /// The node that asked for a recovery first, and its time.
-    pub(super) recovery: Option<(u64, LogTime)>,
-}
 
 /// Add or change a person.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -90,6 +55,8 @@ pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Out
             factors: None,
             invitation: None,
             sessions_from: 0,
+            invited_at: state.now,
+            is_moving_over: false,
             wrong: 0,
             locked_until: LogTime(0),
             step: 0,
@@ -98,11 +65,18 @@ pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Out
         (_, known) => known.cloned().ok_or(Refusal::PersonNotFound)?,
     };
     match &ask.change {
-        PersonChange::Grant(grant) => person.grant = grant.clone(),
+        PersonChange::Grant(grant) => {
+            person.grant = grant.clone();
+            // The old password must not open the new roles.
+            if std::mem::take(&mut person.is_moving_over) {
+                person.invitation = None;
+            }
+        }
         PersonChange::Add(_, digest) | PersonChange::Invite(digest) => {
             person.invitation = Some((*digest, state.now.plus_ms(DAY_MS)));
             (person.factors, person.recovery, person.suspended) = (None, None, false);
             (person.wrong, person.locked_until, person.step) = (0, LogTime(0), 0);
+            (person.invited_at, person.is_moving_over) = (state.now, false);
             // A thief of the old factors may have made some.
             tokens::end_all_of(state, ask.name);
         }
@@ -110,7 +84,7 @@ pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Out
         PersonChange::SignOut => {}
     }
     if matches!(ask.change, PersonChange::Invite(_) | PersonChange::Suspend) {
-        super::approval::lapse_all_of(state, ask);
+        waiting::lapse_all_of(state, ask.name);
     }
     let keeps_account =
         state.person(ask.name).is_some_and(|old| old.grant.company_account == person.grant.company_account);
@@ -151,8 +125,10 @@ pub struct RecoverPerson {
 pub(crate) fn recover_person(state: &mut State, ask: &RecoverPerson) -> Result<Outcome, Refusal> {
     state.access.audit.salt.get_or_insert(ask.salt);
     let mut line = Line::new(Act::PersonRecover, format!("node:{}", ask.node)).about(ask.name);
+    let officers = state.people().filter(|(_, person)| person.grant.roles.contains(&Role::Security)).count();
     let change = match state.person(ask.name).cloned() {
-        None if state.access.staff.people.len() < FOUNDERS => {
+        None if state.access.staff.founders < FOUNDERS && officers < usize::from(FOUNDERS) => {
+            state.access.staff.founders += 1;
             Ok(PersonChange::Add(Grant { roles: vec![Role::Security], ..Grant::default() }, ask.invitation))
         }
         None => Err(Refusal::PersonNotFound),
@@ -168,10 +144,44 @@ pub(crate) fn recover_person(state: &mut State, ask: &RecoverPerson) -> Result<O
         }
     };
     let result = change.and_then(|change| change_person(state, &ChangePerson { name: ask.name, change }));
-    audit::record(state, line, result)
+    line::record(state, line, result)
+}
+
+/// Take over somebody of `[portal_people]` who has shown their old password: they get their role, and an invitation.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TakeOverPerson {
+    /// The sign-in name.
+    pub name: Name,
+    /// Their SP; `None` for a reviewer.
+    pub sp: Option<SpId>,
+    /// Digest of the invitation.
+    pub invitation: SecretDigest,
+}
+
+pub(crate) fn take_over_person(
+    state: &mut State,
+    &TakeOverPerson { name, sp, invitation }: &TakeOverPerson,
+) -> Result<Outcome, Refusal> {
+    let roles = vec![if sp.is_some() { Role::Sp } else { Role::Reviewer }];
+    let change = match state.person(name) {
+        _ if !state.may_move_over(name) => Err(Refusal::SignInRefused),
+        None => Ok(PersonChange::Add(Grant { roles, sp, ..Grant::default() }, invitation)),
+        Some(_) => Ok(PersonChange::Invite(invitation)),
+    };
+    let result = change.and_then(|change| change_person(state, &ChangePerson { name, change }));
+    if let Some(person) = state.person(name).filter(|_| result.is_ok()).cloned() {
+        put(state, name, Person { is_moving_over: true, ..person });
+    }
+    line::record(state, Line::new(Act::PersonAdd, "settings:portal_people").about(name), result)
 }
 
 impl State {
+    /// True while a password of `[portal_people]` is good for an invitation under this name.
+    #[must_use]
+    pub fn may_move_over(&self, name: Name) -> bool {
+        self.person(name).is_none_or(|person| person.is_moving_over && !person.suspended)
+    }
+
     /// A person of this province.
     #[must_use]
     pub fn person(&self, name: Name) -> Option<&Person> {

@@ -2,10 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::people::{Person, put};
-use super::{Act, Name, SecretDigest};
-use crate::audit::{self, Line};
+use crate::audit::UNKNOWN;
+use crate::audit::line::{self, Line};
 use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
+use crate::staff::people::put;
+use crate::staff::{Act, Factors, Name, Person, SecretDigest};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -13,15 +15,6 @@ use crate::state::outcome::Outcome;
 const WRONG_MAX: u8 = 5;
 /// Duration of that lock, in ms.
 const LOCK_MS: u64 = 900_000;
-
-/// The factors of a person.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Factors {
-    /// The password's hash and the secret of one-time codes, sealed with a key that is not in the log.
-    pub sealed: String,
-    /// Recovery codes that are not used yet.
-    pub recovery_codes: Vec<SecretDigest>,
-}
 
 /// Take an invitation and set the factors.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -38,10 +31,14 @@ pub(crate) fn enrol(state: &mut State, ask: &Enrol) -> Result<Outcome, Refusal> 
     let is_open = |(digest, until)| digest == ask.invitation && state.now <= until;
     let invited = state.person(ask.name).filter(|person| person.invitation.is_some_and(is_open)).cloned();
     let result = invited.ok_or(Refusal::InvitationUnknown).map(|person| {
-        put(state, ask.name, Person { factors: Some(ask.factors.clone()), invitation: None, ..person });
+        put(
+            state,
+            ask.name,
+            Person { factors: Some(ask.factors.clone()), invitation: None, is_moving_over: false, ..person },
+        );
         Outcome::Done
     });
-    audit::record(state, Line::new(Act::PersonFactor, ask.name).about(ask.name), result)
+    line::record(state, Line::new(Act::PersonFactor, ask.name).about(ask.name), result)
 }
 
 /// An attempt to sign in.
@@ -68,13 +65,15 @@ pub enum SignInVerdict {
     Recovery(SecretDigest),
     /// The company's provider vouches for the person's account.
     Company,
+    /// The right password, and the person's client certificate, issued at this time.
+    Certificate(LogTime),
 }
 
 /// All failures are one refusal, so that a caller learns nothing about a name; the audit line has the cause.
 pub(crate) fn sign_in(state: &mut State, ask: &SignIn) -> Result<Outcome, Refusal> {
     let known = state.person(ask.name).cloned();
     // An unknown name may be a password in the wrong field.
-    let who = known.as_ref().map_or_else(|| audit::UNKNOWN.to_owned(), |_| ask.name.to_string());
+    let who = known.as_ref().map_or_else(|| UNKNOWN.to_owned(), |_| ask.name.to_string());
     let result = known.ok_or("unknown name").and_then(|mut person| {
         // The lock is against guessing, and the provider has its own.
         if state.now < person.locked_until && ask.verdict != SignInVerdict::Company {
@@ -90,7 +89,7 @@ pub(crate) fn sign_in(state: &mut State, ask: &SignIn) -> Result<Outcome, Refusa
     });
     let (Ok(reason) | Err(reason)) = result;
     let line = Line { reason: reason.to_owned(), ..Line::new(Act::SignIn, who).about(&ask.address) };
-    audit::record(state, line, result.map(|_| Outcome::Done).map_err(|_| Refusal::SignInRefused))
+    line::record(state, line, result.map(|_| Outcome::Done).map_err(|_| Refusal::SignInRefused))
 }
 
 /// Uses up the second factor; names it, or the cause of failure.
@@ -100,6 +99,10 @@ fn take(person: &mut Person, ask: &SignIn) -> Result<&'static str, &'static str>
     }
     match ask.verdict {
         SignInVerdict::Company => Ok("company account"),
+        SignInVerdict::Certificate(issued) if issued < person.invited_at => {
+            Err("certificate from before the invitation")
+        }
+        SignInVerdict::Certificate(_) => Ok("client certificate"),
         SignInVerdict::Wrong => Err("wrong password or code"),
         SignInVerdict::Code(step) if step <= person.step => Err("code used before"),
         SignInVerdict::Code(step) => {

@@ -2,81 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{DAY_MS, Name, Role, SecretDigest};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::staff::{DAY_MS, Holder, MakeToken, Name, SecretDigest, Token};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// A token ends when it was not used for so long, in ms.
-const UNUSED_MS: u64 = 60 * DAY_MS;
 /// Tokens of one person at most.
 const OF_ONE_MAX: usize = 32;
-
-/// The holder of a token.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Holder {
-    /// A script, which acts for its maker.
-    Script {
-        /// The person who answers for it.
-        maker: Name,
-        /// Good for as long as the maker has them.
-        roles: Vec<Role>,
-    },
-    /// A channel: an app's backend, a WAP gateway, an agent's counter.
-    Channel {
-        /// Ceiling of its cash top-ups in one business day, in fen; zero unless it is an agent.
-        cash_a_day: Money,
-    },
-}
-
-/// Make a token. It replaces the one of its name that is the same maker's, or the same channel's.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct MakeToken {
-    /// One name space for scripts and channels.
-    pub name: Name,
-    /// Digest of the token.
-    pub digest: SecretDigest,
-    /// Its holder.
-    pub holder: Holder,
-    /// Networks it may come from, in CIDR notation; empty for all.
-    pub from: Vec<String>,
-    /// Validity in days.
-    pub days: u16,
-}
-
-/// A token.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Token {
-    /// Its terms.
-    pub made: MakeToken,
-    /// End of its validity.
-    pub until: LogTime,
-    /// Its last use, to the hour; at first the time it was made.
-    pub used_at: LogTime,
-    /// Cash taken on one day, in fen.
-    cash: (BusinessDay, Money),
-}
-
-impl Token {
-    /// True until it has expired, or was left unused for 60 days.
-    #[must_use]
-    pub fn is_good_at(&self, now: LogTime) -> bool {
-        now < self.until && now.ms_since(self.used_at) < UNUSED_MS
-    }
-}
-
-impl MakeToken {
-    /// The maker of a script's token.
-    #[must_use]
-    pub const fn maker(&self) -> Option<Name> {
-        match self.holder {
-            Holder::Script { maker, .. } => Some(maker),
-            Holder::Channel { .. } => None,
-        }
-    }
-}
 
 pub(crate) fn make_token(state: &mut State, ask: &MakeToken) -> Result<Outcome, Refusal> {
     let old = state.token(ask.name);

@@ -117,8 +117,10 @@ pub enum JournalBody {
         /// Its number, from 1 on.
         number: u64,
         /// Note and keys.
-        checkpoint: Box<audit::witness::Checkpoint>,
+        checkpoint: Box<audit::Checkpoint>,
     },
+    /// Another province has signed its request for a debit.
+    DebitSigned(Box<audit::SignedDebit>),
 }
 
 /// A change that somebody orders by name or with a reason.
@@ -154,6 +156,8 @@ impl JournalBody {
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {
             Self::SpTold { sp, number, .. } => Some((sp.bits(), *number)),
+            // A stream of one record; the bits of another province's id are those of no SP of ours.
+            Self::DebitSigned(debit) => Some((debit.payment.bits(), 1)),
             Self::Audited { number, .. } => Some((audit::LINES, *number)),
             Self::Checkpointed { number, .. } => Some((audit::CHECKPOINTS, *number)),
             _ => None,

@@ -1,12 +1,13 @@
 //! Rights, the second person and the audit log, as the state machine alone enforces them.
 
 use mpss_domain::audit::tree::{Tree, leaf};
+use mpss_domain::base::sealed::SealedSpSecret;
 use mpss_domain::command::*;
-use mpss_domain::staff::approval::ActStatus;
-use mpss_domain::staff::people::{Grant, PersonChange};
-use mpss_domain::staff::sign_in::{Factors, SignInVerdict};
-use mpss_domain::staff::tokens::Holder;
-use mpss_domain::staff::{Actor, DAY_MS, Name, Role};
+use mpss_domain::number_plan::{NumberRange, Operator};
+use mpss_domain::sps::keys::{SpKeyAlgorithm, SpKeyMaterial};
+use mpss_domain::staff::people::PersonChange;
+use mpss_domain::staff::sign_in::SignInVerdict;
+use mpss_domain::staff::{ActStatus, Actor, DAY_MS, Factors, Grant, Holder, Name, Role};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, ActId, Command, Money, OrderId, Outcome, Scope, SpId, StateVersion};
 use proptest::prelude::*;
@@ -243,6 +244,10 @@ fn each_code_is_taken_once_and_five_wrong_attempts_lock_a_name() {
     assert!(office.sign_in(Company));
     office.wait(15 * 60_000);
     assert!(office.sign_in(Code(7)));
+    assert_eq!(
+        [mpss_domain::LogTime(1), office.world.at].map(|issued| office.sign_in(Certificate(issued))),
+        [false, true]
+    );
 }
 
 #[test]
@@ -259,8 +264,12 @@ fn a_recovery_takes_two_nodes_within_ten_minutes() {
 
 #[test]
 fn the_approver_of_a_number_plan_sees_the_range_that_moves() {
-    let state = Office::new().world.state;
-    let mut plan = NumberPlan::clone(state.plan());
+    let (mut world, operator) = (Office::new().world, Operator::ChinaTelecom);
+    let ranges =
+        [1_890_000, 1_890_001].map(|first| NumberRange { first, last: first, province: province(44), operator });
+    let mut plan = NumberPlan { epoch: 9, ranges: ranges.into(), ported: Default::default() };
+    assert_eq!(world.ask(Verb::InstallNumberPlan(Box::new(plan.clone()))), Outcome::Done);
+    let state = world.state;
     plan.ranges[0].province = province(65);
     let case = state.case_of(&Verb::InstallNumberPlan(Box::new(plan)), false).expect("a case");
     assert!(case.after["lines"][0].to_string().contains(" 65 ") && case.after["lines"][1].is_null(), "{}", case.after);
@@ -283,6 +292,20 @@ fn a_witness_follows_one_history() {
     };
     let shown = [("abc", 0), ("aXc", 0), ("aXcd", 0), ("aXcd", 3), ("ab", 0), ("abcde", 3)];
     assert_eq!(shown.map(|(history, after)| show(history, after)), [true, false, false, false, false, true]);
+}
+
+#[test]
+fn a_secret_is_resealed_unless_it_has_changed_meanwhile() {
+    let mut office = Office::new();
+    let (sp, key, material) =
+        (office.sp, "k".parse().expect("an id"), SpKeyMaterial::Secret(SealedSpSecret::new(vec![1])));
+    let set = SetSpKey { sp, key, algorithm: SpKeyAlgorithm::HmacSha256, material, good_from: None, good_until: None };
+    office.apply(Verb::SetSpKey(Box::new(set)));
+    let place = office.world.state.sealed_values().next().expect("the secret").0;
+    office.apply(Verb::Reseal(Reseal {
+        values: vec![(place.clone(), vec![1], vec![2]), (place.clone(), vec![1], vec![3])],
+    }));
+    assert!(office.world.state.sealed_values().eq([(place, &[2][..])]));
 }
 
 proptest! {

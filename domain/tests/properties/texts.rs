@@ -154,6 +154,11 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
             "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 wait for you: your balance would exceed its ceiling. Spend some of it, or have your identity verified for a higher one. If the prize alone exceeds it, call customer service.",
         ),
         (
+            SmsText::Approved(order, Box::new(["mei", "chen"].map(|name| name.parse().expect("a name")))),
+            "订单O20261123020000000-44-00007的退款已由客服mei受理，并经chen复核。",
+            "Order O20261123020000000-44-00007: your refund was handled by mei and approved by chen.",
+        ),
+        (
             SmsText::RechargedByCard { amount, balance },
             "充值卡充值12.30元成功，当前可用余额987.70元。",
             "12.30 yuan topped up by recharge card. Available: 987.70 yuan.",

@@ -61,6 +61,7 @@ mod recharge;
 mod rules;
 mod shipping;
 mod sp_keys;
+mod staff;
 mod texts;
 mod tickets;
 mod transfers;
@@ -92,6 +93,7 @@ pub(crate) struct Stage {
     binding_requests: BTreeMap<String, BindingRequestId>,
     heard: BTreeMap<SpId, Vec<SpEvent>>,
     applications: BTreeMap<String, SpApplicationId>,
+    acts: BTreeMap<String, mpss_domain::ActId>,
     foreign_ids: u16,
 }
 
@@ -138,6 +140,7 @@ impl Stage {
             binding_requests: BTreeMap::new(),
             heard: BTreeMap::new(),
             applications: BTreeMap::new(),
+            acts: BTreeMap::new(),
             foreign_ids: 0,
         }
     }
@@ -218,7 +221,7 @@ impl Stage {
     }
 
     fn ask(&mut self, words: &Words<'_>, expected: &str) -> Result<(), String> {
-        let verb = self.verb(words)?;
+        let verb = staff::in_name(words, self.verb(words)?)?;
         let mut content = String::new();
         write!(content, "{} {:?}", words.verb, words.names).expect("strings take text");
         for (key, value) in &words.values {
@@ -242,6 +245,7 @@ impl Stage {
             }
             Outcome::Refused(refusal) => format!("refused {}", refusal.code()),
             Outcome::OrderDeclined(_, refusal) => format!("declined {}", refusal.code()),
+            Outcome::ActWaits(_) => "waits".to_owned(),
             Outcome::CardsLoaded(results) => pin_cards::results(results),
             Outcome::Heard { again, .. } => if *again { "ok again" } else { "ok" }.to_owned(),
             Outcome::TicketChecked(_, at) => format!("ok {}s ago", self.at.ms_since(*at) / 1_000),
@@ -288,6 +292,9 @@ impl Stage {
             "submit" | "taken" | "not-taken" | "refused" | "unknown" | "receipt" | "hears" | "reply" => {
                 self.text_verb(words)?
             }
+            "person" | "roles" | "suspend-person" | "enrol" | "log-in" | "recover" | "move-over" | "agent"
+            | "end-token" => self.person_verb(words)?,
+            "second" | "act-policy" | "witness" | "witness-anew" => self.act_verb(words)?,
             "plan" => self.plan_verb(words)?,
             "port" => Verb::PortNumber(command::PortNumber {
                 msisdn: self.msisdn(words.name(0)?)?,

@@ -50,6 +50,9 @@ impl Stage {
             Outcome::SpApplication(id) => {
                 self.applications.insert(name, id);
             }
+            Outcome::ActWaits(id) => {
+                self.acts.insert(words.need("act")?.to_owned(), id);
+            }
             Outcome::Upp(view) => self.learn_upp(name, &view),
             _ => {}
         }

@@ -1,0 +1,23 @@
+//! The directory in the state.
+
+use std::sync::Arc;
+
+use crate::directory::{Directory, DirectoryChange};
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+pub(crate) fn change_directory(state: &mut State, change: &DirectoryChange) -> Outcome {
+    if let Some(new) = state.directory().changed(change) {
+        state.entry.digest.feed(&new);
+        state.access.directory = Arc::new(new);
+    }
+    Outcome::Done
+}
+
+impl State {
+    /// The directory as it is known here.
+    #[must_use]
+    pub fn directory(&self) -> &Arc<Directory> {
+        &self.access.directory
+    }
+}

@@ -1,0 +1,140 @@
+//! The rows of acts that wait: their commands, their policy, and their end. `approval.rs` fills and decides them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::audit::line::{self, Line, LineOutcome};
+use crate::base::ids::{ActId, IssuedId, OrderId};
+use crate::base::refusal::Refusal;
+use crate::staff::{ActPolicy, ActStatus, Actor, Approval, AskedAct, DAY_MS, Name};
+use crate::state::State;
+use crate::state::outcome::Outcome;
+use crate::state::timer::{Timer, TimerKind};
+
+/// Time that a row is kept after its deadline, in ms; the audit log has it for longer.
+const KEPT_MS: u64 = 6 * DAY_MS;
+
+/// Have a command done in somebody's name: at once, or after approval.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct AskAct<V> {
+    /// The proved caller.
+    pub by: Actor,
+    /// Their reason; may be empty.
+    pub reason: String,
+    /// The command.
+    pub verb: V,
+}
+
+/// Approve or reject a waiting act. Its maker may reject it, too.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DecideAct {
+    /// The waiting act.
+    pub act: ActId,
+    /// The proved caller.
+    pub by: Actor,
+    /// False rejects it.
+    pub approved: bool,
+    /// Their reason; may be empty.
+    pub reason: String,
+}
+
+/// Permission to change the Raft group. The change itself is no command: the leader makes it when this one is done.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct PermitGroupChange {
+    /// False for a transfer of leadership.
+    pub of_members: bool,
+    /// The change, for the approver.
+    pub change: String,
+}
+
+pub(crate) const fn permit(_: &mut State, _: &PermitGroupChange) -> Outcome {
+    Outcome::Done
+}
+
+pub(crate) fn set_act_policy(state: &mut State, new: &ActPolicy) -> Result<Outcome, Refusal> {
+    let is_strict =
+        new.finance_from <= ActPolicy::default().finance_from && ActPolicy::LAPSES_MS.contains(&new.asked_lapses_ms);
+    if new.version <= state.act_policy().version || !is_strict {
+        return Err(Refusal::PolicyNotNewer);
+    }
+    state.entry.digest.feed(new);
+    state.access.staff.policy = *new;
+    Ok(Outcome::Done)
+}
+
+fn note_lapse(state: &mut State, row: &AskedAct) {
+    let (act, who, reason) = (row.act.clone(), row.maker.to_string(), row.reason.clone());
+    line::append(
+        state,
+        Line { act, who, reason, customer: row.customer, ..Line::default() }.about(row.id),
+        LineOutcome::Lapsed,
+    );
+}
+
+/// Lapses the waiting acts of a person whose credentials end: a thief may have asked for them.
+pub(super) fn lapse_all_of(state: &mut State, maker: Name) {
+    let own = state.asked_acts().filter(|row| row.maker == maker && row.status == ActStatus::Waiting);
+    for row in own.cloned().collect::<Vec<_>>() {
+        // In a full entry the line of the cause stands for them.
+        if state.entry.has_room() {
+            note_lapse(state, &row);
+        }
+        state.access.staff.asked.insert(row.id, AskedAct { status: ActStatus::Lapsed, ..row });
+    }
+}
+
+/// Fires twice for each act: at its deadline, and when its row goes.
+pub(crate) fn act_lapses(state: &mut State, timer: Timer, id: ActId) {
+    state.timers.remove(&timer);
+    let Some(mut row) = state.access.staff.asked.remove(&id) else { return };
+    if row.status == ActStatus::Waiting {
+        note_lapse(state, &row);
+        row.status = ActStatus::Lapsed;
+    }
+    if timer.due == row.lapses_at {
+        state.timers.insert(Timer::new(timer.due.plus_ms(KEPT_MS), timer.what), ());
+        state.access.staff.asked.insert(id, row);
+    }
+}
+
+pub(crate) fn prune_approvals(state: &mut State, rows_max: usize) {
+    let oldest = state.access.staff.approvals.iter().map(|(key, _)| *key).take(rows_max);
+    for key in oldest.take_while(|(order, _)| state.order(*order).is_none()).collect::<Vec<_>>() {
+        state.access.staff.approvals.remove(&key);
+    }
+}
+
+pub(crate) fn check_asked(state: &State) -> Result<(), String> {
+    let has_timer = |row: &AskedAct, ms| {
+        state.timers.get(&Timer::new(row.lapses_at.plus_ms(ms), TimerKind::ActLapses(row.id))).is_some()
+    };
+    state.asked_acts().try_for_each(|row| match row.status {
+        ActStatus::Done(second, _) if second == row.maker => Err(format!("{} was approved by its maker", row.id)),
+        _ if has_timer(row, 0) || has_timer(row, KEPT_MS) => Ok(()),
+        _ => Err(format!("{} would stay for ever", row.id)),
+    })
+}
+
+impl State {
+    /// An act that waits, or did within the last week.
+    #[must_use]
+    pub fn asked_act(&self, id: ActId) -> Option<&AskedAct> {
+        self.access.staff.asked.get(&id)
+    }
+
+    /// All of them, oldest first.
+    pub fn asked_acts(&self) -> impl Iterator<Item = &AskedAct> {
+        self.access.staff.asked.iter().map(|(_, row)| row)
+    }
+
+    /// The thresholds in force.
+    #[must_use]
+    pub fn act_policy(&self) -> ActPolicy {
+        self.access.staff.policy
+    }
+
+    /// The approved acts that have changed an order.
+    pub fn approvals_of(&self, order: OrderId) -> impl Iterator<Item = (ActId, Approval)> {
+        let rows = self.access.staff.approvals.iter_from((order, ActId::from_bits(0)));
+        rows.take_while(move |((of, _), _)| *of == order).map(|((_, act), row)| (*act, *row))
+    }
+}
