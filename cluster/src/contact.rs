@@ -68,7 +68,7 @@ impl LeaderHeard {
         self.heard.store(now_ms(clock), Ordering::Relaxed);
     }
 
-    fn silent(&self, clock: &dyn Clock) -> Option<Duration> {
+    pub(crate) fn silent(&self, clock: &dyn Clock) -> Option<Duration> {
         since(&self.heard, clock)
     }
 
@@ -94,7 +94,7 @@ fn silent_since(at: &Moment) -> Duration {
 }
 
 /// Time since a quorum has acknowledged this leader; `None` when none did.
-fn quorum_silent(raft: &Raft) -> Option<Duration> {
+pub(crate) fn quorum_silent(raft: &Raft) -> Option<Duration> {
     let metrics = raft.metrics();
     let seen = metrics.borrow_watched();
     seen.last_quorum_acked.as_ref().map(|at| silent_since(at))

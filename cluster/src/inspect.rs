@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mpss_domain::Batch;
+use mpss_domain::{Batch, Command, ProvinceId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::codec::{self, CodecError};
@@ -47,6 +47,25 @@ impl From<VoteRow> for Ballot {
     fn from(row: VoteRow) -> Self {
         Self { term: row.term, node: row.node, committed: row.committed }
     }
+}
+
+/// A proposal of `command` as somebody would forge it who knows neither group nor disks. With `stops` it names a disk that
+/// replica `to` does not have, which stops a replica that believes it.
+#[must_use]
+pub fn forged_proposal(province: ProvinceId, [from, to]: [u64; 2], stops: bool, command: &Command) -> Bytes {
+    let envelope =
+        wire::Envelope { kind: Kind::Propose, province, group: 0, from, from_disk: 1, to, to_disk: stops.into() };
+    wire::encode_propose(&envelope, 1_000, &[codec::encode_command(command)])
+}
+
+/// True when `request` is a [`forged_proposal`], and the replica has gone on to look at its disks or its command.
+#[must_use]
+pub fn was_believed(request: &Bytes, answer: &Bytes) -> bool {
+    wire::take_envelope(&mut request.clone()).is_ok_and(|envelope| (envelope.group, envelope.from_disk) == (0, 1))
+        && !matches!(
+            wire::take_answer::<()>(answer),
+            Ok((_, Err(wire::Refusal::NotInGroup | wire::Refusal::WrongTarget { .. })))
+        )
 }
 
 /// A Raft request from one replica to another.

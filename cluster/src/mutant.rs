@@ -25,11 +25,15 @@ pub enum Mutant {
     StartsNotCompared,
     /// A leader that hears nobody goes on leading.
     DeafLeaderStays,
+    /// The number in an envelope is not compared with the certificate.
+    ClaimedReplicaBelieved,
+    /// A number that is not in the group is served like one that is.
+    OutsiderServed,
 }
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 11] = [
         Self::AckBeforeSync,
         Self::VoteNotSynced,
         Self::TornTailTruncated,
@@ -39,6 +43,8 @@ impl Mutant {
         Self::OwnClockTrusted,
         Self::StartsNotCompared,
         Self::DeafLeaderStays,
+        Self::ClaimedReplicaBelieved,
+        Self::OutsiderServed,
     ];
 
     /// The word for it on a command line.
@@ -54,6 +60,8 @@ impl Mutant {
             Self::OwnClockTrusted => "own-clock-trusted",
             Self::StartsNotCompared => "starts-not-compared",
             Self::DeafLeaderStays => "deaf-leader-stays",
+            Self::ClaimedReplicaBelieved => "claimed-replica-believed",
+            Self::OutsiderServed => "outsider-served",
         }
     }
 

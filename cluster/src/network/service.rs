@@ -22,7 +22,7 @@ use super::wire::{
     StartAnswer, StartAsked, StartHereAnswer, TransferAnswer, TransferAsked, VersionsAsked, VoteAnswer, VoteAsked,
 };
 use crate::codec::{self, CodecError};
-use crate::contact::LeaderHeard;
+use crate::contact::{LeaderHeard, quorum_silent};
 use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
 use crate::history::History;
@@ -94,6 +94,8 @@ impl Handler for Door {
         };
         // Before anything else in the envelope is believed: a wrong disk in it stops this replica.
         let claimed = NodeName { province: service.link.province.code(), number: envelope.from };
+        #[cfg(feature = "mutants")]
+        let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaBelieved.is_planted());
         if let Some(proved) = from.filter(|proved| *proved != claimed) {
             metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "other_replica").increment(1);
             tracing::warn!(%proved, %claimed, "a node speaks as another: its connection is ended");
@@ -131,7 +133,23 @@ impl Service {
         if !link.disks.is_ours(envelope.group) {
             return Err(Refusal::OtherGroup { node: link.node });
         }
-        if envelope.to_disk != 0 && envelope.to_disk != link.disk {
+        let is_other_disk = envelope.to_disk != 0 && envelope.to_disk != link.disk;
+        if self.is_outsider(envelope.from) {
+            if envelope.kind == Kind::Versions {
+                return Ok(());
+            }
+            // A replica without a leader may have missed a change of the group, and the outsider may be its next leader.
+            let is_for_members = matches!(envelope.kind, Kind::Propose | Kind::ReadIndex | Kind::HistoryPart);
+            if is_other_disk || is_for_members || self.is_led_by_member() {
+                metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "not_in_group").increment(1);
+                return Err(Refusal::NotInGroup);
+            }
+            // Its disk is not noted: that would keep out the replica that gets this number later.
+            if link.disks.of(envelope.from) == 0 && !link.fatal.is_told() {
+                return Ok(());
+            }
+        }
+        if is_other_disk {
             link.fatal.report(format!(
                 "replica {} of province {} lives on another disk than the one replica {} knows it by: its number must \
                  not be used again after the disk was lost; join with a new number",
@@ -148,6 +166,26 @@ impl Service {
             return Err(Refusal::Stopped);
         }
         Ok(())
+    }
+
+    /// False for everybody while this replica waits to be added to a group.
+    fn is_outsider(&self, node: u64) -> bool {
+        #[cfg(feature = "mutants")]
+        if crate::mutant::Mutant::OutsiderServed.is_planted() {
+            return false;
+        }
+        let status = self.status.borrow();
+        !status.voters.is_empty() && status.member(node).is_none()
+    }
+
+    fn is_led_by_member(&self) -> bool {
+        let status = self.status.borrow().clone();
+        let silent = match status.leader.filter(|leader| status.member(*leader).is_some()) {
+            Some(leader) if leader == status.node => quorum_silent(&self.raft),
+            Some(_) => self.leader_heard.silent(self.clock.as_ref()),
+            None => None,
+        };
+        silent.is_some_and(|silent| silent <= self.ask_deadline)
     }
 
     /// Begins the work. What must keep the order of arrival has happened when this returns.

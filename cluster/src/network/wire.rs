@@ -102,6 +102,9 @@ pub(crate) enum Refusal {
     /// A snapshot takes the place of the log.
     #[error("this replica is installing a snapshot")]
     Installing,
+    /// The asking replica has left the group, or has not been added.
+    #[error("the asking replica is not in the group")]
+    NotInGroup,
 }
 
 /// The head of an append; payloads follow it one after the other.

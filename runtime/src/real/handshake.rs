@@ -18,7 +18,25 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for S {}
 
 /// An incoming connection, and the node that its certificate names; `None` in the clear.
-pub type Greeted = (Box<dyn Stream>, Option<NodeName>);
+pub type Greeted = (Box<dyn Stream>, Option<Certified>);
+
+/// The holder of a client certificate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Certified {
+    /// A node.
+    Node(NodeName),
+    /// A person or a channel of this province; a door takes one of the two kinds.
+    Client(Client),
+}
+
+/// A person or a channel, by its certificate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Client {
+    /// Its name.
+    pub name: Arc<str>,
+    /// End of the second in which the certificate was issued, in ms since 1970.
+    pub issued_ms: u64,
+}
 
 /// Authenticates and encrypts connections.
 pub trait Handshake: Send + Sync + 'static {

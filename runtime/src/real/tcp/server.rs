@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 use super::frame::{self, Frame, FrameReader, Kind};
 use crate::Handler;
-use crate::real::handshake::{Greeted, Greeter};
+use crate::real::handshake::{Certified, Greeted, Greeter};
 
 /// Connections at most.
 const CONNECTIONS_MAX: usize = 256;
@@ -41,6 +41,11 @@ pub(super) async fn accept(mut listener: Greeter, handler: Arc<dyn Handler>) {
 }
 
 async fn answer((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Result<()> {
+    let from = match from {
+        Some(Certified::Node(node)) => Some(node),
+        Some(Certified::Client(_)) => return Err(io::ErrorKind::PermissionDenied.into()),
+        None => None,
+    };
     let (reader, writer) = tokio::io::split(stream);
     let (answers, mut answered) = mpsc::channel::<Frame>(IN_FLIGHT_MAX);
     let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
