@@ -7,6 +7,7 @@ use crate::check::{Checked, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
+    Key { path: "operator.client_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
     Key { path: "operator.oidc.issuer", kind: Kind::AnyText },
     Key { path: "operator.oidc.client_id", kind: Kind::AnyText },
     Key { path: "operator.oidc.client_secret", kind: Kind::SecretText },
@@ -20,6 +21,20 @@ pub(crate) const KEYS: &[Key] = &[
 pub struct OperatorSettings {
     /// Company sign-in.
     pub oidc: OidcSettings,
+    /// Certificates of people.
+    pub client_certificate: ClientCertificate,
+}
+
+/// A door's demand for client certificates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ClientCertificate {
+    /// Nobody is asked for one.
+    Off,
+    /// One that is shown counts.
+    Optional,
+    /// No connection without one.
+    Required,
 }
 
 /// An OpenID Connect provider.

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use config::{Map, Value, ValueKind};
 
 use crate::key::{Key, Kind, Name};
+use crate::key_versions::{self, VersionedKey};
 use crate::layers::{is_from_environment, variable_of};
 use crate::problem::Problem;
 use crate::relation;
@@ -22,6 +23,16 @@ pub(crate) struct Checked {
 }
 
 impl Checked {
+    /// Takes a value out, as text.
+    pub(crate) fn take(&mut self, path: &str) -> Option<String> {
+        self.values.remove(path).map(|value| value.to_string())
+    }
+
+    /// Sets a text; the origin of a value that is there stays.
+    pub(crate) fn put(&mut self, path: &str, text: &str) {
+        self.values.entry(path.to_owned()).or_default().kind = text.into();
+    }
+
     /// Checks the merged layers; `sections` tells where each section of the file begins.
     pub(crate) fn new(root: &Map<String, Value>, sections: BTreeMap<String, String>, keys: &[&[Key]]) -> Self {
         let keys: Vec<&Key> = keys.iter().copied().flatten().collect();
@@ -30,6 +41,7 @@ impl Checked {
         check.table("", root);
         check.missing(root);
         let mut checked = Self { values: check.values, problems: check.problems };
+        VersionedKey::ALL.iter().for_each(|key| key_versions::resolve(&mut checked, *key));
         relation::check(&mut checked);
         checked.problems.sort();
         checked

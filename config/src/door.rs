@@ -9,6 +9,8 @@ use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     number("door.connections_max", 1, 1_000_000, "connections"),
+    number("door.address_connections_max", 1, 1_000_000, "connections"),
+    Key { path: "door.channel_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
     number("door.handshakes_max", 1, 65_536, "handshakes"),
     number("door.requests_in_flight_max", 1, 1_000_000, "requests"),
     number("door.body_bytes_max", 1_024, 16_777_216, "bytes"),
@@ -30,6 +32,10 @@ pub(crate) const KEYS: &[Key] = &[
 pub struct DoorSettings {
     /// Connections at most.
     pub connections_max: usize,
+    /// Connections of one address at most that stay open without a credential.
+    pub address_connections_max: usize,
+    /// Certificates of channels.
+    pub channel_certificate: crate::ClientCertificate,
     /// TLS handshakes under way at most, at each door.
     pub handshakes_max: usize,
     /// Requests being worked on at most; more are answered 503 at once.
@@ -52,7 +58,7 @@ pub struct DoorSettings {
     pub person_requests_per_second: u32,
     /// Requests a second of one script's token; 0 for no bound.
     pub token_requests_per_second: u32,
-    /// Requests a second of another province that passes requests on; 0 for no bound.
+    /// Requests a second of another province; 0 for no bound.
     pub province_requests_per_second: u32,
     /// Issues payment codes of 16 digits, which every province reads.
     pub short_payment_codes: bool,

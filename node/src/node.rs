@@ -30,6 +30,7 @@ mod gauges;
 mod listeners;
 mod parts;
 mod plan;
+mod signing_link;
 mod tls;
 
 pub use doors::Services;
@@ -121,7 +122,7 @@ impl Node {
     /// # Errors
     /// See [`NodeError`].
     pub async fn start(settings: Settings, seams: Seams, listeners: Listeners) -> Result<Self, NodeError> {
-        let (outside, peers) = parts::outside(&settings, &seams, listeners.tls.link())?;
+        let (outside, peers) = parts::outside(&settings, &seams, &listeners.tls)?;
         let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
         let node = Self::start_with(settings, seams, listeners, outside).await?;
         Ok(Self { _directory: tls.map(|tls| directory::keep(&node.context, peers, tls)), ..node })

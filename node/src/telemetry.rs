@@ -197,6 +197,7 @@ const LOOKED_UP: &[(&str, &str)] = &[
 /// HELP of the gauges that are set where things happen.
 const GAUGES: &[(&str, &str)] = &[
     ("mpss_tls_certificate_end_seconds", "Unix time at which the node's certificate or its CA ends; 0 for none"),
+    ("mpss_other_key_requests_total", "Requests signed with another version of a key than the one in use."),
     ("mpss_tls_revocation_list", "Number of the root's revocation list in force; 0 for none"),
     ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the former ones stay in force"),
     ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),

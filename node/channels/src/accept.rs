@@ -4,8 +4,7 @@ use std::future::Future;
 use std::io;
 use std::net::IpAddr;
 
-use mpss_runtime::NodeName;
-use mpss_runtime::real::handshake::{Greeter, Stream};
+use mpss_runtime::real::handshake::{Certified, Greeter, Stream};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -20,12 +19,12 @@ pub trait Accept: Send + 'static {
 }
 
 /// The known facts about the other end of a connection. Each request on it has them as extensions.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct OtherEnd {
     /// Its address.
     pub address: Option<From>,
-    /// The node that its certificate names.
-    pub node: Option<NodeName>,
+    /// The holder of its certificate.
+    pub holder: Option<Certified>,
 }
 
 /// Who is at the other end of the connection that a request came on; with each request where it is known.
@@ -36,6 +35,10 @@ pub struct From(pub IpAddr);
 #[derive(Debug, Clone, Copy)]
 pub struct OverTls;
 
+/// With each answer to a caller that has proved who it is: the connection is no stranger's.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Proved;
+
 impl Accept for TcpListener {
     type Stream = TcpStream;
 
@@ -45,7 +48,7 @@ impl Accept for TcpListener {
         if let Err(error) = stream.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was not set");
         }
-        Ok((stream, OtherEnd { address: Some(From(address.ip())), node: None }))
+        Ok((stream, OtherEnd { address: Some(From(address.ip())), holder: None }))
     }
 }
 
@@ -53,7 +56,16 @@ impl Accept for Greeter {
     type Stream = Box<dyn Stream>;
 
     async fn accept(&mut self) -> io::Result<(Self::Stream, OtherEnd)> {
-        let ((stream, node), address) = self.accept_from().await?;
-        Ok((stream, OtherEnd { address: Some(From(address.ip())), node }))
+        let ((stream, holder), address) = self.accept_from().await?;
+        Ok((stream, OtherEnd { address: Some(From(address.ip())), holder }))
+    }
+}
+
+/// One IPv6 caller has a whole /64.
+pub(crate) fn key_of_address(address: Option<IpAddr>) -> u64 {
+    match address.map(|address| address.to_canonical()) {
+        Some(IpAddr::V4(address)) => address.to_bits().into(),
+        Some(IpAddr::V6(address)) => !(address.to_bits() >> 64) as u64,
+        None => u64::MAX,
     }
 }

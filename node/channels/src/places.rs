@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpss_runtime::Clock;
@@ -26,6 +26,8 @@ pub(super) struct Places {
     /// Monotonic time at which idle connections were looked for last, in ms.
     looked_at_ms: AtomicU64,
     taken: Mutex<BTreeMap<u64, Arc<Progress>>>,
+    /// Standing connections without a credential, by address.
+    strangers: Mutex<BTreeMap<u64, usize>>,
 }
 
 /// A place without a connection.
@@ -36,13 +38,15 @@ pub(super) struct Place {
     places: Arc<Places>,
     number: u64,
     progress: Arc<Progress>,
+    /// The address whose share it takes up.
+    stranger: Option<u64>,
     _permit: OwnedSemaphorePermit,
 }
 
 impl Places {
     pub(super) fn new(all: usize, clock: Arc<dyn Clock>) -> Arc<Self> {
-        let (next, looked_at_ms, taken) = Default::default();
-        Arc::new(Self { free: Arc::new(Semaphore::new(all)), all, clock, next, looked_at_ms, taken })
+        let (next, looked_at_ms, taken, strangers) = Default::default();
+        Arc::new(Self { free: Arc::new(Semaphore::new(all)), all, clock, next, looked_at_ms, taken, strangers })
     }
 
     /// Waits until a place is free, and keeps it for the next connection.
@@ -67,7 +71,7 @@ impl Places {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let progress = Arc::new(Progress::new(Arc::clone(&self.clock)));
         self.taken.lock().insert(number, Arc::clone(&progress));
-        Place { places: Arc::clone(self), number, progress, _permit: permit }
+        Place { places: Arc::clone(self), number, progress, stranger: None, _permit: permit }
     }
 
     /// Completes when all places are free.
@@ -101,6 +105,30 @@ impl Places {
 }
 
 impl Place {
+    /// False for a connection without a credential whose address has `share` others of the kind.
+    pub(super) fn may_stay(&mut self, address: u64, share: usize) -> bool {
+        if self.progress.is_proved.load(Ordering::Relaxed) {
+            self.leave_share();
+        } else if self.stranger.is_none() {
+            let mut strangers = self.places.strangers.lock();
+            let count = strangers.entry(address).or_default();
+            if *count >= share {
+                return false;
+            }
+            *count += 1;
+            self.stranger = Some(address);
+        }
+        true
+    }
+
+    fn leave_share(&mut self) {
+        let Some(address) = self.stranger.take() else { return };
+        let mut strangers = self.places.strangers.lock();
+        if let Some(count @ 2..) = strangers.remove(&address) {
+            strangers.insert(address, count - 1);
+        }
+    }
+
     pub(super) fn progress(&self) -> Arc<Progress> {
         Arc::clone(&self.progress)
     }
@@ -108,6 +136,7 @@ impl Place {
 
 impl Drop for Place {
     fn drop(&mut self) {
+        self.leave_share();
         self.places.taken.lock().remove(&self.number);
     }
 }
@@ -118,6 +147,7 @@ pub(super) struct Progress {
     /// Monotonic time of its beginning, or of the end of its last answer, in ms.
     idle_from_ms: AtomicU64,
     makes_room: Notify,
+    is_proved: AtomicBool,
     bytes_since_answer: AtomicU64,
     answers_begun: AtomicU64,
     answers_ended: AtomicU64,
@@ -134,7 +164,15 @@ impl Progress {
     fn new(clock: Arc<dyn Clock>) -> Self {
         let idle_from_ms = AtomicU64::new(now_ms(clock.as_ref()));
         let (bytes_since_answer, answers_begun, answers_ended) = Default::default();
-        Self { clock, idle_from_ms, makes_room: Notify::new(), bytes_since_answer, answers_begun, answers_ended }
+        Self {
+            clock,
+            idle_from_ms,
+            makes_room: Notify::new(),
+            is_proved: false.into(),
+            bytes_since_answer,
+            answers_begun,
+            answers_ended,
+        }
     }
 
     pub(super) fn look(&self) -> Looked {
@@ -167,6 +205,11 @@ impl Progress {
 pub(super) struct Begun(Arc<Progress>);
 
 impl Begun {
+    /// Its caller has shown a credential.
+    pub(super) fn proved(&self) {
+        self.0.is_proved.store(true, Ordering::Relaxed);
+    }
+
     pub(super) fn new(progress: &Arc<Progress>) -> Self {
         progress.answers_begun.fetch_add(1, Ordering::Relaxed);
         Self(Arc::clone(progress))
@@ -191,6 +234,21 @@ mod tests {
     use tokio::time::{advance, timeout};
 
     use super::*;
+
+    #[tokio::test]
+    async fn an_address_has_its_share_of_connections_without_a_credential() {
+        let places = Places::new(9, Arc::new(TokioClock::new()));
+        let take = async || places.take(places.free().await);
+        let (mut one, mut two, mut three) = (take().await, take().await, take().await);
+        assert_eq!(
+            [one.may_stay(7, 1), one.may_stay(7, 1), two.may_stay(7, 1), take().await.may_stay(8, 1)],
+            [true, true, false, true]
+        );
+        Begun::new(&one.progress).proved();
+        assert_eq!([one.may_stay(7, 1), two.may_stay(7, 1), three.may_stay(7, 1)], [true, true, false]);
+        drop(two);
+        assert!(three.may_stay(7, 1));
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_connection_is_idle_from_its_beginning_and_not_from_that_of_its_place() {

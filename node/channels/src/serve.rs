@@ -13,14 +13,14 @@ use axum::response::Response;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use mpss_config::DoorSettings;
+use mpss_config::{Callers, DoorSettings};
 use mpss_runtime::Seams;
-use mpss_runtime::real::handshake::{Greeter, Handshake};
+use mpss_runtime::real::handshake::{Certified, Greeter, Handshake};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::watch;
 use tower::Service;
 
-use super::accept::{Accept, OtherEnd};
+use super::accept::{Accept, OtherEnd, Proved, key_of_address};
 use super::places::{Begun, Place, Places, Progress};
 use super::unread_body::Shared;
 
@@ -41,6 +41,8 @@ pub struct ServeOptions {
     /// Connections at most. While all places are taken, idle ones make room; where there are none, callers wait in the
     /// machine's own queue.
     pub connections_max: usize,
+    /// Connections of one address at most that stay open past `header_deadline` without a credential.
+    pub of_address_max: Option<usize>,
     /// A request's headers must have come within this time.
     pub header_deadline: Duration,
     /// Keep-alive timeout of an idle connection.
@@ -55,6 +57,7 @@ impl ServeOptions {
     pub fn new(settings: &DoorSettings) -> Self {
         Self {
             connections_max: settings.connections_max,
+            of_address_max: (settings.callers == Callers::Proved).then_some(settings.address_connections_max),
             header_deadline: Duration::from_millis(settings.header_deadline_ms),
             idle_max: IDLE_MAX,
             closing_max: CLOSING_MAX,
@@ -141,8 +144,9 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     options: Arc<ServeOptions>,
     seams: Seams,
     mut shutdown: watch::Receiver<bool>,
-    place: Place,
+    mut place: Place,
 ) {
+    let stranger = other_end.address.filter(|_| other_end.holder.is_none()).map(|from| key_of_address(Some(from.0)));
     let progress = place.progress();
     let stream = Watched { stream, progress: Arc::clone(&progress) };
     let service = {
@@ -150,8 +154,10 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
         service_fn(move |request: hyper::Request<Incoming>| {
             let begun = Begun::new(&progress);
             let mut request = request;
-            if let Some(node) = other_end.node {
-                request.extensions_mut().insert(node);
+            match &other_end.holder {
+                Some(Certified::Node(node)) => drop(request.extensions_mut().insert(*node)),
+                Some(Certified::Client(client)) => drop(request.extensions_mut().insert(client.clone())),
+                None => {}
             }
             if let Some(from) = other_end.address {
                 request.extensions_mut().insert(from);
@@ -161,8 +167,10 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
             let answer = respond(router.clone(), request);
             let (clock, patience) = (clock.clone(), patience);
             async move {
-                let _begun = begun;
                 let answer = answer.await;
+                if answer.as_ref().is_ok_and(|answer| answer.extensions().get::<Proved>().is_some()) {
+                    begun.proved();
+                }
                 if let Some(unread) = unread {
                     tokio::select! {
                         () = unread.read_to_its_end() => {}
@@ -203,6 +211,9 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 connection.as_mut().graceful_shutdown();
             }
             () = &mut period => {
+                if stranger.zip(options.of_address_max).is_some_and(|(address, share)| !place.may_stay(address, share)) {
+                    connection.as_mut().graceful_shutdown();
+                }
                 let now = progress.look();
                 if now.answers_begun != now.answers_ended || now.answers_begun != seen.answers_begun {
                     quiet = Duration::ZERO;

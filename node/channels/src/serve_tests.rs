@@ -36,6 +36,7 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> Place {
     };
     let mut options = ServeOptions {
         connections_max: 16,
+        of_address_max: None,
         header_deadline: Duration::from_millis(100),
         idle_max: Duration::from_secs(60),
         closing_max: Duration::from_secs(10),
@@ -228,4 +229,16 @@ async fn a_door_that_closes_does_not_wait_for_ever() {
     begun.notified().await;
     place.shutdown.send_replace(true);
     tokio::time::timeout(PATIENCE, place.served).await.expect("the door stays open").unwrap();
+}
+
+#[tokio::test]
+async fn a_stranger_beyond_the_share_of_its_address_is_closed() {
+    let place = open(hello(), |options| (options.of_address_max, options.idle_max) = (Some(1), Duration::MAX)).await;
+    let (mut one, mut other) = (connect(&place).await, connect(&place).await);
+    let stays = tokio::select! {
+        () = closed(&mut one) => &mut other,
+        () = closed(&mut other) => &mut one,
+    };
+    stays.write_all(GET).await.unwrap();
+    assert!(read_until(stays, "hello").await.starts_with("HTTP/1.1 200"));
 }

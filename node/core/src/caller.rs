@@ -3,7 +3,8 @@
 
 use std::fmt;
 
-use mpss_domain::command::AskAct;
+use mpss_domain::audit::SignedDebit;
+use mpss_domain::command::{AskAct, Signed};
 use mpss_domain::staff::Rights;
 use mpss_domain::{Command, Msisdn, ProvinceId, Request as RequestId, SpId, Verb};
 
@@ -28,6 +29,8 @@ pub enum Who {
     VoiceGateway(String),
     /// Another province; `None` when it calls in the clear.
     Province(Option<ProvinceId>),
+    /// Another province that has signed this debit; with the certificates of its key, unless the state has them.
+    Signer(ProvinceId, Box<(SignedDebit, Option<String>)>),
     /// Somebody of `[portal_people]`, where callers are not proved.
     Person(String),
     /// A person, script or channel that is a row of the state, and the reason they give; it may be empty.
@@ -82,6 +85,16 @@ impl Caller {
         if let Who::Staff(rights, _) = &self.who { Some(rights) } else { None }
     }
 
+    /// The province of its certificate.
+    #[must_use]
+    pub fn province(&self) -> Option<ProvinceId> {
+        #[cfg(feature = "mutants")]
+        if crate::mutant::Mutant::ClaimedProvinceBelieved.is_planted() {
+            return None;
+        }
+        if let Who::Province(Some(province)) | Who::Signer(province, _) = self.who { Some(province) } else { None }
+    }
+
     /// Names the caller in the span of its request, so that a log says who had something done.
     pub fn record(&self) {
         tracing::Span::current().record("caller", tracing::field::display(self));
@@ -116,6 +129,10 @@ impl CallerRequest {
     /// checks the right, waits for the second person and writes the audit line.
     #[must_use]
     pub fn command(&self, verb: Verb) -> Command {
+        if let Who::Signer(_, evidence) = &self.caller.who {
+            let (debit, certificates) = (**evidence).clone();
+            return Command { request: self.id, verb: Verb::Signed(Box::new(Signed { debit, certificates, verb })) };
+        }
         let Who::Staff(rights, reason) = &self.caller.who else { return Command { request: self.id, verb } };
         let (is_act, request) = match rights.channel {
             Some(_) => (matches!(verb, Verb::TopUpCash(_)), self.id),
@@ -143,7 +160,7 @@ impl fmt::Display for Caller {
             Who::SmsCentre => f.write_str("the SMS centre"),
             Who::Isag => f.write_str("the ISAG"),
             Who::VoiceGateway(name) => write!(f, "voice gateway {name}"),
-            Who::Province(Some(province)) => write!(f, "province {province}"),
+            Who::Province(Some(province)) | Who::Signer(province, _) => write!(f, "province {province}"),
             Who::Province(None) => f.write_str("another province"),
             Who::Staff(rights, _) => write!(f, "{rights}"),
             Who::Replica(number) => write!(f, "node {number}"),

@@ -20,7 +20,7 @@ use mpss_secrets::ticket_signer::TicketSigner;
 use crate::caller::CallerRequest;
 use crate::home_keys::HomeKeys;
 use crate::isag_sps::KeyedSps;
-use crate::outside::{Outside, Rails};
+use crate::outside::{Certificates, Outside, Rails};
 use crate::request_error::RequestError;
 
 /// Why the parts of a node can not be put together.
@@ -75,6 +75,8 @@ pub struct Context {
     pub pins: Option<CardCipher>,
     /// Signs and reads tickets; `None` when the settings have no key for them.
     pub tickets: Option<TicketSigner>,
+    /// `None` without `tls.dir`.
+    pub certificates: Option<Arc<dyn Certificates>>,
     /// Clock, randomness, tasks.
     pub seams: Seams,
     /// Settings the node was started with.
@@ -82,6 +84,20 @@ pub struct Context {
 }
 
 impl Context {
+    /// Does blocking or long work on a thread of its own.
+    ///
+    /// # Errors
+    /// [`RequestError::Unavailable`] while the node stops.
+    pub async fn on_thread<R: Send + 'static>(
+        &self,
+        name: &'static str,
+        work: impl FnOnce() -> R + Send + 'static,
+    ) -> Result<R, RequestError> {
+        let (tell, told) = tokio::sync::oneshot::channel();
+        let _running = self.seams.spawner.spawn_dedicated(name, Box::pin(async move { drop(tell.send(work())) }));
+        told.await.map_err(|_| RequestError::Unavailable("the node stops".to_owned()))
+    }
+
     /// True when the settings or the directory say where `province` is.
     #[must_use]
     pub fn is_connected(&self, province: ProvinceId) -> bool {
@@ -159,14 +175,14 @@ pub async fn context(
     let number = settings.node.number;
     let nodes = outside.nodes.clone();
     let rails = outside.rails.clone();
-    let pins = settings.vault.key_bytes().map(|key| CardCipher::new(&key));
+    let pins = CardCipher::of(&settings);
     let mut sps = outside.sps.clone();
     if !settings.isag_sps.is_empty() {
         let known = KeyedSps::new(&settings, replica.clone(), pins.clone(), Arc::clone(&seams.clock));
         let deadline = settings.outbox.request_deadline();
         sps = Arc::new(IsagSpGateway::new(Arc::new(known), sps, deadline).map_err(StartupError::no_client)?);
     }
-    let tickets = settings.tickets.key_bytes().map(|key| TicketSigner::new(&key));
+    let tickets = TicketSigner::of(&settings);
     let home_keys = HomeKeys::default();
     let settings = Arc::new(settings);
     Ok(Context {
@@ -182,6 +198,7 @@ pub async fn context(
         home_keys,
         pins,
         tickets,
+        certificates: outside.certificates.clone(),
         seams,
         settings,
     })

@@ -12,11 +12,18 @@ pub enum Mutant {
     ReversalLostOnLeaderChange,
     /// A payment password travels to the home province in the clear, once in a while, although its key is known.
     PasswordInTheClear,
+    /// The province that a message names is not compared with the certificate.
+    ClaimedProvinceBelieved,
 }
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Self; 3] = [Self::SmsDroppedOnCrash, Self::ReversalLostOnLeaderChange, Self::PasswordInTheClear];
+    pub const ALL: [Self; 4] = [
+        Self::SmsDroppedOnCrash,
+        Self::ReversalLostOnLeaderChange,
+        Self::PasswordInTheClear,
+        Self::ClaimedProvinceBelieved,
+    ];
 
     /// The word for it on a command line.
     #[must_use]
@@ -25,6 +32,7 @@ impl Mutant {
             Self::SmsDroppedOnCrash => "sms-dropped-on-crash",
             Self::ReversalLostOnLeaderChange => "reversal-lost-on-leader-change",
             Self::PasswordInTheClear => "password-in-the-clear",
+            Self::ClaimedProvinceBelieved => "claimed-province-believed",
         }
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use mpss_cluster::ApplyObserver;
-use mpss_domain::RailName;
+use mpss_domain::{ProvinceId, RailName};
 use mpss_gateways::bank::notices::BankNotices;
 use mpss_gateways::bank::rail::BankRail;
 use mpss_gateways::ismp::IsmpRail;
@@ -70,6 +70,29 @@ pub struct Outside {
     pub rails: Rails,
     /// Looks on while the log is applied; nobody in production.
     pub observer: Option<Arc<dyn ApplyObserver>>,
+    /// `None` without `tls.dir`.
+    pub certificates: Option<Arc<dyn Certificates>>,
+}
+
+/// The node's certificates, as its doors need them. Texts are PEM.
+pub trait Certificates: Send + Sync + 'static {
+    /// The payment key in the header `mpss-certificates`, if the root vouches for it as that of `province`.
+    fn payment_key_of(&self, province: ProvinceId, header: &str) -> Option<[u8; 32]>;
+
+    /// The node's certificate, followed by the root's answer.
+    fn in_force(&self) -> String;
+
+    /// Puts the root's answer in force, with the new key that it is for. Blocks on the disk.
+    ///
+    /// # Errors
+    /// One sentence for an operator.
+    fn install(&self, answer: &str, new_key: Option<&str>) -> Result<(), String>;
+
+    /// Puts the root's revocation list in force, if it is newer. Blocks on the disk.
+    ///
+    /// # Errors
+    /// One sentence for an operator.
+    fn import_list(&self, list: &str) -> Result<(), String>;
 }
 
 impl std::fmt::Debug for Outside {

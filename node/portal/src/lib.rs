@@ -147,7 +147,7 @@ pub fn operator_door(context: Context, api: &InProcessClient) -> Router {
 
 fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
     let (settings, door) = (&context.settings.portal, &context.settings.door);
-    let seal = Seal::new(&settings.key_bytes()?);
+    let seal = Seal::of(&context.settings)?;
     let body_deadline = Duration::from_millis(door.header_deadline_ms);
     let in_flight = InFlight::new(settings.requests_in_flight_max);
     let all = pages(site);

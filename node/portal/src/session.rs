@@ -65,7 +65,8 @@ impl Session {
 
 /// Seals sessions, and marks forms and requests that belong to one.
 pub(crate) struct Seal {
-    cipher: TokenCipher,
+    /// One for each version of the key; the first seals.
+    ciphers: Vec<TokenCipher>,
     forms: Zeroizing<Vec<u8>>,
     requests: Zeroizing<Vec<u8>>,
 }
@@ -74,21 +75,30 @@ impl Seal {
     /// Sealing keys derived from `key`.
     pub(crate) fn new(key: &[u8]) -> Self {
         Self {
-            cipher: TokenCipher::new(&mac(key, &[SEALING])),
+            ciphers: vec![TokenCipher::new(&mac(key, &[SEALING]))],
             forms: mac(key, &[FORMS]),
             requests: mac(key, &[REQUESTS]),
         }
     }
 
+    /// With all versions of the key. Marks are the same under each, so a form outlasts a rotation and is carried out once.
+    pub(crate) fn of(settings: &mpss_config::Settings) -> Option<Self> {
+        let (key, name) = (settings.portal.key_bytes()?, mpss_config::VersionedKey::Portal);
+        let ciphers =
+            [&key].into_iter().chain(&settings.other_keys(name)).flat_map(|key| Self::new(key).ciphers).collect();
+        Some(Self { ciphers, ..Self::new(&settings.digest_key(name).unwrap_or(key)) })
+    }
+
     /// A session as the value of the cookie `name`.
     pub(crate) fn seal(&self, name: &str, session: &Session, random: &dyn Random) -> String {
         let text = Zeroizing::new(serde_json::to_vec(session).expect("a session can be written as JSON"));
-        self.cipher.seal(name, &text, random)
+        self.ciphers[0].seal(name, &text, random)
     }
 
     /// The session in the value of the cookie `name`; nothing when it was not sealed for it with this key.
     pub(crate) fn open(&self, name: &str, value: &str) -> Option<Session> {
-        let text = (value.len() <= TOKEN_BYTES_MAX).then(|| self.cipher.open(name, value))??;
+        let text = (value.len() <= TOKEN_BYTES_MAX)
+            .then(|| self.ciphers.iter().find_map(|cipher| cipher.open(name, value)))??;
         serde_json::from_slice(&text).ok()
     }
 

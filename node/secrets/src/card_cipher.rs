@@ -13,10 +13,12 @@ use std::fmt;
 use chacha20poly1305::aead::{Aead, Payload};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
 use hmac::{Hmac, Mac};
+use mpss_config::{Settings, VersionedKey};
 use mpss_domain::base::ids::{IssuedId, SpKeyId};
 use mpss_domain::base::sealed::{SealedBankAccount, SealedCardNumber, SealedCode, SealedPin, SealedSpSecret};
 use mpss_domain::fulfilment::payment_codes::PaymentCode;
 use mpss_domain::fulfilment::pin_cards::card::CardNumber;
+use mpss_domain::machine::reseal::SealedPlace;
 use mpss_domain::rails::recharge::RechargeCard;
 use mpss_domain::{AccountId, Msisdn, ProductId, SpId};
 use mpss_runtime::Random;
@@ -78,7 +80,8 @@ pub struct DoesNotOpen;
 /// Seals and opens PINs with the key in memory.
 #[derive(Clone)]
 pub struct CardCipher {
-    cipher: XChaCha20Poly1305,
+    /// One for each version of the key; the first seals.
+    ciphers: Vec<XChaCha20Poly1305>,
     digest_key: Zeroizing<[u8; 32]>,
     recharge_key: Zeroizing<[u8; 32]>,
     code_key: Zeroizing<[u8; 32]>,
@@ -94,10 +97,39 @@ impl CardCipher {
     /// A safe with this key.
     #[must_use]
     pub fn new(key: &[u8]) -> Self {
-        let sealing = tag(key, SEALING);
-        let cipher = XChaCha20Poly1305::new((&*sealing).into());
         let (digest_key, recharge_key, code_key) = (tag(key, DIGEST), tag(key, RECHARGE), tag(key, PAYMENT_CODE));
-        Self { cipher, digest_key, recharge_key, code_key }
+        Self { ciphers: vec![cipher_of(key)], digest_key, recharge_key, code_key }
+    }
+
+    /// With all versions of the vault's key; `None` without a vault.
+    #[must_use]
+    pub fn of(settings: &Settings) -> Option<Self> {
+        let (key, others) = (settings.vault.key_bytes()?, settings.other_keys(VersionedKey::Vault));
+        let ciphers = [&key].into_iter().chain(&others).map(|key| cipher_of(key)).collect();
+        Some(Self { ciphers, ..Self::new(&settings.digest_key(VersionedKey::Vault).unwrap_or(key)) })
+    }
+
+    /// The value sealed with the version in use; `None` when it is already.
+    ///
+    /// # Errors
+    /// [`DoesNotOpen`].
+    pub fn resealed(
+        &self,
+        place: &SealedPlace,
+        sealed: &[u8],
+        random: &dyn Random,
+    ) -> Result<Option<Vec<u8>>, DoesNotOpen> {
+        let owner = match place {
+            SealedPlace::Card(_, product, number) => bound_to(*product, *number),
+            SealedPlace::Recharge(_, account) => bound_to_account(*account),
+            SealedPlace::Binding(_, msisdn) => bound_to_number(*msisdn),
+            SealedPlace::BankAccount(_, name) => bound_to_sp(name),
+            SealedPlace::SpSecret(sp, key) => bound_to_key(*sp, *key),
+        };
+        if Self::open_with(&self.ciphers[0], &owner, sealed).is_ok() {
+            return Ok(None);
+        }
+        Ok(Some(self.seal_bytes(&owner, &self.open_bytes(&owner, sealed)?, random)))
     }
 
     /// Seals the PIN of a card.
@@ -159,7 +191,7 @@ impl CardCipher {
         random.fill(&mut sealed[1..]);
         let nonce: [u8; NONCE_BYTES] = sealed[1..].try_into().expect("just made");
         let payload = Payload { msg: clear, aad: owner };
-        let secret = self.cipher.encrypt(&XNonce::from(nonce), payload);
+        let secret = self.ciphers[0].encrypt(&XNonce::from(nonce), payload);
         sealed.extend(secret.expect("what is sealed is small"));
         sealed
     }
@@ -195,13 +227,17 @@ impl CardCipher {
     }
 
     fn open_bytes(&self, owner: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
+        self.ciphers.iter().find_map(|cipher| Self::open_with(cipher, owner, sealed).ok()).ok_or(DoesNotOpen)
+    }
+
+    fn open_with(cipher: &XChaCha20Poly1305, owner: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
         let (version, rest) = sealed.split_first().ok_or(DoesNotOpen)?;
         let (nonce, secret) = rest.split_first_chunk::<NONCE_BYTES>().ok_or(DoesNotOpen)?;
         if *version != VERSION {
             return Err(DoesNotOpen);
         }
         let payload = Payload { msg: secret, aad: owner };
-        self.cipher.decrypt(&XNonce::from(*nonce), payload).map(Zeroizing::new).map_err(|_| DoesNotOpen)
+        cipher.decrypt(&XNonce::from(*nonce), payload).map(Zeroizing::new).map_err(|_| DoesNotOpen)
     }
 
     /// Keyed digest of a recharge card's PIN, by which the card is known where the PIN must not stand.
@@ -322,6 +358,10 @@ fn bound_to_number(msisdn: Msisdn) -> Vec<u8> {
     let mut bytes = b"card number".to_vec();
     bytes.extend(msisdn.number().to_be_bytes());
     bytes
+}
+
+fn cipher_of(key: &[u8]) -> XChaCha20Poly1305 {
+    XChaCha20Poly1305::new((&*tag(key, SEALING)).into())
 }
 
 fn tag(key: &[u8], what: &[u8]) -> Zeroizing<[u8; 32]> {

@@ -2,34 +2,47 @@
 
 use std::collections::BTreeMap;
 
-use mpss_config::Settings;
+use mpss_config::{Settings, VersionedKey};
 use sha2::{Digest, Sha256};
 
 /// Fingerprints by setting, such as `password.peppers.1`: the first four bytes of a SHA-256, in hexadecimal. A secret is 32
 /// random bytes, so nobody finds it by its fingerprint.
 #[must_use]
 pub fn of(settings: &Settings) -> BTreeMap<String, String> {
-    let versioned = |of: &str, keys: &BTreeMap<String, String>| {
-        keys.iter().map(|(version, digits)| (format!("{of}.{version}"), digits.clone())).collect::<Vec<_>>()
-    };
-    let single = [
-        ("vault.key", &settings.vault.key),
-        ("tickets.key", &settings.tickets.key),
-        ("audit.key", &settings.audit.key),
-    ];
-    let single = single.into_iter().filter(|(_, digits)| !digits.is_empty());
-    let all = versioned("password.peppers", &settings.password.peppers)
-        .into_iter()
-        .chain(versioned("seal.keys", &settings.seal.keys))
-        .chain(single.map(|(name, digits)| (name.to_owned(), digits.clone())));
-    all.map(|(name, digits)| {
-        let digest = Sha256::new()
-            .chain_update("mpss secret fingerprint ")
-            .chain_update(&name)
-            .chain_update([0])
-            .chain_update(digits.to_ascii_lowercase())
-            .finalize();
-        (name, hex::encode(&digest[..4]))
-    })
-    .collect()
+    let mut all = Vec::new();
+    for (section, keys) in [("password.peppers", &settings.password.peppers), ("seal.keys", &settings.seal.keys)] {
+        all.extend(keys.iter().map(|(version, digits)| (format!("{section}.{version}"), digits)));
+    }
+    for key in [VersionedKey::Vault, VersionedKey::Tickets] {
+        let Some(versions) = settings.key_versions.get(key.name()) else { continue };
+        // Version 1 has the name that older programs know it by.
+        let name = |version: &str| {
+            if version == "1" { key.setting().to_owned() } else { format!("{}.keys.{version}", key.name()) }
+        };
+        all.extend(versions.keys.iter().map(|(version, digits)| (name(version), digits)));
+        all.extend(versions.digest_key.as_ref().map(|digits| (format!("{} or digest_key", key.setting()), digits)));
+    }
+    all.extend(Some(("audit.key".to_owned(), &settings.audit.key)).filter(|(_, digits)| !digits.is_empty()));
+    all.into_iter().map(|(name, digits)| (name.clone(), one(&name, digits))).collect()
+}
+
+/// The fingerprint of one secret.
+#[must_use]
+pub fn one(name: &str, digits: &str) -> String {
+    let digest = Sha256::new()
+        .chain_update("mpss secret fingerprint ")
+        .chain_update(name)
+        .chain_update([0])
+        .chain_update(digits.to_ascii_lowercase())
+        .finalize();
+    hex::encode(&digest[..4])
+}
+
+/// A version of the vault's key that `theirs` has, when `own` has only others: neither could open what the other has sealed.
+#[must_use]
+pub fn vault_apart(own: &BTreeMap<String, String>, theirs: &BTreeMap<String, String>) -> Option<String> {
+    let is_version = |name: &&String| *name == "vault.key" || name.starts_with("vault.keys.");
+    let mut own = own.keys().filter(is_version).peekable();
+    let is_apart = own.peek().is_some() && own.all(|name| !theirs.contains_key(name));
+    theirs.keys().find(is_version).filter(|_| is_apart).cloned()
 }

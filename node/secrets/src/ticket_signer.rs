@@ -12,6 +12,7 @@ use std::fmt;
 
 use data_encoding::{Encoding, Specification};
 use hmac::{Hmac, KeyInit, Mac};
+use mpss_config::{Settings, VersionedKey};
 use mpss_domain::OrderId;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::tickets::TicketId;
@@ -33,6 +34,8 @@ const GROUP: usize = 4;
 #[derive(Clone)]
 pub struct TicketSigner {
     key: Zeroizing<Vec<u8>>,
+    /// Other versions of the key, whose tickets are good too.
+    others: Vec<Zeroizing<Vec<u8>>>,
     letters: Encoding,
 }
 
@@ -56,7 +59,13 @@ impl TicketSigner {
         letters.translate.to.push_str("ABCDEFGHJKMNPQRSTVWXYZ001111");
         letters.ignore.push_str("- ");
         let letters = letters.encoding().expect("32 letters, none twice");
-        Self { key: Zeroizing::new(key.to_vec()), letters }
+        Self { key: Zeroizing::new(key.to_vec()), others: Vec::new(), letters }
+    }
+
+    /// With all versions of the key; `None` where no tickets are sold.
+    #[must_use]
+    pub fn of(settings: &Settings) -> Option<Self> {
+        Some(Self { others: settings.other_keys(VersionedKey::Tickets), ..Self::new(&settings.tickets.key_bytes()?) })
     }
 
     /// The code of a ticket, in groups of four.
@@ -68,7 +77,7 @@ impl TicketSigner {
         let place = u16::try_from(ticket.place).expect("no order has so many pieces");
         let mut bytes = ticket.order.bits().to_be_bytes().to_vec();
         bytes.extend(place.to_be_bytes());
-        let tag = self.signature(&bytes).finalize().into_bytes();
+        let tag = Self::signature(&self.key, &bytes).finalize().into_bytes();
         bytes.extend(&tag[..TAG_BYTES]);
         let plain = self.letters.encode(&bytes);
         let groups: Vec<_> = plain.as_bytes().chunks(GROUP).map(String::from_utf8_lossy).collect();
@@ -88,13 +97,16 @@ impl TicketSigner {
         if tag.len() != TAG_BYTES {
             return None;
         }
-        self.signature(named).verify_truncated_left(tag).ok()?;
+        self.others
+            .iter()
+            .chain([&self.key])
+            .find(|key| Self::signature(key, named).verify_truncated_left(tag).is_ok())?;
         let (order, place) = named_in(named)?;
         Some(TicketId { order, place })
     }
 
-    fn signature(&self, named: &[u8]) -> Hmac<Sha256> {
-        let mut mac = Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC takes keys of any length");
+    fn signature(key: &[u8], named: &[u8]) -> Hmac<Sha256> {
+        let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
         mac.update(PURPOSE);
         mac.update(named);
         mac

@@ -22,6 +22,9 @@ const TRY_MAX: Duration = Duration::from_secs(20);
 /// Deadline for all attempts of a purchase; after it the outcome is unknown.
 const TRIES_MAX: Duration = Duration::from_secs(60);
 
+/// Subscribers of another province, and roaming products.
+pub(super) type Visitors<'a> = (&'a [Msisdn], &'a [[u8; ID_BYTES]]);
+
 /// A purchase workload: products, buyers, connections.
 pub(super) struct Errand<'a> {
     /// Doors; connections take turns.
@@ -31,6 +34,8 @@ pub(super) struct Errand<'a> {
     pub(super) buyers: &'a [Msisdn],
     /// Products, taken in turn.
     pub(super) products: &'a [[u8; ID_BYTES]],
+    /// Buyers and products of every third purchase, if that is roaming.
+    pub(super) visitors: Option<Visitors<'a>>,
     pub(super) warm_up: Duration,
     pub(super) run: Duration,
     /// The first request id; each purchase takes the next.
@@ -106,8 +111,10 @@ async fn connection(
             ledger.next_key - 1
         };
         let turn = usize::try_from(key).unwrap_or_default();
-        let buyer = errand.buyers[usize::try_from(scattered(key)).unwrap_or_default() % errand.buyers.len()];
-        let bytes = request.patched(key, buyer.number(), &errand.products[turn % errand.products.len()]);
+        let (buyers, products) =
+            errand.visitors.filter(|_| key.is_multiple_of(3)).unwrap_or((errand.buyers, errand.products));
+        let buyer = buyers[usize::try_from(scattered(key)).unwrap_or_default() % buyers.len()];
+        let bytes = request.patched(key, buyer.number(), &products[turn % products.len()]);
         let sent = Instant::now();
         let answered = until_answered(&mut open, door, bytes, &ledger).await;
         let Some(order) = answered else { continue };

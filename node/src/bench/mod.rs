@@ -12,7 +12,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use mpss_domain::{Msisdn, ProvinceId};
+use mpss_domain::Msisdn;
 use mpss_routing::{national_plan, subscribers_of};
 
 use crate::command_line::{BenchArguments, BenchTarget, Failure, Printer};
@@ -33,7 +33,7 @@ mod usage;
 
 use door::Errand;
 use latency::figure;
-use processes::{Links, PROVINCE, Province};
+use processes::Province;
 use proposer::{Done, Load, Purchases};
 use report::{Measured, Report};
 use shop::Shop;
@@ -74,8 +74,8 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     report.print_disk(printer);
 
     printer.heading("Starting three replicas of Guangdong as three processes");
-    let province = Province::start(&folder.join("province"), Links::Tls).await?;
-    let bench = Bench { arguments, province: &province };
+    let province = Province::start(&folder.join("province")).await?;
+    let bench = Bench { arguments, province: &province, visitors: None };
     let loaded = bench.load(printer).await?;
     let hot = shop::open(&province, 1).await?;
     let many = shop::open(&province, arguments.sps).await?;
@@ -118,6 +118,7 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
 struct Bench<'a> {
     arguments: &'a BenchArguments,
     province: &'a Province,
+    visitors: Option<door::Visitors<'a>>,
 }
 
 impl Bench<'_> {
@@ -134,7 +135,7 @@ impl Bench<'_> {
         }
         let rate = latency::per_second(done.counted, done.counted_ms);
         printer.line(format!("  {} accounts opened and filled, {} a second", figure(accounts), figure(rate)));
-        let province = ProvinceId::new(PROVINCE).expect("a province");
+        let province = self.province.nodes[0].place.province();
         let plan = national_plan();
         let numbers = subscribers_of(&plan, province);
         Ok((0..accounts).filter_map(|position| numbers.at(position)).collect())
@@ -154,6 +155,7 @@ impl Bench<'_> {
             connections: self.arguments.connections,
             buyers,
             products: &shop.products,
+            visitors: self.visitors,
             warm_up: Duration::from_secs(self.arguments.warm_up_seconds),
             run: Duration::from_secs(self.arguments.seconds),
             first_key: *key,

@@ -25,7 +25,9 @@ const LOOK_PAUSE: Duration = Duration::from_millis(10);
 const LOOK_MAX: Duration = Duration::from_secs(3);
 
 /// The province that is measured.
-pub(super) const PROVINCE: u8 = 44;
+const PROVINCE: u8 = 44;
+/// The home of visitors.
+const NEIGHBOUR: u8 = 51;
 /// Settings of the bench's nodes that differ from the defaults: one caller makes all requests.
 const SETTINGS: [&str; 2] = ["door.subscriber_requests_per_second = 0", "telemetry.log = \"warn\""];
 
@@ -117,10 +119,22 @@ pub(super) struct Province {
 
 impl Province {
     /// Starts everything in `folder` and waits until it takes requests.
-    pub(super) async fn start(folder: &Path, links: Links) -> Result<Self, Failure> {
+    pub(super) async fn start(folder: &Path) -> Result<Self, Failure> {
+        Self::start_all(folder, Links::Tls, &[PROVINCE]).await
+    }
+
+    /// This province, and a connected one whose subscribers visit it.
+    pub(super) async fn start_with_neighbour(folder: &Path, links: Links) -> Result<(Self, Self), Failure> {
+        let mut here = Self::start_all(folder, links, &[PROVINCE, NEIGHBOUR]).await?;
+        let nodes = here.nodes.extract_if(.., |node| node.place.province == NEIGHBOUR).collect();
+        let (folder, map, caller) = (folder.to_owned(), here.map.clone(), here.caller.clone());
+        Ok((here, Self { folder, map, nodes, simulators: Vec::new(), caller }))
+    }
+
+    async fn start_all(folder: &Path, links: Links, codes: &[u8]) -> Result<Self, Failure> {
         std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
-        let province = ProvinceId::new(PROVINCE).expect("a province");
-        let map = Map::open(folder, &[province])?;
+        let provinces: Vec<_> = codes.iter().copied().filter_map(ProvinceId::new).collect();
+        let map = Map::open(folder, &provinces)?;
         let simulators = [("sp", map.sp), ("sms", map.sms)]
             .map(|(name, address)| Process::start(name, &["simulate", name, "--listen", &address.to_string()], folder));
         let [sp, sms] = simulators;
@@ -132,9 +146,10 @@ impl Province {
             caller: Caller::with_patience(format!("bench-{}", std::process::id()), PATIENCE)?,
         };
         crate::demo::certificates::issue(folder, &started.map)?;
-        let mut settings = SETTINGS.to_vec();
+        let seal = format!("seal.keys.1 = \"{}\"", crate::demo::place::pepper());
+        let mut settings = [&SETTINGS[..], &[&seal]].concat();
         if links == Links::Clear {
-            settings.push("tls.replicas = \"optional\"");
+            settings.extend(["tls.replicas = \"optional\"", crate::demo::place::CLEAR_BETWEEN_PROVINCES]);
         }
         let places = started.map.places.clone();
         let mut starting = Vec::new();

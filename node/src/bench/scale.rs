@@ -45,7 +45,7 @@ pub(super) struct Scale {
 /// Measures in a province of its own.
 pub(super) async fn measure(folder: &Path, accounts: u64, printer: &mut Printer) -> Result<Scale, Failure> {
     printer.heading(format!("{} accounts", figure(accounts)));
-    let mut province = Province::start(folder, super::processes::Links::Tls).await?;
+    let mut province = Province::start(folder).await?;
     let follower = follower(&province).await?;
     let mut scale = Scale { accounts, ..Scale::default() };
     let (_, resident, start) = fresh_start(&mut province, follower).await?;

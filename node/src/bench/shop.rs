@@ -26,6 +26,11 @@ impl Shop {
 
 /// Admits `count` SPs and puts one product of each on sale.
 pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failure> {
+    open_for(province, count, "local").await
+}
+
+/// The same, with products of this scope.
+pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Result<Shop, Failure> {
     let leader = province.leader().await?.place.url();
     let doors = [leader];
     let mut shop = Shop { products: Vec::new(), sps: Vec::new() };
@@ -39,7 +44,7 @@ pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failur
             must("/v1/sps", json!({ "name": format!("SP {number} of {count}"), "notice_url": notice_url })).await?;
         let sp = sp.text("sp_id").to_owned();
         let product = json!({
-            "sp_id": sp, "title": "bench", "application": "pay_per_use", "scope": "local",
+            "sp_id": sp, "title": "bench", "application": "pay_per_use", "scope": scope,
             "price": yuan(PRICE.into()), "delivery_deadline_ms": DELIVERY_DEADLINE_MS, "uploaded_by": "uploader",
         });
         let product = must("/v1/products", product).await?.text("product_id").to_owned();

@@ -1,4 +1,5 @@
-//! The cost of TLS between replicas: two provinces, one with it and one without, measured in turn at the HTTP door.
+//! The cost of TLS between replicas and provinces, signatures included: two pairs of provinces, one with it and one without,
+//! measured in turn at the HTTP door.
 
 use std::path::Path;
 
@@ -10,28 +11,30 @@ use crate::command_line::{BenchArguments, Failure, Printer};
 
 /// The rate with TLS, in percent of that without.
 pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: &mut Printer) -> Result<u64, Failure> {
-    printer.heading("HTTP door with and without TLS between replicas");
+    printer.heading("HTTP door with and without TLS between replicas and provinces; every third purchase is roaming");
     let mut sides = Vec::new();
     for (name, links) in [("tls", Links::Tls), ("clear", Links::Clear)] {
-        let province = Province::start(&folder.join(name), links).await?;
-        let buyers = Bench { arguments, province: &province }.load(printer).await?;
+        let (province, home) = Province::start_with_neighbour(&folder.join(name), links).await?;
+        let buyers = Bench { arguments, province: &province, visitors: None }.load(printer).await?;
+        let visitors = Bench { arguments, province: &home, visitors: None }.load(printer).await?;
+        let roaming = shop::open_for(&province, arguments.sps, "roaming").await?;
         let shop = shop::open(&province, arguments.sps).await?;
-        sides.push((name, province, buyers, shop, Acknowledged::default()));
+        sides.push((name, province, buyers, shop, (home, visitors, roaming), Acknowledged::default()));
     }
     let (mut sums, mut key) = ([0; 2], 1);
     for round in 0..usize::from(arguments.tls_rounds) {
         // Each goes first in turn, so that a machine that gets slower favours neither.
         for side in [round % 2, 1 - round % 2] {
-            let (name, province, buyers, shop, proof) = &mut sides[side];
-            let bench = Bench { arguments, province };
+            let (name, province, buyers, shop, (_, visitors, roaming), proof) = &mut sides[side];
+            let bench = Bench { arguments, province, visitors: Some((visitors, &roaming.products)) };
             let rate = bench.at_the_door(name, shop, buyers, &mut key, proof).await?.purchases_per_second;
             printer.line(format!("  {name}: {} purchases/s", figure(rate)));
             sums[side] += rate;
             bench.rest(printer).await?;
         }
     }
-    for (_, province, _, shop, proof) in sides {
-        proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
+    for (_, province, _, shop, (_home, _, roaming), proof) in sides {
+        proof.check(&province, arguments.connections, &[&shop, &roaming], PRICE, printer).await?;
     }
     let percent = sums[0] * 100 / sums[1].max(1);
     printer.line(format!("  with TLS: {percent} % of the rate without"));

@@ -14,7 +14,10 @@ pub(super) mod staff;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
 pub use bench::{BenchArguments, BenchTarget};
-pub use ca::{CaSubcommand, CheckSubcommand, CrlSubcommand, JoinSubcommand, RootArguments};
+pub use ca::{
+    CaSubcommand, CheckSubcommand, ClientArguments, CrlSubcommand, JoinGroupArguments, JoinSubcommand, KeysSubcommand,
+    RootArguments,
+};
 pub use clearing::ClearingArguments;
 
 const EXIT_CODES: &str = "\
@@ -52,9 +55,12 @@ pub enum Subcommand {
     /// Make, sign, show and revoke the certificate authorities (CA) of nation and provinces
     #[command(subcommand)]
     Ca(CaSubcommand),
-    /// Make this province part of a nation
+    /// Add this machine to a province, or this province to a nation
     #[command(subcommand)]
     Join(JoinSubcommand),
+    /// List and rotate the keys of a province
+    #[command(subcommand)]
+    Keys(KeysSubcommand),
     /// Check that provinces reach each other
     #[command(subcommand)]
     Check(CheckSubcommand),

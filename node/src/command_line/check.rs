@@ -1,9 +1,10 @@
 //! `mpss check nation`: every province probes every other one.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_channels::peer::directory::{PROBE_PATH, Probe, Way};
+use mpss_channels::peer::directory::{LIST_PATH, PROBE_PATH, Probe, Way};
 use mpss_config::Settings;
 use mpss_routing::PeerCall;
 use mpss_routing::http::NodeLink;
@@ -38,13 +39,44 @@ pub(super) fn run(CheckSubcommand::Nation { config }: &CheckSubcommand, printer:
     Ok(())
 }
 
-async fn ask_all(settings: &Settings) -> Result<BTreeMap<String, Option<Ways>>, Failure> {
+/// A link with this province's certificate, and the ways from this node.
+async fn from_here(settings: &Settings) -> Result<(Arc<dyn NodeLink>, Ways), Failure> {
     let link = NodeTls::open(settings).map_err(|error| Failure::usage(crate::demo::told(&error)))?.link();
-    let (here, own, deadline) =
-        (&settings.node.province, [format!("https://{}", settings.listen.peer)], settings.door.request_deadline());
-    let ways = ask(&*link, here, &own, deadline).await;
-    let ways = ways
-        .ok_or_else(|| Failure::check(format!("this node does not answer at {}; it must run, with tls.dir", own[0])))?;
+    let own = [format!("https://{}", settings.listen.peer)];
+    let ways = ask(&*link, &settings.node.province, &own, settings.door.request_deadline()).await;
+    Ok((
+        link,
+        ways.ok_or_else(|| {
+            Failure::check(format!("this node does not answer at {}; it must run, with tls.dir", own[0]))
+        })?,
+    ))
+}
+
+/// Sends a revocation list to the nodes of all other provinces; for each province, which of them have taken it.
+pub(super) fn tell_all(settings: &Settings, list: &str) -> Result<Vec<(String, Vec<bool>)>, Failure> {
+    let call = PeerCall {
+        method: "POST".to_owned(),
+        path: LIST_PATH.to_owned(),
+        headers: Vec::new(),
+        body: list.to_owned().into(),
+    };
+    client_runtime()?.block_on(async {
+        let (link, ways) = from_here(settings).await?;
+        let tell = async |(code, way): (String, Way)| {
+            let mut taken = Vec::new();
+            for (province, url) in way.urls.iter().filter_map(|url| Some((code.parse().ok()?, url))) {
+                let reply = link.ask_province(province, url, &call, settings.door.request_deadline()).await;
+                taken.push(reply.is_ok_and(|reply| reply.status == 200));
+            }
+            (code, taken)
+        };
+        Ok(futures::future::join_all(ways.into_iter().map(tell)).await)
+    })
+}
+
+async fn ask_all(settings: &Settings) -> Result<BTreeMap<String, Option<Ways>>, Failure> {
+    let ((link, ways), here, deadline) =
+        (from_here(settings).await?, &settings.node.province, settings.door.request_deadline());
     let others = ways.iter().map(async |(code, way)| (code.clone(), ask(&*link, code, &way.urls, deadline).await));
     let others = futures::future::join_all(others).await;
     Ok(others.into_iter().chain([(here.clone(), Some(ways))]).collect())

@@ -36,6 +36,12 @@ fn changed<'a>(known: &Fingerprints, own: &'a Fingerprints) -> Option<&'a str> {
 pub(super) fn check(folder: &Path, settings: &Settings) -> Result<(), Failure> {
     let file = folder.join(FILE);
     let known = read(folder).map_err(|error| Failure::start(format!("{}: {error}", file.display())))?;
+    if let Some(setting) = fingerprints::vault_apart(&fingerprints::of(settings), &known) {
+        return Err(Failure::usage(format!(
+            "setting {setting} is missing; the vault in {} is sealed with it",
+            folder.display()
+        )));
+    }
     match changed(&known, &fingerprints::of(settings)) {
         Some(setting) => Err(Failure::usage(format!(
             "setting {setting} is another secret than the one this province has used: passwords, cards and tickets from before \
@@ -83,6 +89,22 @@ mod tests {
 
     fn pepper(version: u32, byte: &str) -> String {
         format!("password.peppers.{version} = \"{}\"\n", byte.repeat(32))
+    }
+
+    #[test]
+    fn a_backup_from_before_a_rotation_needs_the_old_version() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let with = |names: &[&str]| {
+            settings(
+                &names
+                    .iter()
+                    .fold(pepper(1, "5a"), |text, name| format!("{text}vault.{name} = '{}'\n", "11".repeat(32))),
+            )
+        };
+        note(folder.path(), &with(&["key"])).expect("noted");
+        check(folder.path(), &with(&["key", "keys.2"])).expect("both");
+        let wrong = check(folder.path(), &with(&["digest_key", "keys.2"])).expect_err("the new one alone");
+        assert!(wrong.to_string().contains("setting vault.key is missing"), "{wrong}");
     }
 
     #[test]

@@ -10,7 +10,10 @@ mod ca;
 mod check;
 mod clearing;
 mod exit;
+mod group;
 mod init;
+mod join_group;
+mod keys;
 mod known_secrets;
 mod portal_password;
 mod printer;
@@ -26,9 +29,9 @@ mod waiting;
 
 pub use arguments::{
     Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, CaSubcommand, CheckSubcommand,
-    ClearingArguments, ConformanceArguments, CrlSubcommand, DemoArguments, JoinSubcommand, PointArguments,
-    RestoreArguments, RootArguments, SandboxArguments, ServeArguments, SimulateArguments, Simulator, StatusArguments,
-    Subcommand, VerifyArguments,
+    ClearingArguments, ClientArguments, ConformanceArguments, CrlSubcommand, DemoArguments, JoinGroupArguments,
+    JoinSubcommand, KeysSubcommand, PointArguments, RestoreArguments, RootArguments, SandboxArguments, ServeArguments,
+    SimulateArguments, Simulator, StatusArguments, Subcommand, VerifyArguments,
 };
 pub use exit::{Exit, Failure};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
@@ -41,7 +44,11 @@ pub fn run(arguments: Arguments) -> ExitCode {
         Subcommand::Demo(arguments) => crate::demo::run(&arguments, &mut printer),
         Subcommand::Init(arguments) => init::run(&arguments, &mut printer),
         Subcommand::Ca(subcommand) => ca::run(&subcommand, &mut printer),
-        Subcommand::Join(subcommand) => ca::province::join(&subcommand, &mut printer),
+        Subcommand::Join(JoinSubcommand::Nation { answer, root, key, config }) => {
+            ca::province::join(&answer, root.as_deref(), key.as_deref(), &config, &mut printer)
+        }
+        Subcommand::Join(JoinSubcommand::Group(arguments)) => join_group::run(&arguments, &mut printer),
+        Subcommand::Keys(subcommand) => keys::run(&subcommand, &mut printer),
         Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
         Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut printer),

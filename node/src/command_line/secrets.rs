@@ -77,7 +77,11 @@ async fn of_group(
 pub(super) async fn check_at_start(caller: &Caller, settings: &Settings) -> Result<(), Failure> {
     let urls = settings.founders_by_number().into_iter().map(|(node, founder)| (node, founder.public_url.clone()));
     let urls = urls.filter(|(node, _)| *node != settings.node.number).collect();
-    let found = compare(&fingerprints::of(settings), &of_group(caller, settings, urls).await);
+    let (own, group) = (fingerprints::of(settings), of_group(caller, settings, urls).await);
+    if let Some(setting) = group.values().find_map(|theirs| fingerprints::vault_apart(&own, theirs)) {
+        return Err(Failure::usage(format!("setting {setting} is missing; the other nodes seal the vault with it")));
+    }
+    let found = compare(&own, &group);
     match found.iter().find(|difference| difference.is_wrong_here(1)) {
         Some(difference) => Err(Failure::usage(difference.told())),
         None => Ok(()),

@@ -3,8 +3,12 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use mpss_config::Settings;
+use mpss_config::{Callers, Settings};
+use mpss_core::context::Context;
 use mpss_core::seams::real_seams;
+use mpss_core::staff::Staff;
+use mpss_domain::audit::NODE_EVENT;
+use mpss_domain::audit::notes::Note;
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -19,6 +23,8 @@ use crate::telemetry::{LogTarget, NodeMetrics, start_logs};
 
 /// Grace period of a clean shutdown before the process ends all the same.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(15);
+/// Time between two tries to write an audit line, and the time that a stop waits for its own.
+const NOTE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs the node until it is told to stop, or must.
 pub(super) fn run(arguments: &ServeArguments, printer: &mut Printer) -> Result<(), Failure> {
@@ -75,6 +81,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     folders.extend(backup::keep(&shared, &node.context().replica)?);
     let _explains = tokio::spawn(waiting::explain(others.clone(), node.context().replica.clone(), shared.clone()));
     let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, folders);
+    let _notes = tokio::spawn(note_event(node.context().clone(), "start"));
     let bench = match arguments.bench_proposer {
         Some(address) => Some(crate::bench::proposer::listen(address, node.context().clone())?),
         None => None,
@@ -104,11 +111,30 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
         why = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} must not go on: {why}"))),
         signal = stop.wait() => {
             tracing::info!(signal, "stopping");
+            // Without a majority there is no log to write to.
+            let _ = tokio::time::timeout(NOTE_PAUSE, note_event(node.context().clone(), "stop")).await;
             match tokio::time::timeout(SHUTDOWN_MAX, node.shutdown()).await {
                 Ok(()) => Ok(()),
                 Err(_) => Err(Failure::stopped(format!("not stopped cleanly within {SHUTDOWN_MAX:?}"))),
             }
         }
+    }
+}
+
+/// Writes the audit line of a start or a stop, with the program's version, as soon as the province can.
+async fn note_event(context: Context, event: &str) {
+    if context.settings.door.callers == Callers::Loopback {
+        return;
+    }
+    let (act, who) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
+    let about = vec![
+        format!("mpss:{}", env!("CARGO_PKG_VERSION")),
+        format!("callers:{:?}", context.settings.door.callers).to_lowercase(),
+    ];
+    let (note, staff) =
+        (Note { act, who, about, customer: None, reason: String::new(), refused: None }, Staff::new(context));
+    while staff.note_before(note.clone()).await.is_err() {
+        tokio::time::sleep(NOTE_PAUSE).await;
     }
 }
 

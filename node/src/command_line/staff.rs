@@ -10,6 +10,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::arguments::staff::{DoorArguments, GrantArguments, PersonSubcommand, StaffSubcommand, TokenSubcommand};
+use super::group::body_of;
 use super::{Align, Failure, Printer, Table, client_runtime, staff_link};
 use crate::demo::{Caller, told};
 use crate::node::NodeTls;
@@ -48,13 +49,7 @@ impl OperatorDoor {
     }
 
     fn ask(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
-        let answer = self.runtime.block_on(self.caller.request(&self.url, method, path, body))?;
-        let field = answer.body["field"].as_str().map(|field| format!("{field}: ")).unwrap_or_default();
-        if answer.is_done() {
-            Ok(answer.body)
-        } else {
-            Err(Failure::check(format!("{field}{} ({})", answer.text("detail"), answer.code())))
-        }
+        body_of(self.runtime.block_on(self.caller.request(&self.url, method, path, body))?)
     }
 
     /// Prints the secret alone on standard output, for scripts, and what is true now on standard error.

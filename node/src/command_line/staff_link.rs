@@ -16,6 +16,8 @@ use crate::demo::{Caller, place, told};
 struct StaffLink {
     province: ProvinceId,
     ca: String,
+    /// Client certificate and key, from the file in `MPSS_CERTIFICATE`.
+    own: Option<String>,
     /// Each answer to a session renews it, so long work outlasts its 15 minutes.
     token: Mutex<Option<String>>,
     last_failure: Arc<Mutex<String>>,
@@ -40,8 +42,11 @@ pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>)
     let path = std::env::var_os("MPSS_CA")
         .ok_or_else(|| Failure::usage(format!("MPSS_CA must name root.pem or {province}.pem")))?;
     let ca = mpss_tls::folder::read(path.as_ref(), |text| Ok(text.to_owned()))?;
-    drop(mpss_tls::client_of(url, province, &ca)?);
-    let link = StaffLink { province, ca, token: Mutex::new(token), last_failure: Arc::default() };
+    let own = std::env::var_os("MPSS_CERTIFICATE")
+        .map(|path| mpss_tls::folder::read(path.as_ref(), |text| Ok(text.to_owned())))
+        .transpose()?;
+    drop(mpss_tls::client_of(url, province, &ca, own.as_deref())?);
+    let link = StaffLink { province, ca, own, token: Mutex::new(token), last_failure: Arc::default() };
     Caller::over(&place::pepper()[..32], Arc::new(link))
 }
 
@@ -53,7 +58,8 @@ impl NodeLink for StaffLink {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         Box::pin(async move {
-            let (builder, named) = mpss_tls::client_of(url, self.province, &self.ca).map_err(|_| NoReply::NotSent)?;
+            let (builder, named) =
+                mpss_tls::client_of(url, self.province, &self.ca, self.own.as_deref()).map_err(|_| NoReply::NotSent)?;
             let (mut call, last) = (call.clone(), self.last_failure.clone());
             call.headers.extend(
                 self.token.lock().as_ref().map(|token| ("authorization".to_owned(), format!("Bearer {token}"))),

@@ -95,7 +95,9 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
     if arguments.secure {
         map.secure()?;
     }
-    let settings: Vec<_> = SETTINGS.into_iter().chain(arguments.set.iter().map(String::as_str)).collect();
+    let is_set = |own: &&str| arguments.set.iter().any(|line| line.split([' ', '=']).next() == own.split(' ').next());
+    let settings: Vec<_> =
+        SETTINGS.into_iter().filter(|own| !is_set(own)).chain(arguments.set.iter().map(String::as_str)).collect();
     let mut nation = tokio::select! {
         biased;
         nation = start(folder, map, &settings, printer) => nation?,

@@ -31,7 +31,7 @@ pub(crate) struct Place {
     /// Pages for people, when the nation has them.
     #[serde(default)]
     pub(crate) portal: Option<SocketAddr>,
-    /// Where callers are proved: the doors of partners, staff and monitoring.
+    /// The doors of partners, staff and monitoring, with `--secure`.
     #[serde(skip)]
     pub(crate) proved: Option<[SocketAddr; 3]>,
 }
@@ -105,6 +105,8 @@ pub(crate) struct Map {
 }
 
 const MAP_FILE: &str = "nation.json";
+/// With this setting other provinces are called without TLS.
+pub(crate) const CLEAR_BETWEEN_PROVINCES: &str = "tls.provinces = \"optional\"";
 /// The secret that the bank signs with.
 const BANK_DOOR: &str = "bank-door";
 /// Portal name of each province's reviewer.
@@ -361,6 +363,7 @@ impl Map {
         }
         let others: std::collections::BTreeSet<u8> =
             self.places.iter().map(|other| other.province).filter(|code| *code != place.province).collect();
+        let scheme = if more.contains(&CLEAR_BETWEEN_PROVINCES) { "http" } else { "https" };
         for code in others {
             let province = ProvinceId::new(code).expect("checked when the map was opened");
             let list = |scheme: &str, door: fn(&Place) -> SocketAddr| {
@@ -372,7 +375,7 @@ impl Map {
                 list
             };
             line(format!("provinces.{province}.public_urls = [{}]", list("http", |other| other.public)));
-            line(format!("provinces.{province}.peer_urls = [{}]", list("https", |other| other.peer)));
+            line(format!("provinces.{province}.peer_urls = [{}]", list(scheme, |other| other.peer)));
         }
         more.iter().for_each(|more| line((*more).to_owned()));
         text

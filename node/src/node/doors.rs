@@ -87,8 +87,10 @@ impl Doors {
         let (shutdown, shut) = watch::channel(false);
         let (tls, seams) = (listeners.tls, &context.seams);
         let at = |door| tls.with_callers(&context.settings, door);
-        let portal =
-            listeners.portal.zip(services.portal).map(|(listener, router)| (listener, at(Door::Public), router));
+        let portal = listeners
+            .portal
+            .zip(services.portal)
+            .map(|(listener, router)| (listener, tls.with_browsers(&context.settings), router));
         let proved = listeners.proved.into_iter().filter_map(|(door, _, listener)| {
             services
                 .proved

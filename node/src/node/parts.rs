@@ -22,12 +22,12 @@ use mpss_gateways::sp::HttpSpGateway;
 use mpss_gateways::upp::HttpUppNotices;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
 use mpss_routing::HttpPeers;
-use mpss_routing::http::{NodeLink, ProvinceUrls};
+use mpss_routing::http::ProvinceUrls;
 use mpss_runtime::Seams;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::card_cipher::CardCipher;
 
-use super::NodeError;
+use super::{NodeError, NodeTls};
 
 /// The ways that the settings name.
 fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
@@ -37,9 +37,9 @@ fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
         let http = HttpIsmp::new(&rails.ismp_url).map_err(StartupError::no_client)?;
         made.ismp = Some(Arc::new(IsmpRail::new(Arc::new(http))));
     }
-    if let (false, Some(key)) = (settings.recharge.url.is_empty(), settings.vault.key_bytes()) {
+    if let (false, Some(cipher)) = (settings.recharge.url.is_empty(), CardCipher::of(settings)) {
         let http = HttpRecharge::new(&settings.recharge.url).map_err(StartupError::no_client)?;
-        made.recharge = Some(Arc::new(RechargeRail::new(Arc::new(http), CardCipher::new(&key))));
+        made.recharge = Some(Arc::new(RechargeRail::new(Arc::new(http), cipher)));
     }
     if !rails.bank_address.is_empty() {
         let acquirer = Acquirer::of(rails)?;
@@ -86,7 +86,7 @@ fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
 pub(super) fn outside(
     settings: &Settings,
     seams: &Seams,
-    nodes: Arc<dyn NodeLink>,
+    tls: &NodeTls,
 ) -> Result<(Outside, Arc<HttpPeers>), NodeError> {
     let provinces = settings.other_provinces().into_iter().map(|(province, urls)| {
         let public =
@@ -105,10 +105,23 @@ pub(super) fn outside(
     })?;
     let signing = signer.map(|signer| NoticeSigning::new(signer, seams.clone()));
     let sps = Arc::new(HttpSpGateway::new(deadline, signing).map_err(StartupError::no_client)?);
+    let nodes = tls.link();
     let peers = Arc::new(HttpPeers::over(nodes.clone(), Arc::new(TokioClock::new()), provinces.collect()));
     let rails = rails(settings, seams)?;
     let centre = centre_of(settings).map_err(StartupError::no_client)?;
-    Ok((Outside { peers: peers.clone(), nodes, sms, centre, sps, rails, observer: None }, peers))
+    Ok((
+        Outside {
+            peers: peers.clone(),
+            nodes,
+            sms,
+            centre,
+            sps,
+            rails,
+            observer: None,
+            certificates: tls.certificates(),
+        },
+        peers,
+    ))
 }
 
 /// Whoever takes texts and tells what becomes of each, when the settings name somebody: an SMS centre that speaks

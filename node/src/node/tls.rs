@@ -4,22 +4,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_channels::http::Door;
-use mpss_config::{Callers, Settings, TlsMode};
+use mpss_config::{Callers, ClientCertificate, Settings, TlsMode};
+use mpss_core::outside::Certificates;
+use mpss_domain::ProvinceId;
 use mpss_domain::directory::Revoked;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::real::handshake::{Clear, Handshake, HandshakeBounds};
 use mpss_tls::folder::Folder;
-use mpss_tls::{CallersDoor, Credentials, DAY, ProvinceLink, TlsDoor};
+use mpss_tls::{Answer, CallersDoor, ClientKind, Credentials, DAY, ProvinceLink, TlsDoor, TlsError};
 use tokio::sync::Notify;
 
 use super::NodeError;
+use super::signing_link::SigningLink;
 
 /// Time between two looks at `tls.dir`.
 const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
 /// The end of the province's CA is logged daily from so many days before it.
 const WARNING_DAYS: i64 = 180;
+const NO_CLIENTS: (ClientKind, ClientCertificate) = (ClientKind::Channel, ClientCertificate::Off);
 
 /// A node's credentials; by default none, and everything in the clear. Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -71,15 +75,33 @@ impl NodeTls {
         Some(Arc::new(TlsDoor::for_provinces(self.credentials.clone()?, settings.tls.provinces, bounds(settings))))
     }
 
-    /// The handshake of a door for callers; the portals have that of [`Door::Public`].
+    /// The handshake of a door for callers.
     pub(super) fn with_callers(&self, settings: &Settings, door: Door) -> Option<Arc<dyn Handshake>> {
+        Some(Arc::new(self.callers_door(settings, door)?))
+    }
+
+    /// The handshake of the subscribers' portal, whose browsers are never asked for a certificate.
+    pub(super) fn with_browsers(&self, settings: &Settings) -> Option<Arc<dyn Handshake>> {
+        Some(Arc::new(CallersDoor { clients: NO_CLIENTS, ..self.callers_door(settings, Door::Public)? }))
+    }
+
+    fn callers_door(&self, settings: &Settings, door: Door) -> Option<CallersDoor> {
         let is_local = door == Door::Metrics && settings.listen.metrics.ip().is_loopback();
-        Some(Arc::new(CallersDoor {
+        Some(CallersDoor {
             credentials: self.credentials.clone().filter(|_| self.is_for_callers && !is_local)?,
             takes_tls12: matches!(door, Door::Public | Door::Sp),
             takes_clear: door == Door::Public && settings.door.callers == Callers::Trusted,
+            clients: match door {
+                Door::Operator => (ClientKind::Person, settings.operator.client_certificate),
+                Door::Public => (ClientKind::Channel, settings.door.channel_certificate),
+                _ => NO_CLIENTS,
+            },
             bounds: bounds(settings),
-        }))
+        })
+    }
+
+    pub(super) fn certificates(&self) -> Option<Arc<dyn Certificates>> {
+        Some(Arc::new(OwnCertificates(self.credentials.clone()?)))
     }
 
     /// True when the doors for callers speak TLS.
@@ -89,8 +111,9 @@ impl NodeTls {
     }
 
     pub(crate) fn link(&self) -> Arc<dyn NodeLink> {
-        let Some(link) = self.credentials.clone().map(ProvinceLink::new) else { return sockets() };
-        Arc::new(if self.is_for_callers { link.to_own_nodes_too() } else { link })
+        let Some(credentials) = self.credentials.clone() else { return sockets() };
+        let link = ProvinceLink::new(credentials.clone());
+        Arc::new(SigningLink { link: if self.is_for_callers { link.to_own_nodes_too() } else { link }, credentials })
     }
 
     /// The revocation list in force.
@@ -156,6 +179,36 @@ impl NodeTls {
     #[must_use]
     pub const fn is_on(&self) -> bool {
         self.credentials.is_some()
+    }
+}
+
+struct OwnCertificates(Arc<Credentials>);
+
+impl OwnCertificates {
+    fn change(&self, change: impl FnOnce(&Folder, i64) -> Result<Answer, TlsError>) -> Result<(), String> {
+        if self.0.change_files(change).map_err(|error| error.to_string())? {
+            tracing::info!("files from another node are in force below tls.dir");
+        }
+        Ok(())
+    }
+}
+
+impl Certificates for OwnCertificates {
+    fn payment_key_of(&self, province: ProvinceId, header: &str) -> Option<[u8; 32]> {
+        self.0.payment_key_of(province, header)
+    }
+
+    fn in_force(&self) -> String {
+        self.0.certificate().to_pem() + &self.0.answer().map(|answer| answer.to_pem()).unwrap_or_default()
+    }
+
+    fn install(&self, answer: &str, new_key: Option<&str>) -> Result<(), String> {
+        self.change(|folder, now| folder.install(answer, new_key, now))
+    }
+
+    fn import_list(&self, list: &str) -> Result<(), String> {
+        // A refresh drops all pooled connections, which no province may bring about at will.
+        if self.0.offer_list(list) { self.change(|folder, _| folder.import_list(list)) } else { Ok(()) }
     }
 }
 

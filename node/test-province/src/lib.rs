@@ -71,6 +71,7 @@ pub const RIGHT: &str = "739164";
 /// Everything outside is in this process.
 fn outside(peers: &Arc<FakeHome>, smsc: &Arc<FakeSmsc>, sps: &Arc<FakeSps>) -> Outside {
     Outside {
+        certificates: None,
         peers: peers.clone(),
         nodes: mpss_routing::http::sockets(),
         sms: Some(smsc.clone()),

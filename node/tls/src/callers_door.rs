@@ -3,9 +3,10 @@
 use std::io;
 use std::sync::Arc;
 
+use mpss_config::ClientCertificate;
 use mpss_domain::ProvinceId;
 use mpss_runtime::BoxFuture;
-use mpss_runtime::real::handshake::{Clear, Greeted, Handshake, HandshakeBounds, Stream};
+use mpss_runtime::real::handshake::{Certified, Clear, Greeted, Handshake, HandshakeBounds, Stream};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{Acceptor, ClientHello, ResolvesServerCert};
@@ -16,8 +17,9 @@ use tokio_rustls::LazyConfigAcceptor;
 use crate::certificate::domain_of;
 use crate::door::begins_with_tls;
 use crate::link::OneHost;
+use crate::rechecked::Rechecked;
 use crate::verifier::node_of;
-use crate::{Credentials, TlsError};
+use crate::{ClientKind, Credentials, TlsError};
 
 /// The ALPN protocol by which a node asks for mutual TLS. Browsers are never asked for a certificate that way.
 pub(crate) const NODE_PROTOCOL: &[u8] = b"mpss-node";
@@ -30,6 +32,8 @@ pub struct CallersDoor {
     pub takes_tls12: bool,
     /// Takes HTTP in the clear as well, while callers move over.
     pub takes_clear: bool,
+    /// The kind of client certificates that it takes, and its demand for them.
+    pub clients: (ClientKind, ClientCertificate),
     /// Bounds of its handshakes.
     pub bounds: HandshakeBounds,
 }
@@ -43,16 +47,26 @@ impl Handshake for CallersDoor {
             }
             let start = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
             let is_node = start.client_hello().alpn().is_some_and(|mut all| all.any(|one| one == NODE_PROTOCOL));
+            let rechecked = Rechecked::after_handshake(self.credentials.clone());
             let current = self.credentials.current.load_full();
+            let (kind, demand) = self.clients;
+            let asks = usize::from(demand != ClientCertificate::Off);
             let config = match (is_node, self.takes_tls12) {
                 (true, _) => &current.for_replicas,
-                (false, true) => &current.for_callers,
-                (false, false) => &current.for_staff,
+                (false, true) => &current.for_callers[asks],
+                (false, false) => &current.for_staff[asks],
             };
             let stream = start.into_stream(config.clone()).await?;
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-            let node = certificate.map(node_of).transpose().map_err(io::Error::other)?;
-            Ok((Box::new(stream) as Box<dyn Stream>, node))
+            let holder = match certificate {
+                Some(certificate) if is_node => Some(Certified::Node(node_of(certificate).map_err(io::Error::other)?)),
+                Some(certificate) => kind.named_by(current.key.province, certificate).map(Certified::Client),
+                None => None,
+            };
+            if holder.is_none() && demand == ClientCertificate::Required {
+                return Err(io::ErrorKind::PermissionDenied.into());
+            }
+            Ok((if holder.is_some() { rechecked(stream.into()) } else { Box::new(stream) }, holder))
         })
     }
 
@@ -99,15 +113,26 @@ impl ResolvesServerCert for ByName {
     }
 }
 
-/// A client for the node of `province` at `url`, which trusts the certificates in `ca`; and the URL to ask it by.
+/// A client for the node of `province` at `url`, which trusts the certificates in `ca` and shows `own` (certificate and key);
+/// and the URL to ask it by.
 ///
 /// # Errors
 /// A URL that is not `https://host:port`; a `ca` without certificates.
-pub fn client_of(url: &str, province: ProvinceId, ca: &str) -> Result<(reqwest::ClientBuilder, String), TlsError> {
+pub fn client_of(
+    url: &str,
+    province: ProvinceId,
+    ca: &str,
+    own: Option<&str>,
+) -> Result<(reqwest::ClientBuilder, String), TlsError> {
     let address = url.trim_end_matches('/').strip_prefix("https://").and_then(|rest| rest.rsplit_once(':'));
     let (host, port) = address.ok_or_else(|| TlsError::new(format!("{url} is not https://host:port")))?;
     let anchors = crate::Certificate::all_in(ca)?;
     let anchors: Result<Vec<_>, _> = anchors.iter().map(|anchor| reqwest::Certificate::from_der(&anchor.der)).collect();
-    let builder = reqwest::Client::builder().no_proxy().tls_certs_only(anchors.map_err(TlsError::new)?);
+    let mut builder = reqwest::Client::builder().no_proxy().tls_certs_only(anchors.map_err(TlsError::new)?);
+    if let Some(own) = own {
+        builder = builder.identity(
+            reqwest::Identity::from_pem(own.as_bytes()).map_err(|_| TlsError::new("no certificate with its key"))?,
+        );
+    }
     Ok((builder.dns_resolver(OneHost(host.to_owned())), format!("https://{}:{port}", domain_of(province))))
 }

@@ -13,7 +13,7 @@ use x509_parser::prelude::{X509Certificate, X509Name};
 use crate::{DAY, TlsError};
 
 /// Certificates begin this long before they are issued: the clock of the issuer or of the reader may be wrong.
-const BACKDATED: i64 = 2 * DAY;
+pub(crate) const BACKDATED: i64 = 2 * DAY;
 
 /// A certificate that could be read; nothing in it is verified by that.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,11 +1,14 @@
 //! A node's certificate and its trust in others, exchanged while it runs.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use mpss_domain::ProvinceId;
 use mpss_runtime::{Clock, NodeName};
+use parking_lot::Mutex;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
@@ -19,7 +22,7 @@ use crate::callers_door::{ByName, ServerCertificate, certified};
 use crate::certificate::domain_of;
 use crate::folder::Folder;
 use crate::verifier::NodeVerifier;
-use crate::{Answer, Certificate, DAY, ProvinceKey, RevocationList, TlsError};
+use crate::{Answer, Certificate, DAY, PaymentKey, ProvinceKey, RevocationList, TlsError};
 
 /// Age at which a node renews its certificate, in seconds; ten days are left then.
 const RENEWED_AFTER: i64 = 20 * DAY;
@@ -29,6 +32,8 @@ pub struct Credentials {
     pub(crate) name: NodeName,
     pub(crate) clock: Arc<dyn Clock>,
     folder: Folder,
+    /// Held while files are read or written, so that nobody sees a new key beside the old answer.
+    exchanging: Mutex<()>,
     server: ServerCertificate,
     /// A list that came with the directory.
     offered: ArcSwapOption<RevocationList>,
@@ -41,15 +46,21 @@ pub struct Credentials {
 
 /// One certificate of the node, with the trust that goes with it.
 pub(crate) struct Generation {
-    key: Arc<ProvinceKey>,
+    pub(crate) key: Arc<ProvinceKey>,
+    pub(crate) payment_key: Option<Arc<PaymentKey>>,
+    /// Payment keys of others that were verified under this trust, by their certificates.
+    pub(crate) signers: Mutex<BTreeMap<String, (ProvinceId, [u8; 32])>>,
     answer: Option<Answer>,
     issued: i64,
     certificate: Certificate,
     chains: Arc<dyn ClientCertVerifier>,
+    /// For people and channels.
+    clients: Arc<dyn ClientCertVerifier>,
     pub(crate) for_replicas: Arc<ServerConfig>,
     pub(crate) for_provinces: Arc<ServerConfig>,
-    pub(crate) for_callers: Arc<ServerConfig>,
-    pub(crate) for_staff: Arc<ServerConfig>,
+    /// Without and with the request for a client certificate.
+    pub(crate) for_callers: [Arc<ServerConfig>; 2],
+    pub(crate) for_staff: [Arc<ServerConfig>; 2],
     pub(crate) client: Arc<ClientConfig>,
 }
 
@@ -63,11 +74,13 @@ impl Credentials {
         let answer = folder.read_answer(&key)?;
         let name = NodeName { province: key.province.code(), number };
         let server = ServerCertificate::new(folder.read_server()?.into());
-        let current = ArcSwap::from_pointee(Generation::new(name, Arc::new(key), answer, &clock, &server)?);
+        let current =
+            ArcSwap::from_pointee(Generation::new(name, Arc::new(key), answer, folder.read_former(), &clock, &server)?);
         Ok(Arc::new(Self {
             name,
             clock,
             folder,
+            exchanging: Mutex::default(),
             server,
             current,
             offered: ArcSwapOption::empty(),
@@ -82,6 +95,7 @@ impl Credentials {
     /// # Errors
     /// Names a file that cannot be used. The former files stay in force then, and the certificate is renewed by them.
     pub fn refresh(&self, renew: bool) -> Result<bool, TlsError> {
+        let _alone = self.exchanging.lock();
         let old = self.current.load_full();
         // A negative age: the clock was ahead, and has been set right.
         let is_due = renew || !(0..RENEWED_AFTER).contains(&(seconds(&*self.clock) - old.issued));
@@ -91,7 +105,14 @@ impl Credentials {
             }
             let renews = is_due || answer != old.answer || key.fingerprint() != old.key.fingerprint();
             if renews {
-                self.current.store(Arc::new(Generation::new(self.name, key, answer, &self.clock, &self.server)?));
+                self.current.store(Arc::new(Generation::new(
+                    self.name,
+                    key,
+                    answer,
+                    self.folder.read_former(),
+                    &self.clock,
+                    &self.server,
+                )?));
             }
             Ok(renews)
         };
@@ -101,6 +122,17 @@ impl Credentials {
         self.refreshed.notify_waiters();
         self.server.store(self.folder.read_server()?);
         renewed
+    }
+
+    /// Changes the files at the time of now, and puts them in force.
+    ///
+    /// # Errors
+    /// Those of `change` and of [`Self::refresh`].
+    pub fn change_files<T>(&self, change: impl FnOnce(&Folder, i64) -> Result<T, TlsError>) -> Result<bool, TlsError> {
+        let alone = self.exchanging.lock();
+        change(&self.folder, seconds(&*self.clock))?;
+        drop(alone);
+        self.refresh(false)
     }
 
     fn read(&self, old: &Generation) -> Result<(Arc<ProvinceKey>, Option<Answer>), TlsError> {
@@ -140,7 +172,10 @@ impl Credentials {
     /// Verifies the chain of a standing connection by the trust and the time of now.
     pub(crate) fn verify(&self, chain: &[CertificateDer<'_>]) -> Result<(), rustls::Error> {
         let (certificate, intermediates) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
-        self.current.load().chains.verify_client_cert(certificate, intermediates, unix_time(&*self.clock)).map(drop)
+        let (current, now) = (self.current.load(), unix_time(&*self.clock));
+        let by =
+            |verifier: &dyn ClientCertVerifier| verifier.verify_client_cert(certificate, intermediates, now).map(drop);
+        by(&*current.chains).or_else(|error| by(&*current.clients).map_err(|_| error))
     }
 }
 
@@ -155,6 +190,7 @@ impl Generation {
         name: NodeName,
         key: Arc<ProvinceKey>,
         answer: Option<Answer>,
+        former: Option<Certificate>,
         clock: &Arc<dyn Clock>,
         operators: &ServerCertificate,
     ) -> Result<Self, TlsError> {
@@ -162,7 +198,11 @@ impl Generation {
         let (certificate, secret) = key.issue_to(name, issued)?;
         let (mut chain, mut anchors, mut lists) = (vec![certificate.der.clone()], RootCertStore::empty(), Vec::new());
         anchors.add(key.anchor(issued)?.der).map_err(TlsError::new)?;
+        let mut own_anchors = anchors.clone();
         if let Some(answer) = &answer {
+            if let Some(former) = former.filter(|ca| !answer.revoked.names(ca) && ca.not_after > issued) {
+                own_anchors.add(former.der).map_err(TlsError::new)?;
+            }
             chain.push(answer.ca.der.clone());
             anchors.add(answer.root.der.clone()).map_err(TlsError::new)?;
             lists.push(answer.revoked.der.clone());
@@ -193,12 +233,17 @@ impl Generation {
         let for_provinces = server(None).map_err(TlsError::new)?;
         let node = certified(chain.clone(), secret.clone_key())?;
         let by_name = Arc::new(ByName { domain: domain_of(key.province), node, server: operators.clone() });
+        let clients = WebPkiClientVerifier::builder_with_provider(Arc::new(own_anchors), provider.clone())
+            .allow_unauthenticated();
+        let clients = clients.build().map_err(TlsError::new)?;
         let open = |versions: &[_]| -> Result<_, TlsError> {
-            let config =
-                ServerConfig::builder_with_details(provider.clone(), time.clone()).with_protocol_versions(versions);
-            let mut config = config.map_err(TlsError::new)?.with_no_client_auth().with_cert_resolver(by_name.clone());
-            config.ignore_client_order = true;
-            Ok(Arc::new(config))
+            let config = ServerConfig::builder_with_details(provider.clone(), time.clone());
+            let config = config.with_protocol_versions(versions).map_err(TlsError::new)?;
+            Ok([WebPkiClientVerifier::no_client_auth(), clients.clone()].map(|verifier| {
+                let mut config = config.clone().with_client_cert_verifier(verifier).with_cert_resolver(by_name.clone());
+                config.ignore_client_order = true;
+                Arc::new(config)
+            }))
         };
         let (for_callers, for_staff) = (open(&[&TLS13, &TLS12])?, open(&[&TLS13])?);
         let mut client = ClientConfig::builder_with_details(provider, time)
@@ -207,11 +252,17 @@ impl Generation {
             .map_err(TlsError::new)?;
         client.resumption = Resumption::disabled();
         Ok(Self {
+            payment_key: answer
+                .as_ref()
+                .map(|answer| PaymentKey::new(&key, answer, issued).map(Arc::new))
+                .transpose()?,
+            signers: Mutex::default(),
             key,
             answer,
             issued,
             certificate,
             chains,
+            clients,
             for_replicas,
             for_provinces,
             for_callers,

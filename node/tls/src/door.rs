@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use mpss_config::TlsMode;
-use mpss_runtime::real::handshake::{Clear, Greeted, Handshake, HandshakeBounds, Stream};
+use mpss_runtime::real::handshake::{Certified, Clear, Greeted, Handshake, HandshakeBounds, Stream};
 use mpss_runtime::{BoxFuture, NodeName};
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
@@ -68,7 +68,7 @@ impl Handshake for TlsDoor {
                 acceptor.accept(socket).await.inspect_err(|error| self.refusals.note(self.label(), &address, error))?;
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             let node = node_of(certificate.ok_or(io::ErrorKind::PermissionDenied)?).map_err(io::Error::other)?;
-            Ok((rechecked(stream.into()), Some(node)))
+            Ok((rechecked(stream.into()), Some(Certified::Node(node))))
         })
     }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use mpss_domain::ProvinceId;
 use zeroize::Zeroizing;
 
-use crate::{Answer, ProvinceKey, TlsError};
+use crate::{Answer, Certificate, ProvinceKey, RevocationList, TlsError};
 
 /// The folder of one province.
 #[derive(Debug, Clone)]
@@ -49,7 +49,66 @@ impl Folder {
     /// # Errors
     /// See [`Answer::from_pem`].
     pub fn read_answer(&self, key: &ProvinceKey) -> Result<Option<Answer>, TlsError> {
-        self.answer.exists().then(|| read(&self.answer, |text| Answer::from_pem(text, key))).transpose()
+        let answer_in = |path| read(path, |text| Answer::from_pem(text, key));
+        // After a crash in the middle of `install` the answer to a new key is in the key's file alone.
+        self.answer
+            .exists()
+            .then(|| answer_in(&self.answer).or_else(|error| answer_in(&self.key).map_err(|_| error)))
+            .transpose()
+    }
+
+    /// The CA before the present one, whose people and channels are let in until it is revoked.
+    pub(crate) fn read_former(&self) -> Option<Certificate> {
+        read(&self.key.with_extension("former"), Certificate::all_in).ok()?.pop()
+    }
+
+    /// Writes the root's `answer`, and the `new_key` that it is for; both in PEM. A newer revocation list is kept.
+    ///
+    /// # Errors
+    /// An answer of another root or for another key, or whose CA is revoked or has ended; those of the file system.
+    pub fn install(&self, answer: &str, new_key: Option<&str>, now: i64) -> Result<Answer, TlsError> {
+        let key = new_key.map_or_else(|| self.read_key(), |text| ProvinceKey::from_pem(self.province, text))?;
+        let mut answer = Answer::from_pem(answer, &key)?;
+        let mut former = None;
+        // Read without its key, so that an exchange of keys that was interrupted can be asked for again.
+        if self.answer.exists() {
+            let known = read(&self.answer, Certificate::all_in)?;
+            if known.last().is_none_or(|root| root.fingerprint != answer.root.fingerprint) {
+                return Err(TlsError::new(format!("its root is another than that of {}", self.answer.display())));
+            }
+            answer.keep_newer(&read(&self.answer, |text| RevocationList::from_pem(text, &answer.root))?);
+            former = known.into_iter().next().filter(|ca| ca.fingerprint != answer.ca.fingerprint);
+        }
+        if answer.revoked.names(&answer.ca) {
+            return Err(TlsError::new("its CA is revoked"));
+        }
+        if answer.ca.not_after < now {
+            return Err(TlsError::new("its CA has ended"));
+        }
+        if new_key.is_none() {
+            return write(&self.answer, &answer.to_pem()).map(|()| answer);
+        }
+        former.map_or(Ok(()), |ca| write(&self.key.with_extension("former"), &ca.to_pem()))?;
+        write(&self.key.with_extension("request"), &key.request()?)?;
+        write(&self.key.with_extension("pem"), &key.anchor(now)?.to_pem())?;
+        write(&self.key, &Zeroizing::new(format!("{}{}", *key.to_pem(), answer.to_pem())))?;
+        write(&self.answer, &answer.to_pem())?;
+        write(&self.key, &key.to_pem()).map(|()| answer)
+    }
+
+    /// Writes a revocation list into the answer, if it is newer.
+    ///
+    /// # Errors
+    /// No nation yet; a list that its root has not signed; those of the file system.
+    pub fn import_list(&self, list: &str) -> Result<Answer, TlsError> {
+        let no_root = || TlsError::new(format!("province {} has no root yet: first mpss join nation", self.province));
+        let mut answer = self.read_answer(&self.read_key()?)?.ok_or_else(no_root)?;
+        let list = RevocationList::from_pem(list, &answer.root)?;
+        if list.number > answer.revoked.number {
+            answer.revoked = list;
+            write(&self.answer, &answer.to_pem())?;
+        }
+        Ok(answer)
     }
 }
 

@@ -15,6 +15,7 @@ mod credentials;
 mod door;
 pub mod folder;
 mod link;
+mod payment_key;
 mod province_key;
 mod rechecked;
 mod refusal;
@@ -27,8 +28,10 @@ pub use certificate::Certificate;
 pub use credentials::Credentials;
 pub use door::TlsDoor;
 pub use link::ProvinceLink;
+pub use payment_key::PaymentKey;
 pub use province_key::{ProvinceKey, Request};
 pub use root::{CA_DAYS, Root};
+pub use verifier::ClientKind;
 
 /// Seconds of a day.
 pub const DAY: i64 = 86_400;

@@ -6,11 +6,11 @@ use rcgen::{
     CertificateParams, CertificateSigningRequestParams, DistinguishedName, DnType, DnValue, ExtendedKeyUsagePurpose,
     GeneralSubtree, Issuer, KeyPair, KeyUsagePurpose, NameConstraints, PublicKey, PublicKeyData,
 };
-use rustls::pki_types::PrivateKeyDer;
+use rustls::pki_types::{DnsName, PrivateKeyDer};
 use zeroize::Zeroizing;
 
 use crate::certificate::{self, domain_of, fingerprint, province_of};
-use crate::{CA_DAYS, Certificate, TlsError};
+use crate::{CA_DAYS, Certificate, ClientKind, TlsError};
 
 /// Validity of a node's certificate, in days.
 const NODE_DAYS: u16 = 30;
@@ -74,15 +74,47 @@ impl ProvinceKey {
 
     /// A certificate for a node, with a new key.
     pub(crate) fn issue_to(&self, node: NodeName, now: i64) -> Result<(Certificate, PrivateKeyDer<'static>), TlsError> {
-        let mut params = certificate::params(&node.to_string(), now, NODE_DAYS)?;
-        let names = CertificateParams::new([node.to_string(), domain_of(self.province)]).map_err(TlsError::new)?;
-        params.subject_alt_names = names.subject_alt_names;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         let key = KeyPair::generate().map_err(TlsError::new)?;
+        let uses = [ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+        let certificate = self.issue(&[node.to_string(), domain_of(self.province)], &uses, &key, (now, NODE_DAYS))?;
+        Ok((certificate, PrivateKeyDer::Pkcs8(key.serialize_der().into())))
+    }
+
+    /// The certificate of a person or a channel, in PEM: for the key of `request` (PKCS #10), as a smart card makes it, or
+    /// else followed by a new key.
+    ///
+    /// # Errors
+    /// A name that is no DNS label; a damaged request.
+    pub fn issue_to_client(
+        &self,
+        kind: ClientKind,
+        name: &str,
+        request: Option<&str>,
+        (now, days): (i64, u16),
+    ) -> Result<Zeroizing<String>, TlsError> {
+        let (names, uses) = ([format!("{name}{}", kind.suffix(self.province))], [ExtendedKeyUsagePurpose::ClientAuth]);
+        DnsName::try_from(names[0].as_str()).map_err(|_| TlsError::new(format!("{} is no DNS name", names[0])))?;
+        if let Some(request) = request {
+            let key = CertificateSigningRequestParams::from_pem(request).map_err(TlsError::new)?.public_key;
+            return Ok(self.issue(&names, &uses, &key, (now, days))?.to_pem().into());
+        }
+        let key = KeyPair::generate().map_err(TlsError::new)?;
+        Ok((self.issue(&names, &uses, &key, (now, days))?.to_pem() + &key.serialize_pem()).into())
+    }
+
+    pub(crate) fn issue(
+        &self,
+        names: &[String],
+        uses: &[ExtendedKeyUsagePurpose],
+        key: &impl PublicKeyData,
+        (now, days): (i64, u16),
+    ) -> Result<Certificate, TlsError> {
+        let mut params = certificate::params(&names[0], now, days)?;
+        params.subject_alt_names = CertificateParams::new(names).map_err(TlsError::new)?.subject_alt_names;
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        params.extended_key_usages = uses.to_vec();
         let issuer = Issuer::new(ca_params(self.province, &self.key, now, CA_DAYS)?, &self.key);
-        let signed = params.signed_by(&key, &issuer).map_err(TlsError::new)?;
-        Ok((Certificate::from_der(signed.der())?, PrivateKeyDer::Pkcs8(key.serialize_der().into())))
+        Certificate::from_der(params.signed_by(key, &issuer).map_err(TlsError::new)?.der())
     }
 }
 

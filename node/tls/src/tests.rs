@@ -249,7 +249,8 @@ async fn peer_door(node: Arc<Credentials>) -> String {
     let mut greeter = Greeter::new(listener, Arc::new(TlsDoor::for_provinces(node, Required, BOUNDS)));
     tokio::spawn(async move {
         while let Ok((stream, from)) = greeter.accept().await {
-            let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: 19\r\n\r\n{}", from.unwrap());
+            let Some(mpss_runtime::real::handshake::Certified::Node(from)) = from else { panic!("no node") };
+            let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: 19\r\n\r\n{from}");
             let mut lines = BufReader::new(stream).lines();
             tokio::spawn(async move {
                 while let Ok(Some(line)) = lines.next_line().await {
@@ -305,4 +306,14 @@ fn an_answer_that_was_put_together_is_refused() {
         let error = Answer::from_pem(&wrong.to_pem(), &folder.read_key().unwrap()).unwrap_err().to_string();
         assert!(error.starts_with(why), "{error}");
     }
+}
+
+#[test]
+fn a_node_starts_after_an_exchange_of_keys_that_broke_off() {
+    let nation = Nation::new();
+    let (folder, next) = (nation.province(44), nation.province(44));
+    let [key, answer] = [&next.key, &next.answer].map(|path| std::fs::read_to_string(path).unwrap());
+    std::fs::create_dir(folder.answer.with_added_extension("unfinished")).unwrap();
+    assert!(folder.install(&answer, Some(&key), START).is_err());
+    assert_eq!(nation.node(&folder, 1).answer().unwrap().to_pem(), answer);
 }

@@ -2,12 +2,15 @@
 
 use std::sync::Arc;
 
+use mpss_domain::ProvinceId;
 use mpss_runtime::NodeName;
+use mpss_runtime::real::handshake::Client;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
+use crate::certificate::{BACKDATED, domain_of};
 use crate::refusal::WrongName;
 
 /// The node that a certificate names. Only DNS names count, because a province's CA is constrained in no others.
@@ -17,6 +20,30 @@ pub(crate) fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeName, Wron
     match (nodes.next(), nodes.next()) {
         (Some(node), None) => Ok(node),
         _ => Err(WrongName::NotANode),
+    }
+}
+
+/// The kinds of callers that a province's CA certifies beside nodes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ClientKind {
+    /// `mei.person.44.mpss.internal`
+    Person,
+    /// `app.channel.44.mpss.internal`
+    Channel,
+}
+
+impl ClientKind {
+    pub(crate) fn suffix(self, province: ProvinceId) -> String {
+        format!(".{}.{}", if self == Self::Person { "person" } else { "channel" }, domain_of(province))
+    }
+
+    /// The caller of this kind and province that a verified certificate names.
+    pub(crate) fn named_by(self, province: ProvinceId, certificate: &CertificateDer<'_>) -> Option<Client> {
+        let read = webpki::EndEntityCert::try_from(certificate).ok()?;
+        let name = read.valid_dns_names().find_map(|name| name.strip_suffix(&self.suffix(province)))?.into();
+        let issued =
+            x509_parser::parse_x509_certificate(certificate).ok()?.1.validity().not_before.timestamp() + BACKDATED;
+        Some(Client { name, issued_ms: u64::try_from(issued).ok()? * 1_000 + 999 })
     }
 }
 

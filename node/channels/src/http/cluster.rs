@@ -49,6 +49,8 @@ pub(crate) struct ClusterBody {
     name_zh: &'static str,
     /// The replica that tells this; only the leader knows how far the others are.
     told_by: u64,
+    /// A number for a new replica, never used before.
+    unused_number: u64,
     /// Number of the leader; null while there is none.
     leader: Option<u64>,
     /// Raft term.
@@ -155,6 +157,7 @@ impl ClusterBody {
             name: province.name_en(),
             name_zh: province.name_zh(),
             told_by: status.node,
+            unused_number: api.context.replica.unused_number(),
             leader: status.leader,
             term: status.term,
             state_version: versions.in_force.0,
@@ -301,9 +304,7 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
     let permit = ask.permit(change)?;
     if call.caller.rights().is_some() {
         permit_group_change(&api, &call, permit).await?;
-    }
-    // A group must be able to change before it has an audit log.
-    else if api.context.replica.read(|state| state.version() >= mpss_domain::StateVersion::STAFF) {
+    } else {
         let act = if permit.of_members { Act::GroupChange } else { Act::LeaderTransfer };
         api.note_request(&call, act, permit.change, None).await?;
     }

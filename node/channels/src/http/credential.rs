@@ -2,6 +2,7 @@
 //! the request has been read, before its handler runs.
 
 use axum::Extension;
+use mpss_config::VersionedKey;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_secrets::shared_key_signature::verify;
 
@@ -37,7 +38,22 @@ impl ApiParts {
     pub(super) async fn authenticate(&self, call: &ApiRequest, credential: Credential) -> Result<Caller, Problem> {
         let settings = &self.context.settings;
         let shared = |who: Who, key: Option<&[u8]>, unknown: &'static str| {
-            self.is_signed(call, key, unknown).map(|()| Caller::new(who, Proof::SharedKey))
+            let signed = self.is_signed(call, key, unknown).or_else(|problem| {
+                let name = match who {
+                    Who::Bank => VersionedKey::Bank,
+                    Who::Upp => VersionedKey::Upp,
+                    Who::SmsCentre => VersionedKey::Sms,
+                    _ => return Err(problem),
+                };
+                settings
+                    .other_keys(name)
+                    .iter()
+                    .find(|key| self.is_signed(call, Some(key), "").is_ok())
+                    .ok_or(problem)?;
+                metrics::counter!("mpss_other_key_requests_total", "key" => name.name()).increment(1);
+                Ok(())
+            });
+            signed.map(|()| Caller::new(who, Proof::SharedKey))
         };
         match credential {
             Credential::Sp => Ok(Caller::new(Who::Sp(Box::pin(self.signed_by(call)).await?), Proof::Signature)),

@@ -204,7 +204,10 @@ impl ApiParts {
         if now.saturating_sub(asked.of.started_at) > self.context.settings.ivr.call_lifetime_ms {
             return Err(Problem::field(EdgeCode::CallExpired, "started_at", "the call has gone on for too long"));
         }
-        let standing = asked.standing(key)?;
+        let standing = asked.standing(key).or_else(|problem| {
+            let others = self.context.settings.other_keys(mpss_config::VersionedKey::Ivr);
+            others.iter().find_map(|key| asked.standing(key).ok()).ok_or(problem)
+        })?;
         Ok(self.calls.step(&asked.of, standing, asked.digits).await?)
     }
 

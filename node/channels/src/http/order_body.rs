@@ -18,6 +18,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::shipping::ShipmentPart;
+use super::staff::acts::ApprovalPart;
 use crate::intake::field::Shown;
 
 /// An order, taken out of the state to be shown.
@@ -32,6 +33,7 @@ pub(crate) struct OrderFound {
     bill: Option<Bill>,
     draw: Option<Draw>,
     shipment: Option<Shipment>,
+    approvals: Vec<ApprovalPart>,
 }
 
 impl OrderFound {
@@ -55,6 +57,7 @@ impl OrderFound {
             bill: state.bill_of(id),
             draw: state.draw_of(id),
             shipment: state.shipment_of(id).cloned(),
+            approvals: state.approvals_of(id).map(ApprovalPart::of).collect(),
         })
     }
 
@@ -75,6 +78,7 @@ impl OrderFound {
         OrderBody {
             calls: self.calls.iter().map(CallPart::of).collect(),
             shipment: self.shipment.as_ref().map(ShipmentPart::of),
+            approvals: self.approvals.clone(),
             ..self.body(order.as_of(u64::MAX), index, clock)
         }
     }
@@ -140,6 +144,7 @@ impl OrderFound {
             resolves_by,
             calls: Vec::new(),
             shipment: None,
+            approvals: Vec::new(),
             timeline: Timeline(then.timeline),
             log_index,
         }
@@ -223,6 +228,9 @@ pub(crate) struct OrderBody<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = ShipmentPart, required = false)]
     shipment: Option<ShipmentPart>,
+    /// Changes that staff have made in pairs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    approvals: Vec<ApprovalPart>,
     /// Everything that happened, oldest first.
     #[schema(value_type = Vec<TimelinePart>)]
     timeline: Timeline<'a>,

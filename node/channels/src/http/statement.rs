@@ -230,6 +230,7 @@ fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
         | JournalBody::CallSettles { .. }
         | JournalBody::PaidOutBy { .. }
         | JournalBody::Ordered { .. }
+        | JournalBody::DebitSigned(_)
         | JournalBody::Audited { .. }
         | JournalBody::Checkpointed { .. } => false,
     }

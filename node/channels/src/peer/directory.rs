@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::extract::State;
 use axum::response::IntoResponse;
+use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::directory::{Announcement, DirectoryChange};
-use mpss_domain::{Command, ProvinceId, Verb};
+use mpss_domain::{ProvinceId, Verb};
 use mpss_runtime::NodeName;
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +19,8 @@ use crate::intake::{EdgeCode, Problem};
 pub const PATH: &str = "/peer/v1/directory";
 /// The route of probes.
 pub const PROBE_PATH: &str = "/peer/v1/probe";
+/// The route of revocation lists.
+pub const LIST_PATH: &str = "/peer/v1/revocations";
 
 type Certificate = Option<axum::Extension<NodeName>>;
 
@@ -40,12 +43,20 @@ pub(super) async fn announce(
     let known =
         context.replica.read_linearizable(|state| state.directory().clone()).await.map_err(RequestError::from)?;
     let Some(new) = known.changed(&change) else { return Ok(Json(known).into_response()) };
-    context
-        .replica
-        .propose(Command::internal(Verb::ChangeDirectory(Box::new(change))))
-        .await
-        .map_err(RequestError::from)?;
+    context.propose(&CallerRequest::without_id(message.caller), Verb::ChangeDirectory(Box::new(change))).await?;
     Ok(Json(new).into_response())
+}
+
+/// Takes the root's list, in PEM, from any province: it proves itself, and can only be a newer one.
+pub(super) async fn import_list(
+    State(PeerDoor { context, .. }): State<PeerDoor>,
+    node: Certificate,
+    message: Message,
+) -> Answer {
+    let (_, own) = (proved(node)?, context.certificates.clone().ok_or(EdgeCode::UnknownRoute)?);
+    let imported =
+        context.on_thread("revocations", move || own.import_list(&String::from_utf8_lossy(&message.body))).await?;
+    imported.map(IntoResponse::into_response).map_err(|why| Problem::detailed(EdgeCode::InvalidValue, why))
 }
 
 /// A probe.

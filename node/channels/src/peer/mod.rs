@@ -52,9 +52,11 @@ use mpss_runtime::NodeName;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
 use mpss_secrets::seal::{Binding, NotOpened};
+use mpss_secrets::sp_digest::as_named_by;
 use serde::Deserialize;
 
 use crate::guard::{Guard, GuardParts};
+use crate::http::Rates;
 use crate::in_flight::InFlight;
 use crate::intake::{EdgeCode, Problem, field, json, text};
 use crate::pacer::Pacer;
@@ -63,6 +65,7 @@ use crate::whole_body::{BodyBounds, whole_body};
 
 pub mod directory;
 pub mod forwarded;
+mod signature;
 mod witness;
 
 const PAYMENTS: &str = "/peer/v1/payments";
@@ -81,6 +84,8 @@ struct PeerDoor {
     context: Context,
     home: Home,
     body_deadline: Duration,
+    /// The rate of each province, where callers are proved.
+    rates: Option<Arc<Rates>>,
 }
 
 type Answer = Result<Response, Problem>;
@@ -100,6 +105,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (CODES, Method::POST),
         (SEAL_KEY, Method::GET),
         (checkpoints::PATH, Method::POST),
+        (directory::LIST_PATH, Method::POST),
         (directory::PATH, Method::POST),
         (directory::PROBE_PATH, Method::POST),
     ];
@@ -113,6 +119,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         metrics: RouteMetrics::new(routes),
         deadline_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
     }));
+    let rates = (door.callers == mpss_config::Callers::Proved)
+        .then(|| Arc::new(Rates::new(door.province_requests_per_second, &*context.seams.random)));
     let router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(fate))
@@ -124,12 +132,13 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(CODES, post(whose))
         .route(SEAL_KEY, get(seal_key))
         .route(checkpoints::PATH, post(witness::cosign))
+        .route(directory::LIST_PATH, post(directory::import_list))
         .route(directory::PATH, post(directory::announce))
         .route(directory::PROBE_PATH, post(directory::probe))
         .fallback(|| async { Problem::edge(EdgeCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::edge(EdgeCode::MethodNotAllowed) })
         .layer(guard)
-        .with_state(PeerDoor { context, home, body_deadline });
+        .with_state(PeerDoor { context, home, body_deadline, rates });
     (router, in_flight)
 }
 
@@ -138,6 +147,8 @@ struct Message {
     body: Bytes,
     id: String,
     caller: Caller,
+    /// Verified, with the certificates of its key.
+    signature: Option<(mpss_domain::audit::PeerSignature, String)>,
 }
 
 impl FromRequest<PeerDoor> for Message {
@@ -159,7 +170,14 @@ impl FromRequest<PeerDoor> for Message {
             None => Caller::new(Who::Province(None), Proof::Nothing),
         };
         caller.record();
-        Ok(Self { body, id, caller })
+        let mut signature = None;
+        if let Some(province) = caller.province() {
+            if let Some(rates) = &door.rates {
+                rates.admit(!u64::from(province.code()), door.context.seams.clock.monotonic())?;
+            }
+            signature = signature::verified(&door.context, province, &parts, &body)?;
+        }
+        Ok(Self { body, id, caller, signature })
     }
 }
 
@@ -190,8 +208,8 @@ impl Message {
     }
 
     fn speaks_for(&self, name: &'static str, claimed: Option<ProvinceId>) -> Result<(), Problem> {
-        match self.caller.who {
-            Who::Province(Some(proved)) if claimed != Some(proved) => {
+        match self.caller.province() {
+            Some(proved) if claimed != Some(proved) => {
                 metrics::counter!("mpss_tls_refused_total", "door" => "peer", "reason" => "not_your_province")
                     .increment(1);
                 Err(Problem::field(
@@ -223,7 +241,7 @@ fn positive_fen(name: &'static str, fen: i64) -> Result<Money, Problem> {
 }
 
 /// Debits for an order taken elsewhere.
-async fn pay(State(door): State<PeerDoor>, message: Message) -> Answer {
+async fn pay(State(door): State<PeerDoor>, mut message: Message) -> Answer {
     let ask: PaymentMessage = message.read()?;
     let serving: ProvinceId = message.serving(&ask.serving)?;
     let account = match (&ask.account_id, &ask.account_kind) {
@@ -249,6 +267,7 @@ async fn pay(State(door): State<PeerDoor>, message: Message) -> Answer {
         // Reached at home, where the password is judged.
         verdict: PasswordVerdict { verifier_version: 0, matches: false },
     };
+    message.keep_signature(&door.context, &ask, &pay)?;
     let span = tracing::Span::current();
     span.record("order_id", tracing::field::display(pay.order));
     span.record("payment_id", tracing::field::display(pay.payment));
@@ -266,7 +285,7 @@ async fn pay(State(door): State<PeerDoor>, message: Message) -> Answer {
             door.answer(door.home.pay(message.caller, pay, password).await)
         }
         (None, Some(bill)) => {
-            let customer = bill.customer.as_deref().map(bill_customer).transpose()?;
+            let customer = bill.customer.as_deref().map(|digits| bill_customer(serving, digits)).transpose()?;
             let password = ask.has_password().then(|| door.password(&ask, &pay)).transpose()?;
             door.answer(door.home.pay_for_bill(message.caller, pay, customer, password).await)
         }
@@ -281,11 +300,13 @@ async fn pay(State(door): State<PeerDoor>, message: Message) -> Answer {
     }
 }
 
-fn bill_customer(digits: &str) -> Result<BillCustomer, Problem> {
+fn bill_customer(serving: ProvinceId, digits: &str) -> Result<BillCustomer, Problem> {
     let hex = digits.len() == 32 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'));
     let number = hex.then(|| u128::from_str_radix(digits, 16).ok()).flatten();
     let what = "32 hexadecimal digits";
-    number.map(BillCustomer::new).ok_or_else(|| Problem::field(EdgeCode::InvalidValue, "bill.customer", what))
+    number
+        .map(|number| BillCustomer::new(as_named_by(serving, number)))
+        .ok_or_else(|| Problem::field(EdgeCode::InvalidValue, "bill.customer", what))
 }
 
 /// Finds the account behind a payment code that is presented in another province.

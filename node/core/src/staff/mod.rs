@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use mpss_domain::command::{Enrol, SignIn};
-use mpss_domain::staff::sign_in::{Factors, SignInVerdict};
-use mpss_domain::staff::{Actor, Name, Rights, SecretDigest};
+use mpss_domain::command::{Enrol, SignIn, TakeOverPerson};
+use mpss_domain::staff::sign_in::SignInVerdict;
+use mpss_domain::staff::{Actor, Factors, Name, Rights, SecretDigest};
 use mpss_domain::{LogTime, Refusal, Reply, State, Verb};
+use mpss_runtime::real::handshake::Client;
 use mpss_secrets::long_password;
 use mpss_secrets::staff_keys::{StaffKeys, digest, draw, totp_step};
 use mpss_secrets::token::{is_same, mac};
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::Semaphore;
 use zeroize::Zeroizing;
 
 use crate::caller::{Caller, CallerRequest};
@@ -119,7 +120,14 @@ impl Staff {
     ///
     /// # Errors
     /// [`Refusal::SignInRefused`]; those of a proposal.
-    pub async fn sign_in(&self, name: Name, password: &str, code: &str, address: &str) -> Result<Reply, RequestError> {
+    pub async fn sign_in(
+        &self,
+        name: Name,
+        password: &str,
+        code: &str,
+        address: &str,
+        client: Option<&Client>,
+    ) -> Result<Reply, RequestError> {
         let person = self.context.replica.read_linearizable(|state| state.person(name).cloned()).await?;
         let judged_at = person.as_ref().map_or(0, |person| person.sessions_from);
         let lacking = || RequestError::Unavailable("this node lacks a version of password.peppers".to_owned());
@@ -134,6 +142,10 @@ impl Staff {
             true if code.len() == CODE_DIGITS => {
                 totp_step(totp, code, self.now_ms()).map_or(SignInVerdict::Wrong, SignInVerdict::Code)
             }
+            true if code.is_empty() => match client.filter(|client| *client.name == name.to_string()) {
+                Some(own) => SignInVerdict::Certificate(LogTime(own.issued_ms)),
+                None => SignInVerdict::Wrong,
+            },
             true => SignInVerdict::Recovery(digest(&code.to_ascii_uppercase())),
         };
         self.propose(Verb::SignIn(Box::new(SignIn { name, address: address.to_owned(), judged_at, verdict }))).await
@@ -155,6 +167,24 @@ impl Staff {
         Ok((name, self.propose(Verb::SignIn(Box::new(attempt))).await?))
     }
 
+    /// An invitation for somebody of `[portal_people]` who has shown their old password; `None` for everybody else.
+    ///
+    /// # Errors
+    /// Those of a proposal.
+    pub async fn take_over(&self, name: Name, password: &str) -> Result<Option<String>, RequestError> {
+        let known = self.context.settings.portal_people.get(&name.to_string());
+        let Some(person) = known.filter(|_| self.context.replica.read(|state| state.may_move_over(name))) else {
+            return Ok(None);
+        };
+        let (password, hash) = (Zeroizing::new(password.to_owned()), person.password_hash.clone());
+        if !self.hashed(move || long_password::is_right(&password, &hash)).await? {
+            return Ok(None);
+        }
+        let secret = draw::<20>(&*self.context.seams.random);
+        let ask = TakeOverPerson { name, sp: person.sp_id(), invitation: digest(&secret) };
+        self.propose(Verb::TakeOverPerson(Box::new(ask))).await.map(|_| Some(secret))
+    }
+
     async fn propose(&self, verb: Verb) -> Result<Reply, RequestError> {
         accepted(self.context.propose(&CallerRequest::without_id(Caller::ANYBODY), verb).await?)
     }
@@ -168,14 +198,7 @@ impl Staff {
         work: impl FnOnce() -> R + Send + 'static,
     ) -> Result<R, RequestError> {
         let place = self.hashing.clone().acquire_owned().await;
-        let (tell, told) = oneshot::channel();
-        let work = async move {
-            // The caller may have hung up.
-            let _ = tell.send(work());
-            drop(place);
-        };
-        let _running = self.context.seams.spawner.spawn_dedicated("password", Box::pin(work));
-        told.await.map_err(|_| RequestError::Unavailable("the node stops".to_owned()))
+        self.context.on_thread("password", move || (work(), place).0).await
     }
 }
 

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use mpss_domain::Verb;
-use mpss_domain::audit::{Note, NoteActs, UNKNOWN};
+use mpss_domain::audit::UNKNOWN;
+use mpss_domain::audit::notes::{Note, NoteActs};
 use mpss_domain::staff::Name;
 
 use super::Staff;

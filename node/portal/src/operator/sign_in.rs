@@ -1,11 +1,13 @@
 //! Sign-in by password and one-time code; signing out at every node.
 
 use askama::Template;
+use axum::Extension;
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
 use mpss_core::request_error::RequestError;
 use mpss_domain::staff::Name;
 use mpss_domain::{Refusal, Reply};
+use mpss_runtime::real::handshake::Client;
 
 use super::SIGN_IN;
 use crate::page::Page;
@@ -33,17 +35,24 @@ pub(super) fn page(visit: &Visit, why: Option<&ApiProblem>) -> Response {
     visit.shows(status, &SignIn { p, person: visit.form.get("name"), has_company })
 }
 
-pub(super) async fn judge(visit: Visit) -> Response {
+pub(super) async fn judge(client: Option<Extension<Client>>, visit: Visit) -> Response {
     let (form, api) = (&visit.form, &visit.portal.api);
-    let judged = async {
-        let name =
+    let admitted = async {
+        let name: Name =
             form.get("name").to_ascii_lowercase().parse().map_err(|_| RequestError::refused(Refusal::SignInRefused))?;
         api.admit_sign_in(Some(name), &visit.address)?;
-        let code = mpss_domain::without_grouping(form.get("one_time_code"));
-        Ok((name, api.staff().sign_in(name, form.get("password"), &code, &visit.address).await?))
+        Ok((name, api.staff().take_over(name, form.get("password")).await?))
     };
-    let judged = judged.await;
-    enter(visit, judged)
+    let name = match admitted.await {
+        Ok((name, None)) => name,
+        Ok((name, Some(invitation))) => {
+            return visit.goes_to(&format!("/operator/enrol?name={name}&invitation={invitation}"));
+        }
+        Err(why) => return page(&visit, Some(&why)),
+    };
+    let code = mpss_domain::without_grouping(form.get("one_time_code"));
+    let judged = api.staff().sign_in(name, form.get("password"), &code, &visit.address, client.as_deref()).await;
+    enter(visit, judged.map(|reply| (name, reply)).map_err(ApiProblem::from))
 }
 
 pub(super) fn enter(mut visit: Visit, judged: Result<(Name, Reply), ApiProblem>) -> Response {

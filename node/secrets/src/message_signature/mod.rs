@@ -13,6 +13,7 @@
 //! [`Fault`].
 
 mod base;
+pub mod between_provinces;
 mod content_digest;
 mod fault;
 pub mod fuzz;

@@ -46,7 +46,7 @@ pub struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=20_000_000))]
     pub scale_accounts: u32,
 
-    /// Also measure the HTTP API with and without TLS between replicas, so many times each in turn; 0 skips it
+    /// Also measure the HTTP API with and without TLS between replicas and provinces, so many times each in turn; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub tls_rounds: u8,
 

@@ -1,4 +1,4 @@
-//! Arguments of `mpss ca` and `mpss join`.
+//! Arguments of `mpss ca`, `mpss join` and `mpss keys`.
 
 use std::path::PathBuf;
 
@@ -47,14 +47,35 @@ pub enum CaSubcommand {
         #[command(flatten)]
         root: RootArguments,
     },
-    /// Show the certificates of a file: who, by whom, until when, SHA-256 of the key
+    /// Show the certificates of a file or a running node: who, by whom, until when, SHA-256 of the key
     ///
     /// Exits 1 when one ends within 14 days.
     Show {
-        /// An answer, root.pem, issued.pem, or any other certificates in PEM
+        /// An answer, root.pem, issued.pem, or any other certificates in PEM; without one, the node on this machine
         #[arg(value_name = "FILE")]
-        file: PathBuf,
+        file: Option<PathBuf>,
+        /// Operator's door of another node; asked with MPSS_TOKEN, or else with this machine's certificate
+        #[arg(long, value_name = "URL", conflicts_with = "file")]
+        node: Option<String>,
+        /// Settings of the node
+        #[arg(long, value_name = "FILE", default_value = NODE_SETTINGS)]
+        config: PathBuf,
     },
+    /// Give a running province a new CA, and end the old one
+    ///
+    /// Run it three times on one of its machines. Each time it says what to fetch from the root.
+    Rotate {
+        /// The province: two digits of GB/T 2260
+        #[arg(long, value_name = "CODE", value_parser = super::province)]
+        province: ProvinceId,
+        /// Settings of the node
+        #[arg(long, value_name = "FILE", default_value = NODE_SETTINGS)]
+        config: PathBuf,
+    },
+    /// Write NAME.pem, a person's second factor until their next invitation
+    Person(ClientArguments),
+    /// Write NAME.pem, which counts as a channel's token until that is ended or set anew
+    Channel(ClientArguments),
     /// Revoke the CAs of a province, at the root
     ///
     /// Writes the next revoked.crl. It cannot be undone: the province needs a new key.
@@ -97,9 +118,14 @@ pub enum CrlSubcommand {
 /// Subcommands of `mpss join`.
 #[derive(Debug, clap::Subcommand)]
 pub enum JoinSubcommand {
-    /// Put the root's answer in force on this machine, within a minute or at SIGHUP
+    /// Add this machine to a running province
     ///
-    /// Run it on each machine of the province. From then on it and the nation's other provinces know each other.
+    /// Copy the settings and tls.dir of a member here first. Writes this node's settings with a number never used, waits until you
+    /// have started it, lets it catch up, and gives it a vote. It can be interrupted and run again.
+    Group(JoinGroupArguments),
+    /// Put the root's answer in force at all running nodes of the province
+    ///
+    /// Run it on one of their machines. From then on the province and the nation's others know each other.
     Nation {
         /// A file such as 44.answer
         #[arg(value_name = "ANSWER")]
@@ -142,6 +168,62 @@ pub enum CheckSubcommand {
     Nation {
         /// Settings of this node
         #[arg(long, value_name = "FILE", default_value = "/etc/mpss/node.toml")]
+        config: PathBuf,
+    },
+}
+
+/// The certificate of a person or a channel.
+#[derive(Debug, Args)]
+pub struct ClientArguments {
+    /// Its name in the province
+    pub name: String,
+    /// Certify the key of this request, as a smart card makes it, instead of a new key
+    #[arg(long, value_name = "FILE")]
+    pub request: Option<PathBuf>,
+    /// Validity, in days
+    #[arg(long, value_name = "N", default_value_t = 365, value_parser = clap::value_parser!(u16).range(1..=1_095))]
+    pub days: u16,
+    /// Settings of the node
+    #[arg(long, value_name = "FILE", default_value = NODE_SETTINGS)]
+    pub config: PathBuf,
+}
+
+/// `mpss join group`.
+#[derive(Debug, Args)]
+pub struct JoinGroupArguments {
+    /// A copy of the settings of a member
+    #[arg(long, value_name = "FILE")]
+    pub like: PathBuf,
+    /// Address of this machine
+    #[arg(long, value_name = "IP")]
+    pub host: std::net::IpAddr,
+    /// Take this replica out of the group in the same step
+    #[arg(long, value_name = "N")]
+    pub replace: Option<u64>,
+    /// An empty data folder, if not the one that those settings name
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: Option<PathBuf>,
+    /// Settings of the node
+    #[arg(long, value_name = "FILE", default_value = NODE_SETTINGS)]
+    pub config: PathBuf,
+}
+
+/// `mpss keys`.
+#[derive(Debug, clap::Subcommand)]
+pub enum KeysSubcommand {
+    /// On a node: the versions of each key, the nodes that have and use them, and what a loss would mean
+    List {
+        /// Settings of the node
+        #[arg(long, value_name = "FILE", default_value = NODE_SETTINGS)]
+        config: PathBuf,
+    },
+    /// On a node: check how far the rotation of a key has come, and say the next step; seals the vault anew
+    Rotate {
+        /// The key
+        #[arg(value_parser = crate::command_line::keys::KEYS.map(|key| key.0))]
+        name: String,
+        /// Settings of the node
+        #[arg(long, value_name = "FILE", default_value = NODE_SETTINGS)]
         config: PathBuf,
     },
 }

@@ -31,7 +31,8 @@ pub enum StaffSubcommand {
     /// Sign in for 15 minutes: eval "$(mpss login URL --province 44 --name mei)"
     ///
     /// Asks for password and one-time code, or reads them as two lines from standard input. MPSS_CA names the
-    /// file of the CA: root.pem, or the province's 44.pem.
+    /// file of the CA: root.pem, or the province's 44.pem. With your certificate in the file MPSS_CERTIFICATE, leave the code
+    /// empty.
     Login {
         /// Operator's door of a node
         url: String,

@@ -3,14 +3,18 @@
 use std::path::Path;
 
 use jiff::Timestamp;
-use mpss_tls::{Certificate, DAY, TlsError, folder};
+use mpss_tls::{Certificate, ClientKind, DAY, TlsError, folder};
 
+use super::arguments::staff::DoorArguments;
 use super::arguments::{CaSubcommand, CrlSubcommand};
 use super::exit::Failure;
+use super::group::Group;
 use super::printer::Printer;
+use super::staff::{OperatorDoor, settings_of};
 
 pub(super) mod province;
 mod root;
+mod rotate;
 
 /// `mpss ca show` fails for a certificate that has fewer days left.
 const SOON_DAYS: i64 = 14;
@@ -27,7 +31,12 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
         CaSubcommand::Init { nation, root } => root::init(nation, root, printer),
         CaSubcommand::Request { province, dir } => province::request(*province, dir, printer),
         CaSubcommand::Sign { requests, days, yes, root } => root::sign(requests, *days, *yes, root, printer),
-        CaSubcommand::Show { file } => show(file, printer),
+        CaSubcommand::Show { file: Some(file), .. } => show(&folder::read(file, Certificate::all_in)?, 0, printer),
+        // A node renews its own with ten days left.
+        CaSubcommand::Show { file: None, node, config } => show(&of_node(node.as_deref(), config)?, 1, printer),
+        CaSubcommand::Rotate { province, config } => rotate::run(*province, config, printer),
+        CaSubcommand::Person(ask) => province::client(ClientKind::Person, ask, printer),
+        CaSubcommand::Channel(ask) => province::client(ClientKind::Channel, ask, printer),
         CaSubcommand::Revoke { province, since, only, yes, root } => {
             root::revoke(*province, *since, only.as_deref(), *yes, root, printer)
         }
@@ -35,10 +44,21 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
     }
 }
 
-fn show(file: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let certificates = folder::read(file, Certificate::all_in)?;
+fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure> {
+    const PATH: &str = "/v1/cluster/keys";
+    let body = if url.is_some() && std::env::var_os("MPSS_TOKEN").is_some() {
+        OperatorDoor::of(&DoorArguments { url: url.map(str::to_owned) })?.get(PATH)?
+    } else {
+        let settings = settings_of(config)?;
+        Group::client(&settings)?.look(url.unwrap_or(&format!("http://{}", settings.listen.public)), PATH)?
+    };
+    Certificate::all_in(body["certificates"].as_str().unwrap_or_default())
+        .map_err(|_| Failure::check("the node has no tls.dir"))
+}
+
+fn show(certificates: &[Certificate], self_renewing: usize, printer: &mut Printer) -> Result<(), Failure> {
     certificates.iter().for_each(|certificate| describe(certificate, printer));
-    match certificates.iter().find(|certificate| certificate.not_after < now() + SOON_DAYS * DAY) {
+    match certificates.iter().skip(self_renewing).find(|certificate| certificate.not_after < now() + SOON_DAYS * DAY) {
         Some(ending) => Err(Failure::check(format!("{} is good only until {}", ending.subject, last_day(ending)))),
         None => Ok(()),
     }

@@ -1,14 +1,17 @@
 //! The commands of a province: its request to the root, and the files that come back.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_tls::folder::{Folder, read, write};
-use mpss_tls::{Answer, Certificate, ProvinceKey, RevocationList};
+use mpss_tls::{Answer, Certificate, ClientKind, ProvinceKey};
+use reqwest::Method;
 
-use super::{describe, last_day, now};
-use crate::command_line::arguments::JoinSubcommand;
+use super::{describe, now};
+use crate::command_line::arguments::ClientArguments;
+use crate::command_line::group::Group;
+use crate::command_line::staff::settings_of;
 use crate::command_line::{Failure, Printer};
 
 const TAKES_EFFECT: &str = "A running node takes it within a minute, or at SIGHUP.";
@@ -32,56 +35,87 @@ pub(crate) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -
     Ok(())
 }
 
-/// Carries out `mpss join`.
-pub(crate) fn join(subcommand: &JoinSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    let JoinSubcommand::Nation { answer: file, root, key: new_key, config } = subcommand;
-    let (province, folder) = folder_of(config)?;
-    let key = match new_key {
-        Some(path) => read(path, |text| ProvinceKey::from_pem(province, text))?,
-        None => folder.read_key()?,
-    };
-    let mut answer = read(file, |text| Answer::from_pem(text, &key))?;
-    let refuse = |why: String| Err(Failure::usage(format!("{}: {why}", file.display())));
-    if !answer.root.fingerprint.starts_with(root.as_deref().unwrap_or_default()) {
-        return refuse(format!("its root is {}, not that of --root", answer.root.fingerprint));
+/// Carries out `mpss join nation`.
+pub(crate) fn join(
+    file: &Path,
+    root: Option<&str>,
+    new_key: Option<&Path>,
+    config: &Path,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    let (settings, folder) = folder_of(config)?;
+    let signer = read(file, Certificate::all_in)?.pop().map(|last| last.fingerprint).unwrap_or_default();
+    if !signer.starts_with(root.unwrap_or_default()) {
+        return Err(Failure::usage(format!("{}: its root is {signer}, not that of --root", file.display())));
     }
-    // Read without its key, so that an exchange of keys that was interrupted can be asked for again.
-    if folder.answer.exists() {
-        let known = read(&folder.answer, Certificate::all_in)?;
-        if known.last().is_none_or(|root| root.fingerprint != answer.root.fingerprint) {
-            return refuse(format!("its root is another than that of {}", folder.answer.display()));
-        }
-        answer.keep_newer(&read(&folder.answer, |text| RevocationList::from_pem(text, &answer.root))?);
-    }
-    if answer.revoked.names(&answer.ca) {
-        return refuse("its CA is revoked".to_owned());
-    }
-    if answer.ca.not_after < now() {
-        return refuse(format!("it ended on {}", last_day(&answer.ca)));
-    }
-    if new_key.is_some() {
-        write(&folder.key.with_extension("request"), &key.request()?)?;
-        write(&folder.key, &key.to_pem())?;
-    }
-    write(&folder.answer, &answer.to_pem())?;
+    let key = new_key
+        .map(|path| read(path, |text| ProvinceKey::from_pem(settings.node.province_id(), text)))
+        .transpose()?
+        .map(|key| key.to_pem());
+    let key = key.as_deref().map(String::as_str);
+    let answer = read(file, |text| folder.install(text, key, now()))?;
     describe(&answer.ca, printer);
     describe(&answer.root, printer);
-    printer.line(format!(
-        "{} has the answer and list {}. {TAKES_EFFECT}",
-        folder.answer.display(),
+    match Group::of(&settings) {
+        Ok(group) => install_everywhere(&group, &answer, key, printer)?,
+        Err(why) => printer.line(format!(
+            "{} has the answer, but {why}: run this on each machine. {TAKES_EFFECT}",
+            folder.answer.display()
+        )),
+    }
+    Ok(())
+}
+
+/// Hands answer and key to each member. The client trusts no revoked CA, so no thief of one is handed the new key.
+pub(super) fn install_everywhere(
+    group: &Group,
+    answer: &Answer,
+    key: Option<&str>,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    let (body, mut done) = (serde_json::json!({ "answer": answer.to_pem(), "key": key }), 0);
+    for (number, url) in &group.nodes {
+        match group.ask(url, Method::PUT, "/v1/cluster/ca", Some(&body)) {
+            Ok(_) => done += 1,
+            Err(why) => printer.line(format!("✗ node {number}: {why}")),
+        }
+    }
+    let told = format!(
+        "{done} of {} nodes have CA {} and list {} in force",
+        group.nodes.len(),
+        &answer.ca.fingerprint[..16],
         answer.revoked.number
+    );
+    if done < group.nodes.len() {
+        return Err(Failure::check(format!("{told}: run this again, or `mpss join nation` on the other machines")));
+    }
+    printer.line(told);
+    Ok(())
+}
+
+/// Carries out `mpss ca person` and `mpss ca channel`.
+pub(super) fn client(kind: ClientKind, ask: &ClientArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let key = folder_of(&ask.config)?.1.read_key()?;
+    let issue = |request: Option<&str>| key.issue_to_client(kind, &ask.name, request, (now(), ask.days));
+    let text = ask.request.as_ref().map_or_else(|| issue(None), |file| read(file, |request| issue(Some(request))))?;
+    let path = PathBuf::from(format!("{}.pem", ask.name));
+    if path.exists() {
+        return Err(Failure::usage(format!("{} is there already", path.display())));
+    }
+    write(&path, &text)?;
+    describe(&Certificate::all_in(&text)?[0], printer);
+    printer.line(format!(
+        "{} has the certificate{}.",
+        path.display(),
+        if ask.request.is_none() { " and its secret key" } else { "" }
     ));
     Ok(())
 }
 
 /// Carries out `mpss ca crl import`.
 pub(super) fn import_list(file: &Path, config: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let (province, folder) = folder_of(config)?;
-    let Some(mut answer) = folder.read_answer(&folder.read_key()?)? else {
-        return Err(Failure::usage(format!("province {province} has no root yet: first mpss join nation")));
-    };
-    answer.keep_newer(&read(file, |text| RevocationList::from_pem(text, &answer.root))?);
-    write(&folder.answer, &answer.to_pem())?;
+    let (_, folder) = folder_of(config)?;
+    let answer = read(file, |list| folder.import_list(list))?;
     printer.line(format!("{} has list {}. {TAKES_EFFECT}", folder.answer.display(), answer.revoked.number));
     if answer.revoked.names(&answer.ca) {
         return Err(Failure::check(
@@ -91,11 +125,10 @@ pub(super) fn import_list(file: &Path, config: &Path, printer: &mut Printer) -> 
     Ok(())
 }
 
-fn folder_of(config: &Path) -> Result<(ProvinceId, Folder), Failure> {
-    let settings =
-        Settings::load(Some(config), std::env::vars()).map_err(|error| Failure::usage(crate::demo::told(&error)))?;
+pub(super) fn folder_of(config: &Path) -> Result<(Settings, Folder), Failure> {
+    let settings = settings_of(config)?;
     let dir =
         settings.tls.dir().ok_or_else(|| Failure::usage(format!("{}: setting tls.dir is empty", config.display())))?;
-    let province = settings.node.province_id();
-    Ok((province, Folder::new(dir, province)))
+    let folder = Folder::new(dir, settings.node.province_id());
+    Ok((settings, folder))
 }

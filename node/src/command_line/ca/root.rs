@@ -109,7 +109,7 @@ pub(super) fn revoke(
         write(&list, &root.revoked.to_pem())?;
     }
     let (more, list, number) = (cas.len(), list.display(), root.revoked.number);
-    printer.line(format!("{more} more revoked; {list} is list {number}. On every node: mpss ca crl import {LIST}"));
+    printer.line(format!("{more} more revoked; {list} is list {number}. On a node of 00, or without the directory on every node: mpss ca crl import {LIST}"));
     Ok(())
 }
 

@@ -2,7 +2,7 @@
 
 use mpss_config::Callers;
 use mpss_core::caller::Who;
-use mpss_domain::audit::Note;
+use mpss_domain::audit::notes::Note;
 use mpss_domain::staff::{Act, Outsider, Rights};
 use mpss_domain::{Msisdn, ProvinceId, Refusal};
 use serde_json::Value;
@@ -50,7 +50,12 @@ impl ApiParts {
     ) -> Result<(), Problem> {
         let who = match &call.caller.who {
             Who::Staff(rights, _) => rights.to_string(),
-            Who::Replica(number) => format!("node:{number}"),
+            // Older rules have no audit log, and a group must be changed and certified under them too.
+            Who::Replica(number)
+                if self.context.replica.read(|state| state.version() >= mpss_domain::StateVersion::STAFF) =>
+            {
+                format!("node:{number}")
+            }
             _ => return Ok(()),
         };
         let note = Note {

@@ -11,6 +11,7 @@ use mpss_domain::{Msisdn, ProvinceId, State};
 use mpss_routing::PeerCall;
 use mpss_routing::wire::FORWARDED_FOR_HEADER;
 use mpss_runtime::NodeName;
+use mpss_runtime::real::handshake::Client;
 use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
 
 use super::{Door, SESSION, Visitor};
@@ -56,9 +57,10 @@ impl Visitor<'_> {
         }
         let (rights, renewed) = match (door, bearer(headers)) {
             (Some(Door::Public | Door::Operator | Door::Metrics), Some(token)) if is_token(token) => {
-                (self.token(token).await?, None)
+                (self.token(Some(token)).await?, None)
             }
             (Some(Door::Operator | Door::Metrics), Some(token)) => self.person(token).await?,
+            (Some(Door::Public), _) if self.client().is_some() => (self.token(None).await?, None),
             _ => return Ok((Caller::ANYBODY, None)),
         };
         let reason = headers.get(REASON).map(|value| String::from_utf8_lossy(value.as_bytes()));
@@ -87,10 +89,21 @@ impl Visitor<'_> {
         replica.read_linearizable(look).await.map_err(RequestError::from)?.ok_or_else(|| INVALID.into())
     }
 
-    async fn token(&self, token: &str) -> Result<Rights, Problem> {
-        let (digest, now, address) = (digest(token), self.api.wall(), self.address());
+    fn client(&self) -> Option<&Client> {
+        self.parts.extensions.get()
+    }
+
+    /// The rights of a token; without one, of the channel that the certificate names. Setting a channel anew ends both.
+    async fn token(&self, token: Option<&str>) -> Result<Rights, Problem> {
+        let (digest, now, address) = (token.map(digest), self.api.wall(), self.address());
         let look = |state: &State| {
-            let token = state.token_with(&digest)?;
+            let token = match (&digest, self.client()) {
+                (Some(digest), _) => state.token_with(digest)?,
+                (None, Some(client)) => {
+                    state.token(client.name.parse().ok()?).filter(|row| row.made_at().0 <= client.issued_ms)?
+                }
+                (None, None) => return None,
+            };
             let mut networks = token.made.from.iter().filter_map(|network| network.parse::<IpNet>().ok());
             let is_from =
                 token.made.from.is_empty() || networks.any(|network| address.is_some_and(|at| network.contains(&at)));
@@ -127,9 +140,10 @@ impl Visitor<'_> {
     async fn visiting_subscriber(&self, issuer: ProvinceId, token: &str) -> Result<(Msisdn, Option<String>), Problem> {
         // A stranger must not spend this province's rate at the other.
         let channel = bearer(&self.parts.headers).filter(|token| is_token(token));
-        match channel {
-            Some(token) => self.within_rate_of(&self.token(token).await?)?,
-            None => self.within_rate(&Caller::ANYBODY)?,
+        if channel.is_some() || self.client().is_some() {
+            self.within_rate_of(&self.token(channel).await?)?;
+        } else {
+            self.within_rate(&Caller::ANYBODY)?;
         }
         let headers = vec![(SESSION.to_string(), token.to_owned())];
         let call = PeerCall {

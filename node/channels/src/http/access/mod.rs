@@ -20,7 +20,8 @@ use axum::response::{IntoResponse, Response};
 use mpss_config::Callers;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_domain::Refusal;
-use mpss_domain::audit::{Note, UNKNOWN};
+use mpss_domain::audit::UNKNOWN;
+use mpss_domain::audit::notes::Note;
 use mpss_domain::staff::{Act, Outsider};
 use mpss_routing::wire::{FORWARDED_FOR_HEADER, FORWARDED_HEADER};
 use mpss_runtime::NodeName;
@@ -128,9 +129,13 @@ async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) 
     // Anybody may top up any account by card, and must not learn its number that way.
     let is_gift = door.is_some() && operation.acts.contains(&Act::CashTopUp);
     let masks = is_gift || caller.rights().is_some() && masking::shows_subscribers(operation.acts[0]);
+    let is_staff = caller.rights().is_some();
     visitor.parts.extensions.insert(caller);
     let mut response = next.run(Request::from_parts(visitor.parts, body)).await;
     response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
+    if is_staff || operation.acts == [Act::PartnerCall] && response.status().is_success() {
+        response.extensions_mut().insert(crate::accept::Proved);
+    }
     if masks { masking::masked(response).await } else { Ok(response) }
 }
 

@@ -1,12 +1,11 @@
 //! Rate limits by kind of caller, for each node.
 
-use std::net::IpAddr;
-
 use mpss_core::caller::{Caller, Who};
 use mpss_core::context::Context;
 use mpss_domain::staff::{Name, Rights};
 
 use super::Visitor;
+use crate::accept::key_of_address;
 use crate::http::Rates;
 use crate::http::api_state::ApiParts;
 use crate::intake::Problem;
@@ -47,15 +46,6 @@ impl CallerRates {
 fn key_of(name: impl ToString) -> u64 {
     let digest = mpss_secrets::staff_keys::digest(&name.to_string());
     u64::from_be_bytes(std::array::from_fn(|place| digest[place]))
-}
-
-/// One IPv6 caller has a whole /64.
-fn key_of_address(address: Option<IpAddr>) -> u64 {
-    match address.map(|address| address.to_canonical()) {
-        Some(IpAddr::V4(address)) => address.to_bits().into(),
-        Some(IpAddr::V6(address)) => !(address.to_bits() >> 64) as u64,
-        None => u64::MAX,
-    }
 }
 
 impl ApiParts {

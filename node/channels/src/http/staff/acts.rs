@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use axum::extract::State;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
-use mpss_domain::staff::approval::{ActStatus, AskedAct, DecideAct, LAPSES_MS, PermitGroupChange};
 use mpss_domain::staff::people::PersonChange;
-use mpss_domain::staff::{Actor, Rights, Role};
+use mpss_domain::staff::waiting::{DecideAct, PermitGroupChange};
+use mpss_domain::staff::{ActStatus, Actor, Approval, AskedAct, Rights, Role};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{Effect, Msisdn, Outcome, Refusal, State as ProvinceState, Verb};
+use mpss_domain::{ActId, Effect, Msisdn, Outcome, Refusal, State as ProvinceState, Verb};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -84,6 +84,31 @@ pub struct ActPosting {
     pub amount: String,
 }
 
+/// An approved act, as its order shows it.
+#[derive(Debug, Clone, Serialize, ToSchema)]
+#[schema(as = Approval)]
+pub(crate) struct ApprovalPart {
+    /// The act.
+    act_id: String,
+    /// The person who asked.
+    who: String,
+    /// The person who approved.
+    second: String,
+    /// The log index of its entries in the timeline.
+    log_index: u64,
+}
+
+impl ApprovalPart {
+    pub(crate) fn of((act, row): (ActId, Approval)) -> Self {
+        Self {
+            act_id: act.to_string(),
+            who: row.maker.to_string(),
+            second: row.second.to_string(),
+            log_index: row.index,
+        }
+    }
+}
+
 impl ActBody {
     /// Acts on one page.
     pub const PAGE: usize = 50;
@@ -102,16 +127,16 @@ impl ActBody {
             status: status.to_owned(),
             about: case.about.into_iter().chain(case.customer.map(Msisdn::masked)).collect(),
             who: row.maker.to_string(),
-            reason: row.ask.reason.clone(),
+            reason: row.reason.clone(),
             approvers: names_of(&row.approvers),
             second: second.map(|name| name.to_string()),
-            lapses_at: row.at.plus_ms(LAPSES_MS).to_string(),
+            lapses_at: row.lapses_at.to_string(),
             ..Self::default()
         };
         let mut decision = state.check_decision(row, caller, true);
         if row.status == ActStatus::Waiting {
             body.changes = changes([&case.before, &case.after]);
-            decision = decision.and(body.foresee(state, &row.ask.verb));
+            decision = decision.and(body.foresee(state, &row.verb()));
         }
         Self { refusal: decision.err().map(|refusal| refusal.code().to_owned()), ..body }
     }
@@ -196,7 +221,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let row = state.asked_act(id).filter(|row| may_see(caller, row));
     let row = row.ok_or_else(|| Problem::refused(Refusal::ActNotFound).of_path())?;
     let mut body = ActBody::of(&state, row, caller);
-    if let (Verb::ChangePerson(ask), ActStatus::Done(second, _)) = (&row.ask.verb, row.status)
+    if let (Verb::ChangePerson(ask), ActStatus::Done(second, _)) = (&row.verb(), row.status)
         && let PersonChange::Add(_, invitation) | PersonChange::Invite(invitation) = &ask.change
         && caller.actor == Actor::Person(second)
     {
@@ -241,7 +266,7 @@ pub(in crate::http) async fn permit_group_change(
         api.context.propose(&CallerRequest { caller: call.caller.clone(), id }, Verb::PermitGroupChange(ask)).await?;
     if let Outcome::ActWaits(id) = reply.outcome {
         let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
-        let is_later = |row: &AskedAct, at| matches!((&row.ask.verb, row.status), (Verb::PermitGroupChange(_), ActStatus::Done(_, then)) if then > at);
+        let is_later = |row: &AskedAct, at| matches!((&row.verb(), row.status), (Verb::PermitGroupChange(_), ActStatus::Done(_, then)) if then > at);
         let is_good = |at| state.now().ms_since(at) < PERMIT_MS && !state.asked_acts().any(|row| is_later(row, at));
         match state.asked_act(id).map(|row| row.status) {
             Some(ActStatus::Waiting) => {}

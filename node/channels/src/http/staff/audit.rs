@@ -4,7 +4,11 @@ use axum::extract::State;
 use mpss_core::request_error::RequestError;
 use mpss_core::streams;
 use mpss_domain::audit::{CHECKPOINTS, LINES};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::WitnessAnew;
 use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{PaymentId, Refusal, Verb};
+use mpss_secrets::message_signature::between_provinces::Covered;
 use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
@@ -20,7 +24,11 @@ use crate::intake::{EdgeCode, Problem, field};
 const PAGE: usize = 1_000;
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(lines)).routes(routes!(checkpoints))
+    OpenApiRouter::new()
+        .routes(routes!(lines))
+        .routes(routes!(checkpoints))
+        .routes(routes!(witness_anew))
+        .routes(routes!(signature))
 }
 
 /// A page of the audit log.
@@ -101,4 +109,51 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         _ => None,
     });
     Ok(answer::found(&all.collect::<Vec<_>>()))
+}
+
+/// Witness the audit log of another province anew.
+///
+/// For one that was restored from a backup: its next history is taken, whatever was witnessed before.
+#[utoipa::path(
+    post, path = "/v1/witnessed/{id}/restart", tag = "staff", operation_id = "witness_anew",
+    params(("id" = String, Path, description = "The province", example = "51")), responses(),
+)]
+async fn witness_anew(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
+    let ask = WitnessAnew { province: field::province("id", call.param("id"))? };
+    super::act(&api, call.request(key, &ask), Verb::WitnessAnew(ask), None).await
+}
+
+/// Evidence that another province has asked for a debit; a third party verifies it by the national root alone.
+#[derive(Serialize, ToSchema)]
+struct DebitEvidence {
+    /// The signed text (RFC 9421). Its line `mpss-order` has payment, order, payer and fen.
+    signature_base: String,
+    /// The Ed25519 signature, in hex.
+    signature: String,
+    /// The certificates of the key and of the province's CA, as base64 of DER.
+    certificates: Vec<String>,
+}
+
+/// Get the serving province's signature of a debit, at the payer's home.
+#[utoipa::path(
+    get, path = "/v1/payments/{id}/signature", tag = "staff", operation_id = "show_payment_signature",
+    params(("id" = String, Path, description = "The payment", example = "P20260101120000000-51-00001")),
+    responses((status = 200, description = "Kept as long as the journal", body = DebitEvidence)),
+)]
+async fn signature(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (_, id, _): (_, PaymentId, _) = (call.staff()?, call.id()?, call.query(&[])?);
+    let record = streams::read(&api.context, id.bits(), 0, 1, 0).await?.pop().map(|record| record.body);
+    let (Some(JournalBody::DebitSigned(debit)), Some(serving)) = (record, id.province()) else {
+        return Err(Problem::refused(Refusal::PaymentNotFound).of_path().because("no signature of it is kept here"));
+    };
+    let signature = &debit.signature;
+    let certificates = |state: &mpss_domain::State| {
+        Some(state.signer(serving, signature.key)?.split(',').map(str::to_owned).collect())
+    };
+    Ok(answer::found(&DebitEvidence {
+        signature_base: Covered::of_kept(&debit, api.here()).base(signature.created_s, signature.key),
+        signature: hex::encode(&signature.bytes),
+        certificates: api.context.replica.read(certificates).unwrap_or_default(),
+    }))
 }

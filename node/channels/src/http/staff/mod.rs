@@ -17,12 +17,20 @@ use crate::intake::{EdgeCode, Problem, field};
 
 pub(super) mod acts;
 mod audit;
+mod keys;
 mod people;
+mod policy;
 mod sessions;
 mod tokens;
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    sessions::routes().merge(people::routes()).merge(tokens::routes()).merge(acts::routes()).merge(audit::routes())
+    sessions::routes()
+        .merge(people::routes())
+        .merge(tokens::routes())
+        .merge(acts::routes())
+        .merge(policy::routes())
+        .merge(audit::routes())
+        .merge(keys::routes())
 }
 
 /// An act that is done, or waits for a second person.

@@ -100,7 +100,7 @@ struct SignIn<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, format = Password, example = "correct horse battery")]
     password: Secret<'a>,
-    /// A one-time code (RFC 6238), or a recovery code; each is taken once.
+    /// A one-time code (RFC 6238), or a recovery code; each is taken once. Empty with the person's client certificate.
     #[serde(borrow)]
     #[schema(value_type = String, format = Password, example = "081804")]
     code: Secret<'a>,
@@ -119,7 +119,10 @@ async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let name = super::name("name", &ask.name)?;
     let address = call.parts.extensions.get::<crate::accept::From>().map(|from| from.0.to_string()).unwrap_or_default();
     api.admit_sign_in(Some(name), &address)?;
-    let reply = api.staff.sign_in(name, ask.password.reveal(), ask.code.reveal(), &address).await?;
+    let reply = api
+        .staff
+        .sign_in(name, ask.password.reveal(), ask.code.reveal(), &address, call.parts.extensions.get())
+        .await?;
     Ok(answer::changed(StatusCode::OK, &NewSession::of(&api, SessionOf::Person(ask.name, reply.index)), &reply))
 }
 

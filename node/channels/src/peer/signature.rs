@@ -1,0 +1,82 @@
+//! The signature on each message that moves money.
+
+use axum::http::request::Parts;
+use mpss_config::Callers;
+use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::context::Context;
+use mpss_domain::audit::{PeerSignature, SignedDebit};
+use mpss_domain::orders::pay_request::PayRequest;
+use mpss_domain::{ProvinceId, StateVersion};
+use mpss_routing::wire::PaymentMessage;
+use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
+use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
+
+use super::Message;
+use crate::intake::{EdgeCode, Problem};
+
+/// The difference between two clocks that certificates tolerate, in seconds.
+const CLOCKS_APART_S: u64 = 2 * 86_400;
+
+/// The signature of a message from `province`, and the certificates of its key. It may be missing until callers are proved,
+/// because older programs send none.
+pub(super) fn verified(
+    context: &Context,
+    province: ProvinceId,
+    parts: &Parts,
+    body: &[u8],
+) -> Result<Option<(PeerSignature, String)>, Problem> {
+    let is_due = parts.headers.contains_key(SIGNATURE) || context.settings.door.callers == Callers::Proved;
+    let Some(trust) = context.certificates.as_ref().filter(|_| is_due) else { return Ok(None) };
+    let Some(covered) = Covered::of(parts.method.as_str(), parts.uri.path(), context.province, body) else {
+        return Ok(None);
+    };
+    let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let is_of_now = |signature: &PeerSignature| {
+        signature.created_s.abs_diff(context.seams.clock.wall_ms() / 1_000) <= CLOCKS_APART_S
+    };
+    let key = trust.payment_key_of(province, header(CERTIFICATES));
+    let Some(signature) =
+        key.and_then(|key| covered.verified(header(SIGNATURE_INPUT), header(SIGNATURE), key)).filter(is_of_now)
+    else {
+        metrics::counter!("mpss_tls_refused_total", "door" => "peer", "reason" => "bad_signature").increment(1);
+        return Err(Problem::field(
+            EdgeCode::BadSignature,
+            SIGNATURE,
+            format!("must be by pay.{province}.mpss.internal"),
+        ));
+    };
+    Ok(Some((signature, header(CERTIFICATES).to_owned())))
+}
+
+impl Message {
+    /// Has the signature of a debit go into the log with it.
+    pub(super) fn keep_signature(
+        &mut self,
+        context: &Context,
+        ask: &PaymentMessage,
+        pay: &PayRequest,
+    ) -> Result<(), Problem> {
+        // From the digest of a body with a password in the clear, a million tries would find the password.
+        let Some((signature, certificates)) = self.signature.take().filter(|_| ask.payment_password.is_empty()) else {
+            return Ok(());
+        };
+        let PayRequest { payment, order, msisdn, amount, serving, .. } = *pay;
+        // Another spelling would be signed, and could not be written again.
+        if [&ask.payment_id, &ask.order_id, &ask.msisdn]
+            != [payment.to_string(), order.to_string(), msisdn.to_string()].each_ref()
+        {
+            return Err(Problem::field(
+                EdgeCode::BadSignature,
+                "mpss-order",
+                "ids and number must be spelled as they are shown",
+            ));
+        }
+        let (version, is_new) =
+            context.replica.read(|state| (state.version(), state.signer(serving, signature.key).is_none()));
+        if version >= StateVersion::STAFF {
+            let evidence = (SignedDebit { payment, order, msisdn, amount, signature }, is_new.then_some(certificates));
+            self.caller = Caller::new(Who::Signer(serving, Box::new(evidence)), Proof::Signature);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,75 @@
+//! The nodes of a province, asked from one of its machines: the CA's key there is the credential.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use mpss_config::Settings;
+use reqwest::Method;
+use serde_json::Value;
+
+use super::{Failure, client_runtime};
+use crate::demo::{Answer, Caller, told};
+use crate::node::NodeTls;
+
+/// A blocking client of all nodes.
+pub(super) struct Group {
+    /// The URL of each member.
+    pub(super) nodes: BTreeMap<u64, String>,
+    caller: Caller,
+    deadline: Duration,
+    runtime: tokio::runtime::Runtime,
+}
+
+impl Group {
+    /// A client that knows no member yet.
+    pub(super) fn client(settings: &Settings) -> Result<Self, Failure> {
+        let runtime = client_runtime()?;
+        let tls = runtime.block_on(async { NodeTls::open(settings) }).map_err(|error| Failure::usage(told(&error)))?;
+        Ok(Self {
+            nodes: BTreeMap::new(),
+            caller: Caller::over("node", tls.link())?,
+            deadline: settings.door.request_deadline(),
+            runtime,
+        })
+    }
+
+    /// The members, as the node of these settings knows them, or else a founder.
+    pub(super) fn of(settings: &Settings) -> Result<Self, Failure> {
+        let (client, own) = (Self::client(settings)?, format!("http://{}", settings.listen.public));
+        let members = |url: &String| {
+            let cluster =
+                client.look(url, "/v1/cluster").ok().filter(|cluster| cluster["province"] == settings.node.province)?;
+            let replicas = cluster["replicas"].as_array().filter(|replicas| !replicas.is_empty())?;
+            replicas
+                .iter()
+                .map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
+                .collect()
+        };
+        let nodes =
+            [&own].into_iter().chain(settings.founders.values().map(|founder| &founder.public_url)).find_map(members);
+        let nodes =
+            nodes.ok_or_else(|| Failure::check(format!("no node of province {} answers", settings.node.province)))?;
+        Ok(Self { nodes, ..client })
+    }
+
+    /// One `GET`, without a second try.
+    pub(super) fn look(&self, url: &str, path: &str) -> Result<Value, Failure> {
+        body_of(self.runtime.block_on(self.caller.look(url, path, self.deadline)).map_err(Failure::check)?)
+    }
+
+    /// A request to a node that runs, repeated until its outcome is known.
+    pub(super) fn ask(&self, url: &str, method: Method, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
+        self.look(url, "/healthz")?;
+        body_of(self.runtime.block_on(self.caller.request(url, method, path, body))?)
+    }
+}
+
+/// The body of a success; else the problem in one line.
+pub(super) fn body_of(answer: Answer) -> Result<Value, Failure> {
+    let field = answer.body["field"].as_str().map(|field| format!("{field}: ")).unwrap_or_default();
+    if answer.is_done() {
+        Ok(answer.body)
+    } else {
+        Err(Failure::check(format!("{field}{} ({})", answer.text("detail"), answer.code())))
+    }
+}

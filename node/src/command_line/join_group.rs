@@ -1,0 +1,103 @@
+//! `mpss join group`: this machine becomes a voter of a running province.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use mpss_config::Settings;
+use mpss_tls::folder::{read, write};
+use reqwest::Method;
+use serde_json::json;
+use toml::{Table, Value};
+
+use super::arguments::JoinGroupArguments;
+use super::group::Group;
+use super::staff::settings_of;
+use super::{Failure, Printer};
+
+/// Time between two looks at the new node.
+const PAUSE: Duration = Duration::from_millis(250);
+
+pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let like = settings_of(&ask.like)?;
+    let group = Group::of(&like)?;
+    let mut staying = group.nodes.iter().filter(|(number, _)| Some(**number) != ask.replace).map(|(_, url)| url);
+    let via = staying.find(|url| group.look(url, "/readyz").is_ok());
+    let via = via.ok_or_else(|| Failure::check("no member is ready: a group without a majority cannot be joined"))?;
+    let cluster = || group.ask(via, Method::GET, "/v1/cluster", None);
+    if !ask.config.exists() {
+        if let Some(number) = ask.replace.filter(|number| !group.nodes.contains_key(number)) {
+            return Err(Failure::usage(format!("--replace {number}: the members are {:?}", group.nodes.keys())));
+        }
+        let number =
+            cluster()?["unused_number"].as_i64().ok_or_else(|| Failure::check("the leader runs an older program"))?;
+        write(&ask.config, &new_settings(ask, &like, number)?)?;
+        printer.line(format!("{} is written, for replica {number}", ask.config.display()));
+    }
+    let own = settings_of(&ask.config)?;
+    let (number, url) = (own.node.number, format!("http://{}", own.listen.public));
+    if own.listen.public.ip() != ask.host
+        || !own.founders.is_empty()
+        || group.nodes.get(&number).is_some_and(|known| *known != url)
+    {
+        return Err(Failure::usage(format!("{} has the settings of another node; move it away", ask.config.display())));
+    }
+    printer.line(format!("waiting for replica {number} to be started here: systemctl start mpss"));
+    printer.flush();
+    while group.look(&url, "/healthz").is_err() {
+        std::thread::sleep(PAUSE);
+    }
+    let change = |body| group.ask(via, Method::POST, "/v1/cluster/members", Some(&body));
+    let members = |cluster: serde_json::Value| cluster["replicas"].as_array().cloned().unwrap_or_default();
+    let voters = || {
+        Ok::<BTreeSet<_>, Failure>(
+            members(cluster()?)
+                .iter()
+                .filter(|one| one["votes"] == true)
+                .filter_map(|one| one["node"].as_u64())
+                .collect(),
+        )
+    };
+    if !voters()?.contains(&number) {
+        printer.line(format!("replica {number} catches up as a learner; if that outlasts this command, run it again"));
+        printer.flush();
+        change(json!({ "change": "add_learner", "node": number, "raft_address": own.listen.raft, "http_url": url }))?;
+    }
+    let wanted: BTreeSet<_> =
+        voters()?.into_iter().filter(|voter| Some(*voter) != ask.replace).chain([number]).collect();
+    let all = members(change(json!({ "change": "change_voters", "voters": wanted }))?);
+    let well = all.iter().filter(|one| one["health"] == "up_to_date").count();
+    printer.line(format!("replica {number} votes; {well} of {} up to date", all.len()));
+    Ok(())
+}
+
+/// The settings of `--like`, with this machine's number and addresses.
+fn new_settings(ask: &JoinGroupArguments, like: &Settings, number: i64) -> Result<String, Failure> {
+    let mut file: Table = read(&ask.like, |text| Ok(text.parse().unwrap_or_default()))?;
+    file.remove("founders");
+    let mut set = |section: &str, key: &str, value: Value| {
+        if let Value::Table(section) = file.entry(section).or_insert_with(|| Table::new().into()) {
+            section.insert(key.to_owned(), value);
+        }
+    };
+    set("node", "number", number.into());
+    set("node", "data_dir", ask.data_dir.as_ref().unwrap_or(&like.node.data_dir).display().to_string().into());
+    set("nation", "peer_address", "".into());
+    let listen = &like.listen;
+    let doors = [
+        ("public", listen.public),
+        ("peer", listen.peer),
+        ("raft", listen.raft),
+        ("sp", listen.sp),
+        ("operator", listen.operator),
+        ("metrics", listen.metrics),
+    ];
+    let portal = like.portal.address().map(|address| ("portal", "listen", address));
+    for (section, key, address) in doors.into_iter().map(|(key, address)| ("listen", key, address)).chain(portal) {
+        // A door that is closed to the network stays so.
+        if ask.host.is_loopback() || !address.ip().is_loopback() {
+            set(section, key, SocketAddr::new(ask.host, address.port()).to_string().into());
+        }
+    }
+    Ok(file.to_string())
+}

@@ -1,0 +1,133 @@
+//! `mpss keys`: the versions of each key at each node, and the next step of a rotation.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use reqwest::Method;
+use serde::Deserialize;
+
+use super::arguments::KeysSubcommand;
+use super::group::Group;
+use super::staff::settings_of;
+use super::{Align, Failure, Printer, Table};
+
+/// Name; the consequence of its loss; the condition for removing an older version.
+pub(super) const KEYS: [(&str, &str, &str); 9] = [
+    ("password", "no password is right", "once all subscribers and staff have set a password since; else keep it"),
+    ("seal", "roaming fails for 10 minutes", "an hour after the last node has changed over"),
+    ("vault", "no PIN or SP's secret can be read", "a minute from now, and keep a copy for as long as older backups"),
+    ("tickets", "tickets must be fetched again", "once the tickets that were shown before are used or past their date"),
+    ("portal", "everybody signs in again", "once the sessions from before have ended; sooner signs them out"),
+    ("ivr", "calls under way break off", "ivr.call_lifetime_ms after the last node has changed over"),
+    ("bank", "the bank needs a new one", PARTNER_HAS_MOVED),
+    ("upp", "the UPP needs a new one", PARTNER_HAS_MOVED),
+    ("sms", "the SMS centre needs a new one", PARTNER_HAS_MOVED),
+];
+const PARTNER_HAS_MOVED: &str = "once the partner has the new one, and mpss_other_key_requests_total stands still";
+
+/// One key at one node.
+#[derive(Default, Deserialize)]
+struct Versions {
+    in_use: String,
+    versions: BTreeMap<u16, String>,
+}
+
+type Nodes = BTreeMap<u64, BTreeMap<String, Versions>>;
+
+pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let (KeysSubcommand::List { config } | KeysSubcommand::Rotate { config, .. }) = command;
+    let (group, mut nodes, mut silent) = (Group::of(&settings_of(config)?)?, Nodes::new(), Ok(()));
+    for (number, url) in &group.nodes {
+        match group.look(url, "/v1/cluster/keys") {
+            Ok(mut body) => {
+                drop(nodes.insert(*number, serde_json::from_value(body["keys"].take()).unwrap_or_default()))
+            }
+            Err(why) => silent = Err(Failure::check(format!("the keys of node {number} are not known: {why}"))),
+        }
+    }
+    if let KeysSubcommand::Rotate { name, .. } = command {
+        return silent.and_then(|()| rotate(&group, &nodes, name, printer));
+    }
+    let mut table = Table::new(
+        &["key", "version", "fingerprint", "at nodes", "in use at", "if all are lost"].map(|name| (name, Align::Left)),
+    );
+    for (name, loss, _) in KEYS {
+        for (version, fingerprint) in versions_of(&nodes, name) {
+            let has = |key: &Versions| key.versions.get(&version) == Some(&fingerprint);
+            let (having, using) =
+                (those(&nodes, name, has), those(&nodes, name, |key| has(key) && key.in_use == version.to_string()));
+            table.row([name.to_owned(), version.to_string(), fingerprint, having, using, loss.to_owned()]);
+        }
+    }
+    printer.table(&table);
+    silent
+}
+
+fn versions_of(nodes: &Nodes, name: &str) -> BTreeSet<(u16, String)> {
+    nodes.values().filter_map(|keys| keys.get(name)).flat_map(|key| key.versions.clone()).collect()
+}
+
+/// The numbers of the nodes whose key `is` so.
+fn those(nodes: &Nodes, name: &str, is: impl Fn(&Versions) -> bool) -> String {
+    let found = nodes.iter().filter(|(_, keys)| is(keys.get(name).unwrap_or(&Versions::default())));
+    found.map(|(number, _)| number.to_string()).collect::<Vec<_>>().join(", ")
+}
+
+fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Result<(), Failure> {
+    let mut older = versions_of(nodes, name);
+    let (newest, fingerprint) = older.pop_last().ok_or_else(|| Failure::usage(format!("no node has a key {name}")))?;
+    let section = format!("{name}.{}", if name == "password" { "peppers" } else { "keys" });
+    let lacking = those(nodes, name, |key| key.versions.get(&newest) != Some(&fingerprint));
+    if !lacking.is_empty() {
+        return Err(Failure::check(format!(
+            "{section}.{newest} is missing or another at node {lacking}: set it and restart"
+        )));
+    }
+    let Some((oldest, _)) = older.first() else {
+        let hold = if name == "password" { String::new() } else { format!(" and {name}.give_out = {newest}") };
+        printer.line(format!("All nodes have version {newest} of {name} alone."));
+        printer.line(format!("To rotate it, set {section}.{} (`openssl rand -hex 32`){hold} on each node, restart them one at a time, and run this again.", u32::from(newest) + 1));
+        return Ok(());
+    };
+    let behind = those(nodes, name, |key| key.in_use != newest.to_string());
+    if !behind.is_empty() {
+        return Err(Failure::check(format!(
+            "all nodes have version {newest}: set {name}.give_out = 0 at node {behind}, restart, and run this again"
+        )));
+    }
+    if name == "vault" {
+        reseal(group, printer)?;
+    }
+    let condition = KEYS.iter().find(|key| key.0 == name).map_or("", |key| key.2);
+    let digests = if *oldest == 1 && matches!(name, "vault" | "portal") {
+        format!(" Its digits go to {name}.digest_key.")
+    } else {
+        String::new()
+    };
+    printer.line(format!("All nodes use version {newest} of {name}. Remove version {oldest} {condition}.{digests}"));
+    Ok(())
+}
+
+/// Goes through the vault until a whole pass finds nothing to do.
+fn reseal(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
+    let url = group.nodes.values().next().expect("a group has members");
+    let mut resealed = 0;
+    loop {
+        let page = group.ask(url, Method::POST, "/v1/cluster/reseal", None)?;
+        let [seen, anew, unreadable, waiting] =
+            ["seen", "resealed", "unreadable", "waiting"].map(|name| page[name].as_u64().unwrap_or(0));
+        if unreadable > 0 {
+            return Err(Failure::check(format!("{unreadable} values open with no version: one was removed too early")));
+        }
+        if waiting > 0 {
+            return Err(Failure::check(format!(
+                "{waiting} keys of SPs wait for their second person: have them decided first"
+            )));
+        }
+        if anew == 0 {
+            return Ok(());
+        }
+        resealed += anew;
+        printer.line(format!("  {seen} values, {resealed} sealed anew"));
+        printer.flush();
+    }
+}

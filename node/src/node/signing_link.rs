@@ -1,0 +1,52 @@
+//! Signs each message to another province that moves money.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_domain::ProvinceId;
+use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::{PeerCall, PeerReply};
+use mpss_runtime::real::TokioClock;
+use mpss_runtime::{BoxFuture, Clock};
+use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
+use mpss_tls::{Credentials, ProvinceLink};
+
+pub(super) struct SigningLink {
+    pub(super) link: ProvinceLink,
+    pub(super) credentials: Arc<Credentials>,
+}
+
+impl SigningLink {
+    fn signed(&self, to: ProvinceId, call: &PeerCall) -> Option<PeerCall> {
+        let (covered, key) = (Covered::of(&call.method, &call.path, to, &call.body)?, self.credentials.payment_key()?);
+        let created_s = TokioClock::new().wall_ms() / 1_000;
+        let signature = key.sign(&covered.base(created_s, key.public)).ok()?;
+        let headers =
+            covered.headers(created_s, key.public, &signature).chain([(CERTIFICATES, key.certificates.clone())]);
+        let mut signed = call.clone();
+        signed.headers.extend(headers.map(|(name, value)| (name.to_owned(), value)));
+        Some(signed)
+    }
+}
+
+impl NodeLink for SigningLink {
+    fn ask<'a>(
+        &'a self,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        self.link.ask(url, call, deadline)
+    }
+
+    fn ask_province<'a>(
+        &'a self,
+        to: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        let signed = url.starts_with("https://").then(|| self.signed(to, call)).flatten();
+        Box::pin(async move { self.link.ask_province(to, url, signed.as_ref().unwrap_or(call), deadline).await })
+    }
+}
