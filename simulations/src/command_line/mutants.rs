@@ -47,6 +47,8 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         "own-clock-trusted" | "starts-not-compared" | "deaf-leader-stays" | "changed-message-taken" => {
             "one-wrong-machine"
         }
+        "claimed-province-believed" => "lying-province",
+        "claimed-replica-believed" | "outsider-served" => "stolen-certificate",
         "sp-oversold" => "rush",
         "code-pays-twice" | "replaced-card-asked" => "all-parties",
         _ => USUAL,

@@ -392,6 +392,7 @@ impl Country {
             let urls = provinces.map(|other| (*other, settings::urls(self, *other))).collect();
             let link = self.network().link(name);
             let outside = Outside {
+                certificates: None,
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
                 nodes: link,
                 sms: Some(self.smsc().gateway()),

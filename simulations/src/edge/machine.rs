@@ -125,6 +125,7 @@ impl Machine {
         let link = Arc::new(Link(Http::new(self.scene.clone())));
         let urls = others.iter().map(|other| (*other, urls(*other))).collect();
         let outside = Outside {
+            certificates: None,
             peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
             nodes: link,
             sms: Some(Arc::new(outsiders.clone())),

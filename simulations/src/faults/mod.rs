@@ -18,6 +18,7 @@ use crate::scenario::{FaultKind, Strike, Target};
 use crate::world::SeededRandom;
 
 mod disks;
+mod impostors;
 mod machines;
 mod network;
 mod operator;
@@ -163,6 +164,8 @@ impl Hand {
             | FaultKind::PortedNumber
             | FaultKind::RollingUpgrade
             | FaultKind::LeadershipHandedOver => self.operate(&strike).await,
+            FaultKind::LyingProvince => self.lie(&strike).await,
+            FaultKind::StolenCertificate => self.steal(&strike).await,
         }
     }
 

@@ -46,6 +46,7 @@ mod rails;
 mod recharges;
 mod replay;
 mod reversals;
+pub(crate) mod rights;
 mod sealed_passwords;
 mod sp_work;
 mod stock;
@@ -195,6 +196,7 @@ pub fn catalogue() -> Vec<(&'static str, &'static str)> {
 
 fn all(tally: &Tally) -> Vec<Box<dyn Property>> {
     vec![
+        Box::<rights::Rights>::default(),
         Box::<promises::Promises>::default(),
         Box::<log_ids::LogIds>::default(),
         Box::<log_time::LogTimes>::default(),

@@ -350,7 +350,8 @@ impl Faults {
     #[must_use]
     pub fn holding(&self, machines: u64) -> Vec<Rule> {
         let given: BTreeSet<FaultKind> = self.rules.iter().map(|rule| rule.kind).collect();
-        let usual = FaultKind::ALL.iter().copied().filter(|kind| self.usual && !given.contains(kind));
+        let usual =
+            FaultKind::ALL.iter().copied().filter(|kind| self.usual && kind.is_usual() && !given.contains(kind));
         let usual = usual.filter(|kind| !self.without.contains(kind)).map(|kind| Rule::usual(kind, machines));
         usual.chain(self.rules.iter().cloned()).collect()
     }

@@ -20,6 +20,8 @@ pub const NAMED: &[(&str, &str)] = &[
     ("rush", include_str!("../../scenarios/rush.toml")),
     ("hot-sp", include_str!("../../scenarios/hot-sp.toml")),
     ("interrupted-replacement", include_str!("../../scenarios/interrupted-replacement.toml")),
+    ("lying-province", include_str!("../../scenarios/lying-province.toml")),
+    ("stolen-certificate", include_str!("../../scenarios/stolen-certificate.toml")),
 ];
 
 /// The scenario of this name, if one comes with the program.

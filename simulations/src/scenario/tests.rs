@@ -37,7 +37,7 @@ fn every_kind_strikes_whom_it_can_and_within_its_time() {
             kinds.insert(strike.kind);
         }
     }
-    assert_eq!(kinds.len(), FaultKind::ALL.len(), "{kinds:?}");
+    assert_eq!(kinds.len(), FaultKind::ALL.iter().filter(|kind| kind.is_usual()).count(), "{kinds:?}");
 }
 
 #[test]

@@ -1,0 +1,102 @@
+//! Attackers with a valid certificate. Everything they make up has the amount [`FORGED`], by which the oracle knows it.
+
+use std::time::Duration;
+
+use mpss_cluster::inspect::forged_proposal;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::TopUpCash;
+use mpss_domain::{Command, ProvinceId, RefundId, State, TransferId, Verb};
+use mpss_routing::PeerCall;
+use mpss_runtime::NodeName;
+use serde_json::{Value, json};
+
+use super::Hand;
+use crate::country::province_of;
+use crate::oracle::rights::{FORGED, IMPOSTOR};
+use crate::scenario::{Strike, Target};
+use crate::world::SimSpawner;
+
+const DEADLINE: Duration = Duration::from_secs(1);
+/// No group of a run comes to have this number.
+const RETIRED: u64 = 999_999;
+
+impl Hand {
+    /// The name of a new machine that has this certificate.
+    fn impostor(&self, province: ProvinceId, number: u64) -> String {
+        let name = format!("{IMPOSTOR}-{province}-{number}");
+        self.country.network().certify(&name, NodeName { province: province.code(), number });
+        name
+    }
+
+    pub(super) async fn lie(&self, strike: &Strike) {
+        let Target::Province(liar) = strike.target else { return self.spared(strike) };
+        let (span, link) =
+            (self.broken(strike, &liar.to_string(), ""), self.country.network().link(&self.impostor(liar, 1)));
+        for payee in self.movers.iter().filter(|payee| payee.home != liar) {
+            let Some(victim) = self.country.leader(payee.home) else { continue };
+            for (method, path, body) in
+                self.country.read(&victim, |state| self.lies(state, liar, &payee.msisdn)).unwrap_or_default()
+            {
+                let call =
+                    PeerCall { method: method.to_owned(), path, headers: Vec::new(), body: body.to_string().into() };
+                if let Ok(reply) = link.ask(&format!("http://{victim}:81"), &call, DEADLINE).await {
+                    self.country.tally().count(&format!("lies answered {}", reply.status));
+                }
+            }
+        }
+        self.mended(span);
+    }
+
+    /// Messages that the province of `state` would take from the provinces that they name.
+    fn lies(&self, state: &State, liar: ProvinceId, payee: &str) -> Vec<(&'static str, String, Value)> {
+        let is_third = |province: ProvinceId| province != liar && province != state.province();
+        let mut lies = Vec::new();
+        for payer in self.movers.iter().filter(|payer| is_third(payer.home)) {
+            let transfer = json!({
+                "transfer_id": TransferId::issue(state.now(), payer.home, u16::MAX).to_string(),
+                "payer": payer.msisdn, "payee": payee, "amount_fen": FORGED.as_fen(), "epoch": state.plan().epoch,
+            });
+            lies.push(("POST", "/peer/v1/transfers".to_owned(), transfer));
+        }
+        if let Some(payment) = state.payments().filter(|payment| is_third(payment.serving)).last() {
+            let (path, id) =
+                (format!("/peer/v1/payments/{}", payment.id), RefundId::issue(state.now(), payment.serving, u16::MAX));
+            let refund = json!({ "refund_id": id.to_string(), "amount_fen": FORGED.as_fen(), "serving": payment.serving.to_string() });
+            lies.extend([("POST", format!("{path}/refunds"), refund), ("GET", path, Value::Null)]);
+        }
+        lies
+    }
+
+    /// Under the stolen number itself, at its own province, the thief is that replica until it is replaced; that is not tried.
+    pub(super) async fn steal(&self, strike: &Strike) {
+        let robbed = self.machine(&strike.target).and_then(|machine| Some((province_of(&machine)?, machine)));
+        let Some((province, machine)) = robbed else { return self.spared(strike) };
+        let (span, stolen) = (self.broken(strike, &machine, ""), self.country.number_of(&machine));
+        for payee in self.movers.iter() {
+            let Ok(account) = payee.account.parse() else { continue };
+            let cash =
+                Command::internal(Verb::TopUpCash(TopUpCash { account, amount: FORGED, agent: IMPOSTOR.to_owned() }));
+            let victims = self.country.names_of(payee.home);
+            // A machine that waits to be added knows no group yet.
+            let is_member = |name: &&String| {
+                self.country.context(name).is_some_and(|node| !node.replica.watch().borrow().voters.is_empty())
+            };
+            for victim in victims.iter().filter(is_member) {
+                let member = self.country.number_of(&victims[self.below(victims.len() as u64) as usize]);
+                for (has, claims) in [(stolen, member), (RETIRED, member), (RETIRED, RETIRED)] {
+                    if (province, has) == (payee.home, member) {
+                        continue;
+                    }
+                    let (to, stops) = (self.country.number_of(victim), self.below(2) == 0);
+                    let transport =
+                        self.country.network().transport(&self.impostor(province, has), SimSpawner::default());
+                    let frame = forged_proposal(payee.home, [claims, to], stops, &cash);
+                    // The oracle judges by what the victim does, not by what it answers.
+                    let _ = transport.call(to, &format!("{victim}:82"), frame, DEADLINE).await;
+                    self.country.tally().count("forged frames");
+                }
+            }
+        }
+        self.mended(span);
+    }
+}

@@ -1,0 +1,52 @@
+//! Nothing that an impostor makes up reaches a log, it learns nothing of others' payments, and no replica believes its envelope.
+
+use mpss_cluster::inspect::was_believed;
+use mpss_domain::command::{CreditTransfer, RefundPayment, TopUpCash};
+use mpss_domain::{Money, Verb};
+use mpss_routing::wire::{PeerAnswer, decode};
+
+use super::{Property, Seen};
+
+/// The amount of all forgeries, in fen; more than any honest party of a run moves.
+pub(crate) const FORGED: Money = Money::fen(76_543);
+/// The beginning of the names of impostors' machines.
+pub(crate) const IMPOSTOR: &str = "impostor";
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Rights;
+
+impl Property for Rights {
+    fn name(&self) -> &'static str {
+        "nobody acts beyond their rights"
+    }
+
+    fn clause(&self) -> &'static str {
+        "source §12: a replica or a province speaks for itself alone"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        match *seen {
+            Seen::Applied { province, entry, first: true, .. } => {
+                let forged = entry.batch.commands.iter().filter(|command| match command.verb {
+                    Verb::CreditTransfer(CreditTransfer { amount, .. })
+                    | Verb::RefundPayment(RefundPayment { amount, .. })
+                    | Verb::TopUpCash(TopUpCash { amount, .. }) => amount == FORGED,
+                    _ => false,
+                });
+                forged
+                    .map(|command| format!("{province} has a forged {} in entry {}", command.verb.name(), entry.index))
+                    .collect()
+            }
+            Seen::OverHttp { from, to, path, body, answered: true, .. }
+                if from.starts_with(IMPOSTOR) && decode::<PeerAnswer>(body).is_ok() =>
+            {
+                vec![format!("{to} answers {path} to {from}")]
+            }
+            Seen::Answering { machine, request, answer, .. } if was_believed(request, answer) => {
+                vec![format!("{machine} believes a forged envelope")]
+            }
+            _ => Vec::new(),
+        }
+    }
+}
