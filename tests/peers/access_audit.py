@@ -76,6 +76,7 @@ class Audit:
         longer = other + [b"{}"] * 200
         # The true log grows meanwhile, so the witness is asked how far it is.
         until("a longer history is refused", SOON, lambda: show(longer, show(longer, len(longer)).body["size"]).status == 422)
+        demo.by("an", "POST /v1/witnessed/44/restart", None, "bao", "11")
         metrics = demo.door("metrics", "00").must("GET /metrics").splitlines()
         return "not cosigned by 00; " + next(line for line in metrics if line.startswith("mpss_audit_histories_refused_total{"))
 

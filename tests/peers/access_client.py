@@ -150,11 +150,11 @@ class Demo:
         expect("the order", self.public.must(f"GET /v1/orders/{order}", subscriber[2], headers={"prefer": "wait=50"})["status"], "delivered")
         return order
 
-    def stolen_certificate(self, province):
+    def stolen_certificate(self, province, holder="n9", key="ec -pkeyopt ec_paramgen_curve:P-256"):
         """A node's certificate, made by openssl with the key of the province's CA."""
-        tls, name = self.folder / "tls", f"n9.{province}.mpss.internal"
+        tls, name = self.folder / "tls", f"{holder}.{province}.mpss.internal"
         line = (
-            f"req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN={name} -days 1 "
+            f"req -x509 -newkey {key} -nodes -keyout - -subj /CN={name} -days 1 "
             f"-CA {tls}/{province}.answer -CAkey {tls}/{province}.key -addext subjectAltName=DNS:{name} -addext basicConstraints=CA:FALSE"
         )
         made = subprocess.run(["openssl", *line.split()], capture_output=True, text=True, check=True).stdout

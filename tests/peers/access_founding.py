@@ -1,5 +1,6 @@
 """A province set up by the commands of docs/ACCESS.md, moving from trusted to proved callers. Used by `access_peer.py`."""
 
+import re
 import shlex
 from pathlib import Path
 
@@ -19,8 +20,8 @@ def founding(program, ending):
         expect(f"mpss {line}: {said}", ended, code)
         return said
 
-    def start(node, callers):
-        node.start(program, {"MPSS__DOOR__CALLERS": callers})
+    def start(node, callers, certificate="optional"):
+        node.start(program, {"MPSS__DOOR__CALLERS": callers, "MPSS__OPERATOR__CLIENT_CERTIFICATE": certificate})
         ending.callback(node.process.wait), ending.callback(node.process.kill)
 
     def enrol(name, link, approver_code=""):
@@ -42,9 +43,11 @@ def founding(program, ending):
     command("openssl", *own.split())
     Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())
     doors = [Door(f"https://{host}:{port + 5}", "44", CA) for host in hosts]
+    hashed = re.search(r"\$argon2id[^\s\"]+", run("portal-password", typed=f"{PASSWORD}\n")[0])[0]
+    rita = f'[portal_people.rita]\npassword_hash = "{hashed}"\nrole = "reviewer"\nsp = ""\n'
     for node, host in zip(nodes, hosts):
         config = Path(node.config)
-        config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + DOOR)
+        config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + DOOR + rita)
         start(node, "trusted")
     until("three nodes", SOON, lambda: all(door.is_ready() for door in doors))
     as_before = Door(f"http://{hosts[0]}:{port}", "44", CA)
@@ -68,6 +71,25 @@ def founding(program, ending):
     run("status " + " ".join(f"--url {door.url}" for door in doors), {"MPSS_TOKEN": monitor})
     expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("person list", an)[0]], [True, True])
     expect("one node", "second_node_needed" in run(f"person recover an --config {nodes[0].config}", code=1)[1], True)
-    enrol("an", run(f"person recover an --config {nodes[1].config}")[0])
+    recovered = enrol("an", run(f"person recover an --config {nodes[1].config}")[0])
     run("person list", an, code=1)
-    return "two officers, an operator, a channel, a token; proved node by node, under a certificate of its own; a recovery from two nodes"
+
+    pages = Pages(doors[0])
+    pages.go("/operator/sign-in")
+    by_old_password = lambda password: pages.go("/operator/sign-in", name="rita", password=password).status
+    expect("somebody of [portal_people]", [by_old_password("a wrong one"), by_old_password(PASSWORD)], [422, 200])
+    enrol("rita", f"/operator/enrol?name=rita&invitation={pages.hidden['invitation']}")
+    expect("the old password alone, afterwards", by_old_password(PASSWORD), 422)
+
+    command("openssl", *"req -newkey rsa:2048 -nodes -keyout card.key -out card.csr -subj /CN=bao".split())
+    run(f"ca person wei --request card.csr --config {nodes[0].config}")
+    Path("card.pem").write_text(Path("wei.pem").read_text() + Path("card.key").read_text())
+    nodes[2].process.terminate(), nodes[2].process.wait()
+    start(nodes[2], "proved", "required")
+    until("the node is back", SOON, Door(doors[2].url, "44", CA, "card.pem").is_ready)
+    expect("without a certificate", doors[2].is_ready(), False)
+    for name, password, code in (("wei", PASSWORD, 0), ("wei", "a wrong one", 1), ("bao", PASSWORD, 1)):
+        run(f"login {doors[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
+    auditor = enrol("shen", *approved("person add shen --role auditor", recovered))["MPSS_TOKEN"]
+    expect("starts in the audit log", any('"act":"node.start"' in line for line in doors[0].must("GET /v1/audit", auditor)["lines"]), True)
+    return "people, a channel, a token; proved node by node; a recovery from two nodes; a reviewer taken over; a certificate as second factor"

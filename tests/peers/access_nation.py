@@ -2,7 +2,10 @@
 
 import contextlib
 import os
+import re
+import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from access_client import SOON, Door, code_of, mpss
@@ -30,7 +33,7 @@ def set_up(program, ending):
         return said[0]
 
     def start(node, **more):
-        node.start(program, {"MPSS__NATION__DIRECTORY_MS": "500"} | more)
+        node.start(program, {"MPSS__NATION__DIRECTORY_MS": "500", "MPSS__DOOR__CHANNEL_CERTIFICATE": "optional"} | more)
         ending.callback(node.process.wait), ending.callback(node.process.kill)
 
     def stop(*codes):
@@ -49,16 +52,40 @@ def set_up(program, ending):
     for code in CODES:
         for node, host in zip(nodes[code], hosts[code]):
             config = Path(node.config)
-            config.write_text(config.read_text().replace("/etc/mpss", code).replace("/var/lib/mpss", host) + SETTINGS + DOOR)
-        run(f"join nation {code}.answer --root {root} --config {nodes[code][0].config}")
-        for node in nodes[code]:
+            shutil.copytree(f"{code}/tls", f"etc-{host}/tls")
+            config.write_text(config.read_text().replace("/etc/mpss", f"etc-{host}").replace("/var/lib/mpss", host) + SETTINGS + DOOR)
             start(node)
+    for code in CODES:
+        for host in hosts[code]:
+            until(f"{host} is ready", SOON, Door(f"https://{host}:{port}", code, f"{code}/tls/{code}.pem").is_ready)
+        expect("joined on one machine", "3 of 3 nodes" in run(f"join nation {code}.answer --root {root} --config {nodes[code][0].config}"), True)
     check_says("12 of 12 ways work")
     said = f"{len(typed)} commands, 12 starts, {time.monotonic() - begun:.0f} s until 12 of 12 ways work"
 
     at_11 = Door(f"https://{hosts['11'][0]}:{port}", "11", "root/root.pem")
     passed_on = at_11.ask("POST /v1/accounts/A20260101120000000-51-00001/freeze", None, {"payment_password": "739164"})
     expect("a request that 11 passes on to 51", code_of(passed_on), (404, "account_not_found"))
+    rotate, files = "ca rotate --province 44 --config 44/node-1.toml", f"etc-{hosts['44'][0]}/tls/next"
+    run("ca channel app --config 44/node-1.toml")
+    channel = Door(f"https://{hosts['44'][1]}:{port}", "44", "root/root.pem", "app.pem")
+    fingerprint = re.search(r"SHA-256 (\w+)", run(rotate))[1]
+    run(f"ca sign {files}/44.request {AT_ROOT}")
+    run(re.search("mpss (ca revoke .*)", run(rotate))[1] + f" {AT_ROOT}")
+    shutil.copy("root/revoked.crl", files)
+    until("a channel of the old CA, while both are good", SOON, channel.is_ready)
+    run(rotate)
+    expect("afterwards", channel.is_ready(), False)
+    expect("the CA of another machine", fingerprint in run(f"ca show --node https://{hosts['44'][2]}:{port + 5} --config 44/node-1.toml"), True)
+
+    new, join = Node("11", 4, port), "join group --like 11/node-1.toml --host 127.11.1.4 --replace 3 --data-dir new --config 11/node-4.toml"
+    nodes["11"][2].process.kill()
+    with ThreadPoolExecutor(1) as beside:
+        joining = beside.submit(run, join)
+        until("its settings", SOON, lambda: Path(new.config).exists() or joining.done())
+        start(new)
+        joined = joining.result().splitlines()[-1]
+    expect("asked again", run(join).splitlines()[-1][:16], "replica 4 votes;")
+    said += f"; 44 rotates its CA; in 11 {joined}"
     stop("51")
     for node, host in zip(nodes["51"], hosts["51"]):
         start(node, MPSS__LISTEN__PEER=f"{host}:{port + 7}")

@@ -32,6 +32,9 @@ LIBRARIES["authlib"] = "authlib==1.6.5"
 # All callers have one address here, and all nodes one machine, which may stall.
 SETTINGS = [
     "audit.checkpoint_ms = 1000",
+    "replication.election_min_ms = 3000",
+    "replication.election_max_ms = 4000",
+    'door.channel_certificate = "optional"',
     "door.address_requests_per_second = 1000",
     "door.request_deadline_ms = 60000",
     "dispatch.try_deadline_ms = 20000",
@@ -60,6 +63,8 @@ def run(arguments, folder):
         report.line("strangers", rights.strangers)
         report.line("owners", rights.owners)
         report.line("partners", rights.partners)
+        report.line("signed debits", rights.signed_debits)
+        report.line("a channel's certificate", rights.channel_certificate)
         report.line("two people", people.two_people)
         report.line("desks", people.desks)
         report.line("a phone of 240 pixels", lambda: people.in_a_browser(ending, 240, "zh-CN"))

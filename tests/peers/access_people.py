@@ -6,12 +6,13 @@ import json
 import logging
 import os
 import threading
+import tomllib
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-from access_client import Door, Pages, code_of, one_time_code
+from access_client import SOON, Door, Pages, code_of, one_time_code
 from browser_peer import Browser
-from play import expect
+from play import expect, until
 
 YES = {"approved": True}
 
@@ -94,7 +95,17 @@ class People:
         lines = map(json.loads, demo.by("shen", f"GET /v1/audit?msisdn={self.buyer[0]}")["lines"])
         found = [(line["outcome"], line["who"], line["second"]) for line in lines if line["act"] == "order.refund"]
         expect("audit lines", found, [("asked", "mei", None), ("done", "mei", "chen")])
-        return "decided_by_maker by page, company account and token; refused without the role; 100 approvals at three nodes: once"
+        approvals = demo.by("mei", f"GET /v1/orders/{order}")["approvals"]
+        expect("names in the order", [(one["who"], one["second"]) for one in approvals], [("mei", "chen")])
+        centre = Door(tomllib.loads((demo.folder / "44-1.toml").read_text())["outbox"]["sms_url"], "", None)
+        until("names in a text", SOON, lambda: f"{order}的退款已由客服mei受理，并经chen复核" in str(centre.must(f"GET /simulator/sms/{self.buyer[0]}")))
+        stricter = {"version": 1, "finance_from": "900.00", "asked_lapses": 3_600_000}
+        demo.by("wei", "PUT /v1/act-policy", stricter, "cai")
+        expect("the policy", demo.by("cai", "GET /v1/act-policy"), stricter)
+        return (
+            "decided_by_maker by page, company account and token; refused without the role; 100 approvals at three nodes: once; "
+            "both names in order, audit and text"
+        )
 
     def desks(self):
         demo, order = self.demo, self.demo.buy(self.buyer, self.product)

@@ -1,16 +1,20 @@
 """Strangers, owners, and every operation against every kind of caller. Used by `access_peer.py`."""
 
 import base64
+import hashlib
 import hmac
 import json
 import re
+import ssl
 import time
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date, timedelta
+from pathlib import Path
 
-from access_client import PASSWORD, Door, Pages, answers_in_the_clear, code_of, mpss
-from play import expect
+from access_client import PASSWORD, SOON, Door, Pages, answers_in_the_clear, code_of, mpss
+from play import expect, until
+from tls_nation import command
 
 NEEDED, FORBIDDEN, NO_ROUTE = (401, "credential_needed"), (403, "not_permitted"), (404, "unknown_route")
 LETTERS = {"accounts": "A", "orders": "O", "products": "G", "sps": "S", "awards": "W", "acts": "M", "sp-applications": "L"}
@@ -105,6 +109,53 @@ class Rights:
         signature = hmac.digest(key, f"{now}\nPOST\n/v1/upp/payments\n{body}".encode(), "sha256").hex()
         demo.door("sp", "00").must("POST /v1/upp/payments", None, body, {"mpss-signature": f"t={now},v1={signature}"})
         return "an SP signs its https URL, the ISAG is told one, and the UPP pays in 44 by way of 00"
+
+    def signed_debits(self):
+        demo, (number, _, session) = self.demo, self.other
+        order = demo.buy(self.other, demo.product("pay_per_use", "roaming", "51"), "51")
+        payment = demo.public.must(f"GET /v1/orders/{order}", session)["payment_id"]
+        line = f"GET /v1/payments/{payment}/signature"
+        until("the history has it", SOON, lambda: demo.operator.ask(line, demo.session("shen")).status == 200)
+        kept = demo.by("shen", line)
+        for name, der in zip(("pay.pem", "ca.pem"), kept["certificates"], strict=True):
+            Path(name).write_text(ssl.DER_cert_to_PEM_cert(base64.b64decode(der)))
+        Path("base").write_text(kept["signature_base"]), Path("signature").write_bytes(bytes.fromhex(kept["signature"]))
+        openssl = lambda words: command("openssl", *words.split())
+        openssl(f"verify -CAfile {demo.ca} -untrusted ca.pem -verify_hostname pay.51.mpss.internal pay.pem")
+        said = openssl("pkeyutl -verify -certin -inkey pay.pem -rawin -in base -sigfile signature").strip()
+        expect("its terms", f'"mpss-order": {payment} {order} {number} 6000\n' in kept["signature_base"], True)
+
+        path, door = f"/peer/v1/payments/{payment}/capture", demo.door("peer", certificate=demo.stolen_certificate("51"))
+        def capture(signer="pay.51", to="44", tail=""):
+            body, file = '{"serving":"51"}', demo.stolen_certificate(signer[-2:], signer[:-3], "ed25519")
+            blocks = re.findall("BEGIN CERTIFICATE-----(.*?)-----", Path(file).read_text().replace("\n", ""))
+            key = base64.b64decode(openssl(f"pkey -in {file} -pubout").splitlines()[1])[-32:].hex()
+            terms = f'("@method" "@path" "content-digest" "mpss-to");created={int(time.time())};keyid="{key}";alg="ed25519"'
+            digest = base64.b64encode(hashlib.sha256(body.encode()).digest()).decode()
+            Path("base").write_text(f'"@method": POST\n"@path": {path}\n"content-digest": sha-256=:{digest}:\n"mpss-to": {to}\n"@signature-params": {terms}')
+            openssl(f"pkeyutl -sign -inkey {file} -rawin -in base -out signature")
+            signature = base64.b64encode(Path("signature").read_bytes()).decode()
+            headers = {"signature-input": f"s={terms}", "signature": f"s=:{signature}:", "mpss-certificates": ",".join(blocks[:2])}
+            return door.ask(f"POST {path}", None, body + tail, headers).status
+
+        wrong = [door.ask(f"POST {path}", None, {"serving": "51"}).status, capture("pay.11"), capture("n1.51"), capture(to="11"), capture(tail=" ")]
+        expect("signed by openssl; wrongly signed", (capture(), wrong), (200, [401] * 5))
+        return f"openssl, by the root alone: {said}; unsigned, another signer, home or body: refused"
+
+    def channel_certificate(self):
+        demo, opening = self.demo, {"msisdn": "18922009998", "kind": "virtual", "payment_password": PASSWORD}
+
+        def door(kind):
+            Path("wap.pem").unlink(missing_ok=True)
+            command(demo.program, "ca", kind, "wap", "--config", f"{demo.folder}/44-1.toml")
+            return demo.door("public", certificate="wap.pem")
+
+        demo.by("wei", "PUT /v1/channels/wap", {"days": 1}, "an")
+        doors = door("person"), door("channel")
+        expect("a person's of that name; its own", [door.ask("POST /v1/accounts", None, opening).status for door in doors], [401, 201])
+        demo.by("wei", "POST /v1/tokens/wap/end")
+        expect("ended", doors[1].ask("POST /v1/accounts", None, opening).status, 401)
+        return "counts as its token, and ends with it"
 
     def matrix(self):
         """Changes are sent with a body that is no JSON, so a door that lets them pass is told from one that does not, and

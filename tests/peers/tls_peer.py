@@ -28,6 +28,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 from play import Report, Wrong, expect, json_door, play, until
+from tls_keys import rotate_keys
 from tls_nation import AT_ROOT, SOON, Nation, command
 
 CA_44, CA_51 = "44/tls/44", "51/tls/51"
@@ -67,10 +68,10 @@ def certificate(name, ca=None, days=(-1, 1), alias=None):
     return f"{made}.pem"
 
 
-def frame(sender, to_disk=0):
+def frame(sender, to_disk=0, kind=11):
     """60 bytes for replica 1 of 44. With a disk that is not its own they stop it, if they are believed; without one they name
     another group, and are merely answered."""
-    envelope = struct.pack("<BBB5Q", 1, 11, 44, 0 if to_disk else 7, sender, 7, 1, to_disk)
+    envelope = struct.pack("<BBB5Q", 1, kind, 44, 0 if to_disk else 7, sender, 7, 1, to_disk)
     return struct.pack("<IBIII", len(envelope), 1, 1, 0, 1_000) + envelope
 
 
@@ -79,12 +80,12 @@ def post(path, body):
     return f"POST {path} HTTP/1.1\r\nhost: x\r\ncontent-length: {len(text)}\r\n\r\n{text}".encode()
 
 
-def connect(node, door, presented):
+def connect(node, door, presented, name="n1.44"):
     context = ssl.create_default_context(cafile="root/root.pem")
     context.verify_flags |= ssl.VERIFY_X509_STRICT
     context.load_cert_chain(presented)
     plain = socket.create_connection(("127.0.0.1", node.ports[door]), SOON)
-    return context.wrap_socket(plain, server_hostname="n1.44.mpss.internal")
+    return context.wrap_socket(plain, server_hostname=f"{name}.mpss.internal")
 
 
 def answer_to(connection, request):
@@ -106,10 +107,12 @@ class Trial:
         begun = time.monotonic()
         # The shop speaks HTTPS, by a certificate that the nodes' machine trusts.
         shop = certificate("shop", alias="IP:127.0.0.1")
-        self.nation.start({"SSL_CERT_FILE": shop})
+        self.environment = {"SSL_CERT_FILE": shop}
+        self.nation.start(self.environment)
         self.nation.join()
         took = time.monotonic() - begun
         sp = self.node.must("/v1/sps", {"name": "Tea", "notice_url": json_door(self.deliver, shop) + "/notices"})["sp_id"]
+        self.sp = sp
         for code, scope in (("44", "local"), ("51", "roaming")):
             goods = {"sp_id": sp, "title": scope, "application": "pay_per_use", "scope": scope, "price": "0.01", "uploaded_by": "a"}
             product = self.products[code] = self.node.must("/v1/products", goods)["product_id"]
@@ -191,6 +194,10 @@ class Trial:
         ]
         for case in cases:
             self.refused(*case)
+        with connect(self.node, "raft", certificate("n9.44", CA_44)) as outsider:
+            # It may ask for versions, and not append.
+            answer_to(outsider, frame(9, to_disk=7)), answer_to(outsider, frame(9, to_disk=7, kind=1))
+        expect("a number outside the group", self.node.metric("mpss_tls_refused_total", reason="not_in_group"), 1)
         expect("health", self.node.ask("/healthz")[0], 200)
         expect("the payee's balance", self.balance("44"), 10_000)
         return f"{len(cases)} of {len(cases)} refused, each counted by its reason; the replica goes on, nothing was credited"
@@ -248,19 +255,26 @@ class Trial:
 
     def replace_ca(self):
         shutil.copytree("44/tls", "old")
-        new = self.nation.new_ca("new")
-        self.nation.mpss(f"join nation {new}.answer --key {new}.key --config {self.node.config}")
-        for node in self.nation.nodes["44"]:
-            node.reload()
+        self.rotate()
+        self.nation.mpss(f"ca sign 44/tls/next/44.request --yes {AT_ROOT}")
+        self.revocation = re.search("mpss (ca revoke .*)", self.rotate())[1]
+
+    def rotate(self):
+        return self.nation.mpss(f"ca rotate --province 44 --config {self.node.config}")
 
     def end_old_ca(self):
         old = certificate("n2.44", "old/44")
         with connect(self.node, "raft", old) as standing:
             expect("both CAs are good", bool(answer_to(standing, self.harmless["raft"])), True)
-            self.nation.revoke("old/44")
+            self.nation.mpss(f"{self.revocation} --yes {AT_ROOT}")
+            shutil.copy("root/revoked.crl", "44/tls/next")
+            expect("the other province", "51: 3 of 3 nodes refuse the old CA" in self.rotate(), True)
             expect("a standing connection", answer_to(standing, self.harmless["raft"]), b"")
         for door in self.node.ports:
             self.refused(door, old, "revoked")
+        for node in self.nation.nodes["51"]:
+            with connect(node, "peer", old, "51") as connection:
+                expect("the old CA at 51", answer_to(connection, self.harmless["peer"]), b"")
 
     def exchange(self, rate):
         def terms():
@@ -315,6 +329,7 @@ def run(arguments, folder):
             report.line("mistakes of operators", trial.mistakes)
             report.line("certificates and CA exchanged under load", lambda: trial.exchange(arguments.rate))
             report.line("right ones, after", trial.right_ones)
+            report.line("keys rotated", lambda: rotate_keys(trial))
             report.line("a revoked province", trial.cut_off)
     finally:
         nation.end()
