@@ -227,3 +227,12 @@ def a_refusal_names_itself(ctx, response, case):
     missing = [name for name in ("type", "title", "status", "code", "number", "detail_zh") if name not in problem]
     if missing or problem["status"] != response.status_code:
         raise AssertionError(f"{response.status_code} without {missing}: {response.content[:300]!r}")
+
+
+@schemathesis.hook
+def before_load_schema(_context, raw_schema):
+    """The demo on loopback asks for no bearer token; `access_peer.py` holds each operation to that part of the document."""
+    for item in raw_schema["paths"].values():
+        for operation in item.values():
+            if operation.get("security") == [{"bearer": []}]:
+                operation["security"] = []
