@@ -25,7 +25,8 @@ pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: 
     for round in 0..usize::from(arguments.tls_rounds) {
         // Each goes first in turn, so that a machine that gets slower favours neither.
         for side in [round % 2, 1 - round % 2] {
-            let (name, province, buyers, shop, (_, visitors, roaming), proof) = &mut sides[side];
+            let (name, province, buyers, shop, (home, visitors, roaming), proof) = &mut sides[side];
+            lead_at_first_node(home).await?;
             let bench = Bench { arguments, province, visitors: Some((visitors, &roaming.products)) };
             let rate = bench.at_the_door(name, shop, buyers, &mut key, proof).await?.purchases_per_second;
             printer.line(format!("  {name}: {} purchases/s", figure(rate)));
@@ -39,4 +40,14 @@ pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: 
     let percent = sums[0] * 100 / sums[1].max(1);
     printer.line(format!("  with TLS: {percent} % of the rate without"));
     Ok(percent)
+}
+
+/// Other provinces ask the first node. If it led on one side alone, the other would have a further hop in each payment.
+async fn lead_at_first_node(home: &Province) -> Result<(), Failure> {
+    let (leader, first) = (&home.leader().await?.place, home.nodes[0].place.number);
+    if leader.number != first {
+        let transfer = serde_json::json!({ "change": "transfer_leadership", "node": first });
+        home.caller.post(&[leader.url()], "/v1/cluster/members", &transfer).await?;
+    }
+    Ok(())
 }

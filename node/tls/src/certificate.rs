@@ -124,3 +124,8 @@ pub(crate) fn ca_params(name: &str, now: i64, days: u16, levels: u8) -> Result<C
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     Ok(params)
 }
+
+/// ECDSA P-256, by name: rcgen's own choice is P-384, whose handshakes cost several times as much.
+pub(crate) fn new_key() -> Result<rcgen::KeyPair, TlsError> {
+    rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(TlsError::new)
+}

@@ -9,7 +9,7 @@ use rcgen::{
 use rustls::pki_types::{DnsName, PrivateKeyDer};
 use zeroize::Zeroizing;
 
-use crate::certificate::{self, domain_of, fingerprint, province_of};
+use crate::certificate::{self, domain_of, fingerprint, new_key, province_of};
 use crate::{CA_DAYS, Certificate, ClientKind, TlsError};
 
 /// Validity of a node's certificate, in days.
@@ -28,7 +28,7 @@ impl ProvinceKey {
     /// # Errors
     /// A failure of aws-lc, which draws the key from the operating system.
     pub fn generate(province: ProvinceId) -> Result<Self, TlsError> {
-        Ok(Self { province, key: KeyPair::generate().map_err(TlsError::new)? })
+        Ok(Self { province, key: new_key()? })
     }
 
     /// Reads `44.key`.
@@ -74,7 +74,7 @@ impl ProvinceKey {
 
     /// A certificate for a node, with a new key.
     pub(crate) fn issue_to(&self, node: NodeName, now: i64) -> Result<(Certificate, PrivateKeyDer<'static>), TlsError> {
-        let key = KeyPair::generate().map_err(TlsError::new)?;
+        let key = new_key()?;
         let uses = [ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         let certificate = self.issue(&[node.to_string(), domain_of(self.province)], &uses, &key, (now, NODE_DAYS))?;
         Ok((certificate, PrivateKeyDer::Pkcs8(key.serialize_der().into())))
@@ -98,7 +98,7 @@ impl ProvinceKey {
             let key = CertificateSigningRequestParams::from_pem(request).map_err(TlsError::new)?.public_key;
             return Ok(self.issue(&names, &uses, &key, (now, days))?.to_pem().into());
         }
-        let key = KeyPair::generate().map_err(TlsError::new)?;
+        let key = new_key()?;
         Ok((self.issue(&names, &uses, &key, (now, days))?.to_pem() + &key.serialize_pem()).into())
     }
 

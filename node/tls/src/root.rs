@@ -30,7 +30,7 @@ impl Root {
     /// # Errors
     /// A failure of aws-lc, which draws the key from the operating system.
     pub fn generate(nation: &str, now: i64) -> Result<Self, TlsError> {
-        let key = KeyPair::generate().map_err(TlsError::new)?;
+        let key = certificate::new_key()?;
         let params = certificate::ca_params(&format!("{nation} MPSS root"), now, ROOT_DAYS, 1)?;
         let certificate = Certificate::from_der(params.self_signed(&key).map_err(TlsError::new)?.der())?;
         let issuer = Issuer::new(params, key);

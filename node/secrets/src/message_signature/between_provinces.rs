@@ -1,14 +1,14 @@
 //! Signatures on messages between provinces: one fixed form of RFC 9421, so that the base can be written again from the few
 //! bytes that the journal keeps. There is no nonce: every message may be repeated without harm.
 
+use aws_lc_rs::signature::{ED25519, UnparsedPublicKey};
 use data_encoding::BASE64;
 use mpss_domain::ProvinceId;
 use mpss_domain::audit::{PeerSignature, SignedDebit};
-use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_routing::wire::{PaymentMessage, decode};
 use sha2::{Digest, Sha256};
 
-use super::{CONTENT_DIGEST, CheckKey, SIGNATURE, SIGNATURE_INPUT};
+use super::{CONTENT_DIGEST, SIGNATURE, SIGNATURE_INPUT};
 
 /// The header with the certificates of the key and of its CA, as base64 of DER, with a comma between.
 pub const CERTIFICATES: &str = "mpss-certificates";
@@ -85,8 +85,9 @@ impl<'a> Covered<'a> {
     pub fn verified(&self, input: &str, signature: &str, key: [u8; 32]) -> Option<PeerSignature> {
         let created_s = input.split(';').find_map(|part| part.strip_prefix("created="))?.parse().ok()?;
         let bytes = BASE64.decode(signature.split(':').nth(1)?.as_bytes()).ok()?;
+        // Not `CheckKey`: this is done for each roaming purchase, and aws-lc is the faster one.
         let is_good =
-            CheckKey::new(SpKeyAlgorithm::Ed25519, &key).ok()?.has_signed(self.base(created_s, key).as_bytes(), &bytes);
+            UnparsedPublicKey::new(&ED25519, key).verify(self.base(created_s, key).as_bytes(), &bytes).is_ok();
         is_good.then_some(PeerSignature { created_s, content: self.content, key, bytes })
     }
 }
