@@ -1,5 +1,5 @@
-//! The cost of TLS between replicas and provinces, signatures included: two pairs of provinces, one with it and one without,
-//! measured in turn at the HTTP door.
+//! The cost of TLS between replicas and provinces: two pairs of provinces, one with it and one without,
+//! measured in turn at the HTTP door. Both sign their debits.
 
 use std::path::Path;
 

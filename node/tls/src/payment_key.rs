@@ -20,6 +20,8 @@ const KNOWN_MAX: usize = 1_024;
 /// Derived from the CA's key and certificate: all nodes of a province have the same, and it ends with the CA.
 pub struct PaymentKey {
     key: KeyPair,
+    /// Its province.
+    pub province: ProvinceId,
     /// Its public half.
     pub public: [u8; 32],
     /// Its certificate and the CA's, as base64 of DER, with a comma between.
@@ -38,7 +40,12 @@ impl PaymentKey {
             KeyPair::try_from(Zeroizing::new([&PKCS8_START, &seed[..]].concat()).as_slice()).map_err(TlsError::new)?;
         let certificate = ca.issue(&[name_of(ca.province)], &[], &key, (now, CA_DAYS))?;
         let certificates = [&certificate, &answer.ca].map(|one| BASE64.encode(&one.der)).join(",");
-        Ok(Self { public: key.public_key_raw().try_into().map_err(TlsError::new)?, key, certificates })
+        Ok(Self {
+            province: ca.province,
+            public: key.public_key_raw().try_into().map_err(TlsError::new)?,
+            key,
+            certificates,
+        })
     }
 
     /// Signs `text`.

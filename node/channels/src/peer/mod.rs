@@ -162,21 +162,23 @@ impl FromRequest<PeerDoor> for Message {
         let id = params.iter().next().map_or_else(String::new, |(_, value)| value.to_owned());
         let bounds = BodyBounds { bytes_max: MESSAGE_BYTES_MAX, deadline: door.body_deadline };
         let body = whole_body(&parts.headers, body, &bounds, &*door.context.seams.clock).await?;
-        let caller = match parts.extensions.get::<NodeName>() {
+        let mut caller = match parts.extensions.get::<NodeName>() {
             Some(node) => {
                 let province = ProvinceId::new(node.province).ok_or(EdgeCode::NotYourProvince)?;
                 Caller::new(Who::Province(Some(province)), Proof::Certificate)
             }
             None => Caller::new(Who::Province(None), Proof::Nothing),
         };
-        caller.record();
         let mut signature = None;
         if let Some(province) = caller.province() {
             if let Some(rates) = &door.rates {
                 rates.admit(!u64::from(province.code()), door.context.seams.clock.monotonic())?;
             }
             signature = signature::verified(&door.context, province, &parts, &body)?;
+        } else if let Some((province, signed)) = signature::in_the_clear(&door.context, &parts, &body) {
+            (caller, signature) = (Caller::new(Who::Province(Some(province)), Proof::Signature), Some(signed));
         }
+        caller.record();
         Ok(Self { body, id, caller, signature })
     }
 }

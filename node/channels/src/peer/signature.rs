@@ -8,7 +8,7 @@ use mpss_domain::audit::{PeerSignature, SignedDebit};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{ProvinceId, StateVersion};
 use mpss_routing::wire::PaymentMessage;
-use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
+use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered, FROM};
 use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
 
 use super::Message;
@@ -46,6 +46,17 @@ pub(super) fn verified(
         ));
     };
     Ok(Some((signature, header(CERTIFICATES).to_owned())))
+}
+
+/// The same for a message without TLS, while provinces move over. Unsigned ones are taken then, so a signature that cannot be
+/// verified here counts as none.
+pub(super) fn in_the_clear(
+    context: &Context,
+    parts: &Parts,
+    body: &[u8],
+) -> Option<(ProvinceId, (PeerSignature, String))> {
+    let province = parts.headers.get(FROM)?.to_str().ok()?.parse().ok()?;
+    Some((province, verified(context, province, parts, body).ok()??))
 }
 
 impl Message {
