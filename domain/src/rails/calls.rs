@@ -4,12 +4,41 @@ use crate::base::ids::{AccountId, CallId, EffectId, Msisdn, PaymentId, RailName}
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::fulfilment::lottery::awards::PrizeStatus;
 use crate::rails::call::{Call, CallStep, Keys, Original, Phase, Subject};
 use crate::rails::funding::{Card, FundingSource, Link, RailPayment};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalBody;
+
+macro_rules! subject_rows {
+    ($($subject:pat => $($table:ident).+[$id:ident], $whose:expr;)*) => {
+        /// The calls in a subject's row; `None` when the row is not kept.
+        fn calls_of_row(state: &State, subject: Subject) -> Option<&[CallId]> {
+            match subject { $($subject => state.$($table).+.get(&$id).map(|row| row.calls.as_slice()),)* }
+        }
+
+        fn note_call(state: &mut State, subject: Subject, call: CallId) {
+            match subject { $($subject => state.$($table).+.get_mut(&$id).expect("a subject is kept").calls.push(call),)* }
+        }
+
+        /// The subscriber and the account that a subject's next call is about.
+        fn whose(state: &State, subject: Subject) -> (Msisdn, AccountId) {
+            fn of<I>(state: &State, id: I, whose: impl Fn(&State, I) -> Option<(Msisdn, AccountId)>) -> (Msisdn, AccountId) {
+                whose(state, id).expect("a call is about a subject that is kept")
+            }
+            match subject { $($subject => of(state, $id, $whose),)* }
+        }
+    };
+}
+
+// One line for each subject: the table of its rows, and whose money its calls move. What their ends mean is in `subjects.rs`.
+subject_rows! {
+    Subject::Payment(id) | Subject::Refund(id, _) | Subject::Rest(id)
+        => outside.payments[id], |state, id| state.payment(id).and_then(|row| row.msisdn.zip(row.account));
+    Subject::Award(id) => outside.awards.prizes[id], |state, id| state.prize(id)?.being_paid();
+    Subject::Recharge(id) => outside.recharges.rows[id], |state, id| state.recharge(id).map(|row| (row.msisdn, row.account));
+    Subject::BankTopUp(id) => outside.bank_top_ups.rows[id], |state, id| state.bank_top_up(id).map(|row| (row.msisdn, row.bank));
+}
 
 impl State {
     /// The funding source behind an account; `None` for stored value that is kept here.
@@ -37,15 +66,7 @@ impl State {
 
     /// The calls about the same payment, prize or top-up, oldest first.
     pub fn calls_about(&self, subject: Subject) -> impl Iterator<Item = &Call> {
-        let calls = match subject {
-            Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Rest(payment) => {
-                self.rail_payment(payment).map(|row| row.calls.as_slice())
-            }
-            Subject::Award(award) => self.prize(award).map(|prize| prize.calls.as_slice()),
-            Subject::Recharge(top_up) => self.recharge(top_up).map(|row| row.calls.as_slice()),
-            Subject::BankTopUp(top_up) => self.bank_top_up(top_up).map(|row| row.calls.as_slice()),
-        };
-        calls.unwrap_or_default().iter().filter_map(|id| self.call(*id))
+        calls_of_row(self, subject).unwrap_or_default().iter().filter_map(|id| self.call(*id))
     }
 
     /// The calls of a payment, oldest first.
@@ -122,49 +143,11 @@ pub(crate) fn add_call(
     }
     record_call(state, &call);
     state.outside.calls.insert(id, call);
-    match subject {
-        Subject::Recharge(_) => {}
-        _ => state.outside.links.get_mut(&account).expect("an account outside has a link").open_calls += 1,
+    if rail.has_accounts() {
+        state.outside.links.get_mut(&account).expect("an account outside has a link").open_calls += 1;
     }
-    match subject {
-        Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Rest(payment) => {
-            state.outside.payments.get_mut(&payment).expect("a payment outside").calls.push(id);
-        }
-        Subject::Award(award) => {
-            state.outside.awards.prizes.get_mut(&award).expect("a prize is kept").calls.push(id);
-        }
-        Subject::Recharge(top_up) => {
-            state.outside.recharges.rows.get_mut(&top_up).expect("a top-up is kept").calls.push(id);
-        }
-        Subject::BankTopUp(top_up) => {
-            state.outside.bank_top_ups.rows.get_mut(&top_up).expect("a top-up is kept").calls.push(id);
-        }
-    }
+    note_call(state, subject, id);
     id
-}
-
-/// The subscriber and the account that a call is about.
-fn whose(state: &State, subject: Subject) -> (Msisdn, AccountId) {
-    match subject {
-        Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Rest(payment) => {
-            let payment = state.payment(payment).expect("a call is about a payment that is kept");
-            let msisdn = payment.msisdn.expect("a payment outside has a payer");
-            (msisdn, payment.account.expect("a payment outside has an account"))
-        }
-        Subject::Award(award) => {
-            let prize = state.prize(award).expect("a call is about a prize that is kept");
-            let PrizeStatus::Paying(account) = prize.status else { panic!("only what is paid is called: {prize:?}") };
-            (prize.msisdn, account)
-        }
-        Subject::Recharge(top_up) => {
-            let row = state.recharge(top_up).expect("a call is about a top-up that is kept");
-            (row.msisdn, row.account)
-        }
-        Subject::BankTopUp(top_up) => {
-            let row = state.bank_top_up(top_up).expect("a call is about a top-up that is kept");
-            (row.msisdn, row.bank)
-        }
-    }
 }
 
 /// The call of the same payment that is not final yet.
@@ -210,16 +193,16 @@ pub(crate) fn change_call<R>(state: &mut State, id: CallId, change: impl FnOnce(
 
 /// Ends a call; what that means for the payment is said in [`crate::rails::payments`].
 pub(crate) fn end_call(state: &mut State, id: CallId, phase: Phase, reference: &str) {
-    let (account, subject) = change_call(state, id, |state, call| {
+    let (account, rail) = change_call(state, id, |state, call| {
         state.end_effect(std::mem::take(&mut call.waits_for));
         call.phase = phase;
         call.next_at = LogTime(0);
         if !reference.is_empty() {
             reference.clone_into(&mut call.reference);
         }
-        (call.account, call.subject)
+        (call.account, call.rail)
     });
-    if matches!(subject, Subject::Recharge(_)) {
+    if !rail.has_accounts() {
         return;
     }
     let link = state.outside.links.get_mut(&account).expect("an account outside has a link");

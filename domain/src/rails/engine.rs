@@ -13,7 +13,8 @@
 use crate::base::ids::CallId;
 use crate::rails;
 use crate::rails::call::{Answer, Call, CallAnswer, CallStep, Phase, Subject};
-use crate::rails::{give_up, payment_outcomes};
+use crate::rails::subjects::End;
+use crate::rails::{give_up, subjects};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -102,18 +103,18 @@ fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
                 state.outside.calls.get_mut(&id).expect("just found").amount = *amount;
             }
             rails::calls::end_call(state, id, Phase::Approved, reference);
-            payment_outcomes::call_approved(state, id);
+            subjects::call_ended(state, id, End::Approved);
             rails::calls::next_call(state, id);
         }
         (Phase::Sent | Phase::Unknown | Phase::Asking, Answer::Declined(refusal)) => {
             rails::calls::end_call(state, id, Phase::Declined(*refusal), "");
-            payment_outcomes::call_failed(state, id);
+            subjects::call_ended(state, id, End::Failed);
             rails::calls::next_call(state, id);
         }
         // Only the first sending can be known to have been in vain; an earlier one may have arrived.
         (Phase::Sent, Answer::NotSent) if asked && sent == 1 => {
             rails::calls::end_call(state, id, Phase::RequestError, "");
-            payment_outcomes::call_failed(state, id);
+            subjects::call_ended(state, id, End::Failed);
             rails::calls::next_call(state, id);
         }
         #[cfg(feature = "mutants")]
@@ -121,7 +122,7 @@ fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
             if asked && state.is_mutant(crate::base::mutant::Mutant::TimeoutTakenForRefusal) =>
         {
             rails::calls::end_call(state, id, Phase::RequestError, "");
-            payment_outcomes::call_failed(state, id);
+            subjects::call_ended(state, id, End::Failed);
         }
         (Phase::Sent | Phase::Asking, Answer::NotSent | Answer::NoAnswer) => unanswered(state, id),
         // It may still be on its way: forbid it.
@@ -161,7 +162,7 @@ fn unanswered(state: &mut State, id: CallId) {
     let at = state.now.plus_ms(profile.again_after_ms(call.sent));
     if at > call.bound {
         rails::calls::end_call(state, id, Phase::Abandoned, "");
-        payment_outcomes::call_failed(state, id);
+        subjects::call_ended(state, id, End::Failed);
         rails::calls::next_call(state, id);
         return;
     }
@@ -180,7 +181,7 @@ fn drop_undo_of(state: &mut State, id: CallId) {
     });
     if let Some(undo) = undo.map(|call| call.id) {
         rails::calls::end_call(state, undo, Phase::RequestError, "");
-        payment_outcomes::call_failed(state, undo);
+        subjects::call_ended(state, undo, End::Failed);
         rails::calls::next_call(state, undo);
     }
 }

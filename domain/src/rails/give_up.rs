@@ -5,14 +5,14 @@ use crate::accounts::movement::OpenOrders;
 use crate::base::ids::{CallId, PaymentId, ReversalId};
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
-use crate::orders::{OrderEvent, OrderStatus, ReversalReason};
+use crate::rails;
 use crate::rails::call::{CallStep, Phase, Subject};
-use crate::rails::payment_calls::{account_of, order_of, payment_of};
-use crate::rails::{bank_top_up, payment_calls, recharge, upp};
+use crate::rails::payment_calls::{account_of, order_of};
+use crate::rails::subjects::End;
+use crate::rails::{payment_calls, subjects};
 use crate::sms::templates::SmsText;
 use crate::state::State;
 use crate::state::journal::PostingReason;
-use crate::{orders, rails};
 
 /// Gives a call that was asked up: from here on it must never have been. When it may have reached the
 /// peer its undoing is stored, and forwarded until it is acknowledged.
@@ -21,18 +21,18 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
     assert!(call.step.is_asked(), "what has to be done is never undone");
     if matches!(call.phase, Phase::Queued | Phase::Ready) {
         rails::calls::end_call(state, id, Phase::RequestError, "");
-        call_given_up(state, id);
+        subjects::call_ended(state, id, End::GivenUp);
         return;
     }
     let (rail, subject, amount, original) = (call.rail, call.subject, call.amount, call.as_original());
     rails::calls::end_call(state, id, Phase::Superseded, "");
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::UnknownNotUndone) {
-        call_given_up(state, id);
+        subjects::call_ended(state, id, End::GivenUp);
         return;
     }
     rails::calls::add_call(state, rail, CallStep::Undo, subject, amount, Some(original));
-    call_given_up(state, id);
+    subjects::call_ended(state, id, End::GivenUp);
 }
 
 /// Undoes a payment outside, wherever it stands, as if it had never been.
@@ -81,43 +81,5 @@ pub(crate) fn undo_outside(state: &mut State, id: PaymentId, reversal: ReversalI
             let taken = payment_calls::taking_call(state, id).map(crate::rails::call::Call::as_original);
             rails::calls::add_call(state, row.rail, step, Subject::Payment(id), amount, taken);
         }
-    }
-}
-
-/// A call that was asked was given up without an answer. When its payment still waited for it, the
-/// payment can never be made from here on.
-pub(crate) fn call_given_up(state: &mut State, id: CallId) {
-    let subject = state.call(id).expect("it has just ended").subject;
-    if let Subject::Recharge(top_up) = subject {
-        recharge::ask::recharge_given_up(state, top_up);
-        return;
-    }
-    if let Subject::BankTopUp(top_up) = subject {
-        bank_top_up::ask::bank_top_up_given_up(state, top_up);
-        return;
-    }
-    let payment = payment_of(subject);
-    let here = payment_calls::is_for_order_here(state, payment);
-    let row = state.payments.get_mut(&payment).expect("a payment outside has a row");
-    if row.status != PaymentStatus::Pending {
-        return;
-    }
-    let reversal: ReversalId = state.ids.issue(state.now, state.province);
-    row.status = PaymentStatus::Reversed;
-    row.reversal = Some(reversal);
-    let (order, account, amount) = (order_of(row), account_of(row), row.amount);
-    payment_calls::uncount_payment(state, payment, amount);
-    upp::notify::tell_upp(state, payment);
-    if here && state.order(order).is_some_and(|order| order.status == OrderStatus::Paying) {
-        payment_calls::one_order_less(state, account);
-        orders::progress::change_order(state, order, |state, order| {
-            orders::progress::end_wait(state, order);
-            orders::progress::order_event(
-                state,
-                order,
-                OrderEvent::ReversalAsked(reversal, ReversalReason::PaymentUnknown),
-            );
-            orders::progress::order_event(state, order, OrderEvent::Reversed);
-        });
     }
 }

@@ -36,6 +36,7 @@ pub(crate) mod payment_outcomes;
 pub(crate) mod payments;
 pub mod recharge;
 pub(crate) mod stored_value;
+pub(crate) mod subjects;
 pub mod upp;
 
 use crate::base::ids::RailName;
@@ -89,6 +90,12 @@ const USUAL: RailProfile = RailProfile {
 };
 
 impl RailName {
+    /// True when subscribers' accounts stand on this rail, and count its open calls.
+    #[must_use]
+    pub const fn has_accounts(self) -> bool {
+        !matches!(self, Self::Recharge)
+    }
+
     /// Capabilities and time-outs of the system behind this rail.
     #[must_use]
     pub const fn profile(self) -> RailProfile {

@@ -18,10 +18,6 @@ use crate::state::journal::{JournalBody, PostingReason, StatementLine};
 use crate::state::timer::{Timer, TimerKind};
 use crate::{rails, sms};
 
-pub(crate) fn payment_of(subject: Subject) -> PaymentId {
-    subject.payment().expect("what is about a prize or a top-up was told apart before")
-}
-
 pub(crate) fn order_of(payment: &Payment) -> OrderId {
     payment.order.expect("a payment outside has an order")
 }

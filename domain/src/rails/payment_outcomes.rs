@@ -1,36 +1,22 @@
 //! Payment results after a call: made, refused, given back.
 
 use crate::accounts::movement;
-use crate::base::ids::{CallId, PaymentId};
+use crate::base::ids::{PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
-use crate::fulfilment::lottery::awards;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
-use crate::orders::{Order, OrderEvent};
-use crate::rails::call::{CallStep, Phase, Subject};
-use crate::rails::payment_calls::{account_of, order_of, payment_of};
-use crate::rails::{bank_top_up, payment_calls, recharge, upp};
+use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
+use crate::rails::payment_calls::{account_of, order_of};
+use crate::rails::{payment_calls, upp};
 use crate::sms::templates::SmsText;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::{orders, rails};
 
 /// A call was approved.
-pub(crate) fn call_approved(state: &mut State, id: CallId) {
-    let call = state.call(id).expect("it has just ended").clone();
-    if let Subject::Award(award) = call.subject {
-        awards::credit::prize_credited(state, award, id);
-        return;
-    }
-    if let Subject::Recharge(top_up) = call.subject {
-        recharge::ask::recharge_approved(state, top_up, id);
-        return;
-    }
-    if let Subject::BankTopUp(top_up) = call.subject {
-        bank_top_up::ask::bank_top_up_approved(state, top_up, id);
-        return;
-    }
-    let payment = payment_of(call.subject);
+pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
+    let id = call.id;
     let rail = call.rail;
     match call.step {
         CallStep::Hold => payment_made(state, payment, PaymentStatus::Reserved, LedgerAccount::RailHeld(rail)),
@@ -74,21 +60,8 @@ fn came_back(state: &mut State, id: PaymentId, subject: Subject) {
 }
 
 /// A call was declined, never arrived, or is past its bound.
-pub(crate) fn call_failed(state: &mut State, id: CallId) {
-    let call = state.call(id).expect("it has just ended").clone();
-    if let Subject::Award(award) = call.subject {
-        awards::credit::prize_not_credited(state, award, id);
-        return;
-    }
-    if let Subject::Recharge(top_up) = call.subject {
-        recharge::ask::recharge_failed(state, top_up, id);
-        return;
-    }
-    if let Subject::BankTopUp(top_up) = call.subject {
-        bank_top_up::ask::bank_top_up_failed(state, top_up, id);
-        return;
-    }
-    let payment = payment_of(call.subject);
+pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
+    let id = call.id;
     let rail = call.rail;
     match (call.step, call.phase) {
         (CallStep::Hold | CallStep::Take, Phase::Declined(refusal)) => payment_refused(state, payment, refusal),
@@ -101,12 +74,40 @@ pub(crate) fn call_failed(state: &mut State, id: CallId) {
         (CallStep::Release | CallStep::Undo | CallStep::Credit, _) => {}
         // A bank takes nothing back as if it had never been once its day is over: credit it.
         (CallStep::Void, Phase::Declined(_)) => {
-            rails::calls::add_call(state, rail, CallStep::Refund, call.subject, call.amount, call.original);
+            rails::calls::add_call(state, rail, CallStep::Refund, call.subject, call.amount, call.original.clone());
         }
         (CallStep::Void | CallStep::Refund, _) => {
             let (returning, suspense) = (LedgerAccount::RailReturning(rail), LedgerAccount::Suspense);
             movement::post(state, PostingReason::Settled(id), returning, suspense, call.amount);
         }
+    }
+}
+
+/// A call that was asked was given up without an answer. When its payment still waited for it, the
+/// payment can never be made from here on.
+pub(crate) fn given_up(state: &mut State, payment: PaymentId, _: &Call) {
+    let here = payment_calls::is_for_order_here(state, payment);
+    let row = state.payments.get_mut(&payment).expect("a payment outside has a row");
+    if row.status != PaymentStatus::Pending {
+        return;
+    }
+    let reversal: ReversalId = state.ids.issue(state.now, state.province);
+    row.status = PaymentStatus::Reversed;
+    row.reversal = Some(reversal);
+    let (order, account, amount) = (order_of(row), account_of(row), row.amount);
+    payment_calls::uncount_payment(state, payment, amount);
+    upp::notify::tell_upp(state, payment);
+    if here && state.order(order).is_some_and(|order| order.status == OrderStatus::Paying) {
+        payment_calls::one_order_less(state, account);
+        orders::progress::change_order(state, order, |state, order| {
+            orders::progress::end_wait(state, order);
+            orders::progress::order_event(
+                state,
+                order,
+                OrderEvent::ReversalAsked(reversal, ReversalReason::PaymentUnknown),
+            );
+            orders::progress::order_event(state, order, OrderEvent::Reversed);
+        });
     }
 }
 

@@ -3,14 +3,14 @@
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus, password_check};
-use crate::base::ids::{AccountId, CallId, TopUpId};
+use crate::base::ids::{AccountId, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::bank_top_up::{BankTopUp, BankTopUpStatus, TopUpByBank};
-use crate::rails::call::{CallStep, Phase, Subject};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsText;
 use crate::state::State;
@@ -82,8 +82,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, ask: &TopUpByBank) -> Result<Out
 }
 
 /// The bank has approved a call of a top-up.
-pub(crate) fn bank_top_up_approved(state: &mut State, id: TopUpId, call: CallId) {
-    let call = state.call(call).expect("it has just ended");
+pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
     let (step, rail, amount, original) = (call.step, call.rail, call.amount, call.as_original());
     match step {
         CallStep::Hold => {
@@ -96,8 +95,7 @@ pub(crate) fn bank_top_up_approved(state: &mut State, id: TopUpId, call: CallId)
 }
 
 /// The bank has declined a call of a top-up, or its result is unknown.
-pub(crate) fn bank_top_up_failed(state: &mut State, id: TopUpId, call: CallId) {
-    let call = state.call(call).expect("it has just ended");
+pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
     let (rail, amount, original) = (call.rail, call.amount, call.original.clone());
     match (call.step, call.phase) {
         (CallStep::Hold | CallStep::Take, Phase::Declined(refusal)) => refuse_bank_top_up(state, id, refusal),
@@ -116,7 +114,7 @@ pub(crate) fn bank_top_up_failed(state: &mut State, id: TopUpId, call: CallId) {
 }
 
 /// The result of a hold or debit stays unknown: its reversal is under way.
-pub(crate) fn bank_top_up_given_up(state: &mut State, id: TopUpId) {
+pub(crate) fn given_up(state: &mut State, id: TopUpId, _: &Call) {
     refuse_bank_top_up(state, id, Refusal::Unresolved);
 }
 

@@ -3,14 +3,14 @@
 use crate::accounts::AccountKind;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::base::ids::{AccountId, CallId, Msisdn, RailName, TopUpId};
+use crate::base::ids::{AccountId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::sealed::SealedPin;
 use crate::base::time::LogTime;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
-use crate::rails::call::{CallStep, Phase, Subject};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::recharge::{Recharge, RechargeCard, RechargeStatus, WRONG_PINS_MAX};
 use crate::sms::templates::SmsText;
 use crate::state::State;
@@ -99,8 +99,7 @@ pub(crate) fn top_up_by_card(
 }
 
 /// The platform has approved a call of a top-up.
-pub(crate) fn recharge_approved(state: &mut State, id: TopUpId, call: CallId) {
-    let call = state.call(call).expect("it has just ended");
+pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
     let (step, amount, original) = (call.step, call.amount, call.as_original());
     match step {
         CallStep::Hold => {
@@ -143,8 +142,7 @@ pub(crate) fn recharge_approved(state: &mut State, id: TopUpId, call: CallId) {
 }
 
 /// The platform has declined a call of a top-up, or its result is unknown.
-pub(crate) fn recharge_failed(state: &mut State, id: TopUpId, call: CallId) {
-    let call = state.call(call).expect("it has just ended");
+pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
     match (call.step, call.phase) {
         (CallStep::Hold, Phase::Declined(refusal)) => refuse_recharge(state, id, refusal),
         // It is still set aside for us there, and would be for ever.
@@ -169,7 +167,7 @@ pub(crate) fn recharge_failed(state: &mut State, id: TopUpId, call: CallId) {
 }
 
 /// It stays unknown whether the platform holds the card: the reversal is under way.
-pub(crate) fn recharge_given_up(state: &mut State, id: TopUpId) {
+pub(crate) fn given_up(state: &mut State, id: TopUpId, _: &Call) {
     refuse_recharge(state, id, Refusal::Unresolved);
 }
 

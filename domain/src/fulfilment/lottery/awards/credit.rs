@@ -3,14 +3,14 @@
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
-use crate::base::ids::{AccountId, AwardId, CallId, IssuedId, Msisdn, OrderId};
+use crate::base::ids::{AccountId, AwardId, IssuedId, Msisdn, OrderId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::fulfilment::lottery::awards::{Award, Prize, PrizeStatus, PrizeWaits};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
-use crate::rails::call::{CallStep, Phase, Subject};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsText;
 use crate::state::State;
@@ -231,9 +231,8 @@ fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
 }
 
 /// The bank, ISMP or UPP has credited a prize.
-pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: CallId) {
+pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: &Call) {
     let prize = state.prize(id).expect("a prize is kept while it has calls").clone();
-    let call = state.call(call).expect("it has just ended");
     let (rail, account) = (call.rail, call.account);
     let (returning, clearing) = (LedgerAccount::RailReturning(rail), LedgerAccount::RailClearing(rail));
     let reason = PostingReason::Award(id);
@@ -244,8 +243,7 @@ pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: CallId) {
 }
 
 /// The bank, ISMP or UPP has not credited a prize, or the result is unknown.
-pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: CallId) {
-    let call = state.call(call).expect("it has just ended");
+pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
     let (rail, account, amount, phase) = (call.rail, call.account, call.amount, call.phase);
     let returning = LedgerAccount::RailReturning(rail);
     let reason = PostingReason::Award(id);

@@ -262,6 +262,13 @@ pub struct Prize {
     pub calls: Vec<CallId>,
 }
 
+impl Prize {
+    /// The winner and the account, while a credit is under way.
+    pub(crate) const fn being_paid(&self) -> Option<(Msisdn, AccountId)> {
+        if let PrizeStatus::Paying(account) = self.status { Some((self.msisdn, account)) } else { None }
+    }
+}
+
 /// The rows of awards.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Awards {
