@@ -84,7 +84,7 @@ impl Timekeeper {
     fn until_due(&self) -> Option<Duration> {
         let (due, now) = {
             let state = self.shared.state.read();
-            (state.next_timer()?, state.now())
+            (state.next_tick()?, state.now())
         };
         // Log time may be ahead of this clock, when another leader's was.
         let now = now.max(LogTime(self.clock.wall_ms()));

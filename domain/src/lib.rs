@@ -17,6 +17,7 @@
 
 #![deny(clippy::float_arithmetic, clippy::disallowed_methods, clippy::disallowed_types)]
 
+pub mod accounting;
 pub mod accounts;
 pub mod audit;
 pub mod base;
@@ -39,9 +40,10 @@ pub use accounts::password::{PasswordVerdict, PasswordVerifier};
 pub use accounts::transfer::{Transfer, TransferStatus};
 pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscriber};
 pub use base::ids::{
-    AccountId, ActId, AwardId, BindingId, BindingRequestId, CallId, CustomerCode, EffectId, GoodsReference, Msisdn,
-    OrderId, PaymentId, ProductId, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, SpApplicationId, SpId,
-    TopUpId, TransferId, UppNumber, half_width, without_grouping,
+    AccountId, ActId, AdjustmentId, AnyId, AwardId, BindingId, BindingRequestId, CallId, CustomerCode, DifferenceId,
+    EffectId, GoodsReference, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId, ProvinceId, RailName,
+    RecordPosition, RefundId, ReversalId, RunId, SettlementId, SpApplicationId, SpId, TopUpId, TransferId, UppNumber,
+    half_width, without_grouping,
 };
 pub use base::money::Money;
 pub use base::refusal::{HiddenBecause, Refusal};

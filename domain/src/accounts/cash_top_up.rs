@@ -1,5 +1,6 @@
 //! 充值, cash top-up of a stored-value account at an agent (product §2).
 
+use crate::accounting::events as accounting;
 use crate::accounts::AccountKind;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
@@ -62,6 +63,7 @@ pub(crate) fn top_up_cash(
         },
     );
     movement::record_source(state, top_up, TopUpSource::Agent(agent.clone()));
+    accounting::cash_taken(state, top_up, msisdn, amount, agent);
     sms::tell::tell(state, msisdn, SmsText::ToppedUp { amount, balance });
     Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
 }

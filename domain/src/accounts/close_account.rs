@@ -8,6 +8,7 @@
 //! Cash is paid out only as far as it was paid in (`cash.rs`). Other money keeps an account open until it is spent; what
 //! came back to a closed one goes to the account that the subscriber has opened since.
 
+use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordVerdict;
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
@@ -74,11 +75,9 @@ pub(crate) fn close_account(
     };
     if cash.is_positive() {
         movement::move_money(state, id, pay_out(cash, LedgerAccount::AgentCash, None));
-        movement::record_payout_agent(
-            state,
-            id,
-            pay_out_agent.expect("without an agent a balance refuses the closing"),
-        );
+        let agent = pay_out_agent.expect("without an agent a balance refuses the closing");
+        movement::record_payout_agent(state, id, agent);
+        accounting::cash_paid(state, id, msisdn, cash, agent);
     }
     if let Some(successor) = successor.filter(|_| rest.is_positive()) {
         movement::move_money(state, id, pay_out(rest, LedgerAccount::Wallet(successor), Some(msisdn)));

@@ -7,6 +7,7 @@
 //!                 ─▶ payer's home: completed, or the money comes back
 //! ```
 
+use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::accounts::movement::{Counts, Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordVerdict;
@@ -127,6 +128,7 @@ fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
             open_orders: OpenOrders::OneMore,
         },
     );
+    accounting::transfer_sent(state, transfer);
     sms::tell::tell(state, transfer.payer, SmsText::TransferSent { transfer: id, payee, amount, balance });
     state.add_effect(Effect::CreditTransfer { transfer: id, payee_home })
 }
@@ -147,6 +149,8 @@ fn transfer_here(state: &mut State, transfer: &Transfer, payee_account: AccountI
         },
     );
     let balance = movement::credit_from_wallet(state, payee_account, amount, PostingReason::Transfer(id), payer);
+    accounting::transfer_sent(state, transfer);
+    accounting::transfer_credited(state, id, (payer, payee), amount);
     sms::tell::tell(state, payer, SmsText::TransferSent { transfer: id, payee, amount, balance: sent });
     sms::tell::tell(state, payee, SmsText::TransferReceived { transfer: id, payer, amount, balance });
 }
@@ -206,6 +210,7 @@ pub(crate) fn credit_transfer(state: &mut State, asked: &CreditTransfer) -> Resu
                 open_orders: OpenOrders::Same,
             },
         );
+        accounting::transfer_credited(state, transfer, (payer, payee), amount);
         sms::tell::tell(state, payee, SmsText::TransferReceived { transfer, payer, amount, balance });
     }
     let row = IncomingTransfer {
@@ -265,6 +270,7 @@ pub(crate) fn record_transfer_credit(
         Err(_) if state.is_mutant(crate::base::mutant::Mutant::HoldNeverReleased) => {}
         Err(_) => return_transfer(state, &transfer),
     }
+    accounting::transfer_answered(state, &transfer, result);
     let row = state.transfers.get_mut(&id).expect("just found");
     row.status = result.map_or_else(TransferStatus::Returned, |()| TransferStatus::Completed);
     row.final_at = Some((state.now, state.index));

@@ -58,6 +58,10 @@ pub(crate) fn record(state: &mut State, line: Line, result: Result<Outcome, Refu
         Ok(Outcome::Product(id)) => (line.about(id), LineOutcome::Done),
         Ok(Outcome::Award(id)) => (line.about(id), LineOutcome::Done),
         Ok(Outcome::SpApplication(id)) => (line.about(id), LineOutcome::Done),
+        Ok(Outcome::FileTaken { run, .. }) => (line.about(run), LineOutcome::Done),
+        Ok(Outcome::Adjustment(id)) => (line.about(id), LineOutcome::Done),
+        Ok(Outcome::Settlement(id)) => (line.about(id), LineOutcome::Done),
+        Ok(Outcome::PayoutFile(id)) => (line.about(id), LineOutcome::Done),
         Ok(_) => (line, LineOutcome::Done),
     };
     line.about.dedup();

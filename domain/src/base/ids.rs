@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::time::{IdError, LogTime, civil, from_civil};
+use crate::base::time::{IdError, LogTime, civil, from_civil, push_digits};
 
 /// A province by its GB/T 2260 two-digit code; `00` is the national platform.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -147,6 +147,9 @@ impl Msisdn {
     pub const fn new(number: u64) -> Option<Self> {
         if number >= 10_000_000_000 && number < 20_000_000_000 { Some(Self(number)) } else { None }
     }
+
+    /// In the place of a subscriber, in a call that moves none's money.
+    pub(crate) const NOBODY: Self = Self(0);
 
     /// The 11 digits as a number.
     #[must_use]
@@ -301,11 +304,79 @@ pub trait IssuedId: Copy + Ord + fmt::Display {
     }
 }
 
-fn format_issued(letter: char, bits: u64, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    let (y, mo, d, h, mi, s, ms) = civil((bits >> (SERIAL_BITS + PROVINCE_BITS)) + EPOCH_2020_MS);
-    let province = (bits >> SERIAL_BITS) & 0x7f;
-    let serial = bits & 0xffff;
-    write!(f, "{letter}{y:04}{mo:02}{d:02}{h:02}{mi:02}{s:02}{ms:03}-{province:02}-{serial:05}")
+/// An issued id of any kind, where records and files name one of several.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct AnyId {
+    bits: u64,
+    letter: u8,
+}
+
+impl AnyId {
+    /// The same id without its type.
+    #[must_use]
+    pub fn of<I: IssuedId>(id: I) -> Self {
+        Self { bits: id.bits(), letter: I::LETTER as u8 }
+    }
+
+    /// The same id with its type; `None` when it is of another kind.
+    #[must_use]
+    pub fn as_id<I: IssuedId>(self) -> Option<I> {
+        (self.letter == I::LETTER as u8).then(|| I::from_bits(self.bits))
+    }
+
+    pub(crate) const fn from_parts(letter: u8, bits: u64) -> Self {
+        Self { bits, letter }
+    }
+
+    pub(crate) const fn letter(self) -> u8 {
+        self.letter
+    }
+
+    pub(crate) const fn bits(self) -> u64 {
+        self.bits
+    }
+
+    /// See [`IssuedId::issued_at`].
+    #[must_use]
+    pub fn issued_at(self) -> LogTime {
+        OrderId(self.bits).issued_at()
+    }
+
+    /// See [`IssuedId::province`].
+    #[must_use]
+    pub fn province(self) -> Option<ProvinceId> {
+        OrderId(self.bits).province()
+    }
+
+    /// Appends its text.
+    pub(crate) fn push_to(self, out: &mut Vec<u8>) {
+        let (y, mo, d, h, mi, s, ms) = civil(self.issued_at().0);
+        let province = (self.bits >> SERIAL_BITS) & 0x7f;
+        out.push(self.letter);
+        push_digits(out, [mo, d, h, mi, s].into_iter().fold(y, |digits, part| digits * 100 + part) * 1_000 + ms, 17);
+        out.push(b'-');
+        push_digits(out, province, if province > 99 { 3 } else { 2 });
+        out.push(b'-');
+        push_digits(out, self.bits & 0xffff, 5);
+    }
+}
+
+impl fmt::Display for AnyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = Vec::with_capacity(28);
+        self.push_to(&mut text);
+        f.write_str(&String::from_utf8_lossy(&text))
+    }
+}
+
+impl FromStr for AnyId {
+    type Err = IdError;
+
+    fn from_str(text: &str) -> Result<Self, IdError> {
+        let letter = text.bytes().next().filter(u8::is_ascii_uppercase);
+        let id = letter.and_then(|letter| Some(Self { bits: parse_issued(letter.into(), text)?, letter }));
+        id.ok_or(IdError("an id looks like O20260101120000000-44-00001"))
+    }
 }
 
 fn parse_issued(letter: char, text: &str) -> Option<u64> {
@@ -386,6 +457,8 @@ given_names! {
     UppNumber "a number of the UPP has 1 to 32 printable ASCII characters without spaces";
     /// Id of a key that an SP signs with; unique within the SP.
     SpKeyId "a key id has 1 to 32 printable ASCII characters without spaces";
+    /// Name of the layout of a counterparty's files.
+    LayoutName "a layout's name has 1 to 32 printable ASCII characters without spaces";
 }
 
 macro_rules! issued_ids {
@@ -402,7 +475,7 @@ macro_rules! issued_ids {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                format_issued($letter, self.0, f)
+                AnyId::of(*self).fmt(f)
             }
         }
 
@@ -446,6 +519,16 @@ issued_ids! {
     BindingRequestId 'Q' "a wish id looks like Q20260101120000000-44-00001";
     /// A product; issued where it was uploaded, which is where it is sold.
     ProductId 'G' "a product id looks like G20260101120000000-44-00001";
+    /// The reconciliation of one counterparty and one day.
+    RunId 'X' "a run id looks like X20260101120000000-44-00001";
+    /// Something that two books do not agree on.
+    DifferenceId 'D' "a difference id looks like D20260101120000000-44-00001";
+    /// An adjustment of differences.
+    AdjustmentId 'J' "an adjustment id looks like J20260101120000000-44-00001";
+    /// A settlement with a counterparty.
+    SettlementId 'N' "a settlement id looks like N20260101120000000-44-00001";
+    /// An instruction to the bank.
+    PayoutFileId 'I' "a payout file id looks like I20260101120000000-44-00001";
 }
 
 /// The number of an effect; ascending in the order of events.
@@ -503,10 +586,12 @@ pub enum RailName {
     Recharge,
     /// 虚拟账户 that the UPP keeps: reserved, then captured.
     Upp,
+    /// 备付金存管银行: payouts, which go by file and are answered by the bank's statement. No account stands on it.
+    Custody,
 }
 
 impl RailName {
-    /// All rails.
+    /// All rails that move subscribers' money.
     pub const ALL: [Self; 5] =
         [Self::Communication, Self::BankRealTime, Self::BankPreFreeze, Self::Recharge, Self::Upp];
 
@@ -519,6 +604,7 @@ impl RailName {
             Self::BankPreFreeze => "bank_pre_freeze",
             Self::Recharge => "recharge",
             Self::Upp => "upp",
+            Self::Custody => "custody",
         }
     }
 }

@@ -48,6 +48,12 @@ impl Money {
         self.0 < 0
     }
 
+    /// The amount without its sign.
+    #[must_use]
+    pub const fn abs(self) -> Self {
+        Self(self.0.abs())
+    }
+
     /// Checks that one request may move this amount.
     ///
     /// # Errors

@@ -86,6 +86,20 @@ mutants! {
     UppNotTold = "upp-not-told";
     /// A top-up by bank card in real-time mode is credited when it is asked for, before the bank has answered.
     BankTopUpCreditedUnanswered = "bank-top-up-credited-unanswered";
+    /// The CDR file that a day cut ends has the number of the one before it.
+    CdrFileNumberTwice = "cdr-file-number-twice";
+    /// An SP's sale is written when the order is paid, not when it is delivered.
+    SaleLineBeforeDelivery = "sale-line-before-delivery";
+    /// The first command after midnight is applied before the day is cut.
+    CutAfterFirstCommand = "cut-after-first-command";
+    /// An item that is written off is closed, and nothing is posted for it.
+    ItemClosedWithoutPosting = "item-closed-without-posting";
+    /// An adjustment that is approved a second time is posted a second time.
+    CorrectionPostedTwice = "correction-posted-twice";
+    /// A delivery is priced by the fee plan of the next day.
+    FeeByTomorrowsPlan = "fee-by-tomorrows-plan";
+    /// The asking province writes its lines under its own day.
+    DayNamedByAskingSide = "day-named-by-asking-side";
 }
 
 impl Mutant {

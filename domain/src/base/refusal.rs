@@ -510,15 +510,89 @@ refusals! {
     AgentCeilingExceeded = 11016 "agent_ceiling_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily ceiling for cash would be exceeded.";
     /// A witness knows another tree of this province.
     AnotherHistory = 11017 "another_history" never "审计日志与已见证的记录不一致" "The audit log does not extend the one witnessed here.";
+
+    /// None counts for that day, of its own or of its class.
+    NoAgreement = 11101 "no_agreement" never "未签订对账协议"
+        "There is no agreement with this counterparty.";
+    /// Versions rise.
+    AgreementNotNewer = 11102 "agreement_not_newer" never "协议版本未更新"
+        "The agreement's version is not above the last one.";
+    /// Nothing of it is kept.
+    FileIncomplete = 11103 "file_incomplete" never "对账文件不完整"
+        "The file is not whole, or not in its layout.";
+    /// Also for a counterparty that has no files.
+    FileNotThisOne = 11104 "file_not_this_one" never "对账文件日期或对方不符"
+        "The file is of another day or counterparty.";
+    /// Neither built in nor set at the door.
+    LayoutUnknown = 11105 "layout_unknown" never "文件格式未定义"
+        "There is no such layout.";
+    /// Never made, or over for 120 days.
+    RunNotFound = 11106 "run_not_found" missing "对账批次不存在"
+        "There is no such run.";
+    /// Never found, or over for 120 days.
+    DifferenceNotFound = 11107 "difference_not_found" missing "差错不存在"
+        "There is no such difference.";
+    /// Somebody or something came first.
+    DifferenceOver = 11108 "difference_over" never "差错已处理"
+        "The difference is decided, waits for a second person, or was changed by a corrected file.";
+    /// By its class, its money or what is known of its call.
+    WayNotPossible = 11109 "way_not_possible" never "该差错不能这样处理"
+        "This difference cannot be decided this way.";
+    /// It does not wait, or is not posted.
+    AdjustmentOver = 11110 "adjustment_over" never "调账状态不允许该操作"
+        "The adjustment's status does not allow this.";
+    /// A refund call was made, or a settlement has taken it.
+    AdjustmentPaidOut = 11111 "adjustment_paid_out" never "款项已出，不能撤销调账"
+        "The money has left; the adjustment cannot be reversed.";
+    /// Or it is not kept.
+    DayOpen = 11112 "day_open" retry "该日尚未日切"
+        "The day is not cut yet.";
+    /// A day is never priced anew.
+    PlanInPast = 11113 "plan_in_past" never "费率不得追溯生效"
+        "A fee plan counts from tomorrow at the earliest.";
+    /// Such as two rules for one product, or shares that are not the whole.
+    PlanUnsound = 11114 "plan_unsound" never "费率规则自相矛盾"
+        "The rules or shares of the fee plan contradict themselves.";
+    /// Periods do not overlap.
+    PeriodSettled = 11115 "period_settled" never "该周期已结算"
+        "These days are settled, or in a settlement that waits for approval.";
+    /// No line, and nothing carried that could be paid.
+    NothingToSettle = 11116 "nothing_to_settle" retry "没有可结算的金额"
+        "There is nothing to settle or to pay.";
+    /// It is further, or not as far.
+    SettlementOver = 11117 "settlement_over" never "结算单状态不允许该操作"
+        "The settlement's status does not allow this.";
+    /// Not ended yet.
+    CdrFileNotFound = 11118 "cdr_file_not_found" missing "话单文件不存在"
+        "There is no such CDR file.";
+    /// By its hash, its counts or its numbers.
+    ReceiptMismatch = 11119 "receipt_mismatch" never "回执与话单文件不符"
+        "The receipt does not fit the CDR file, or its day is certified with another receipt.";
+    /// Never made, or over for 120 days.
+    AdjustmentNotFound = 11120 "adjustment_not_found" missing "调账单不存在"
+        "There is no such adjustment.";
+    /// Never made, or over for 120 days.
+    SettlementNotFound = 11121 "settlement_not_found" missing "结算单或出款文件不存在"
+        "There is no such settlement or payout file.";
+    /// The door names the field.
+    TermsUnsound = 11122 "terms_unsound" never "协议或策略的取值超出范围"
+        "A value of the agreement, policy or layout is out of its range.";
+    /// Days are netted and certified in order.
+    DayOutOfOrder = 11123 "day_out_of_order" retry "须按日期顺序轧账"
+        "An earlier day, or an earlier step of this one, is not done yet.";
+    /// Nothing is posted on the word of the national platform alone.
+    PositionsDiffer = 11124 "positions_differ" never "省际头寸与本省流水不符"
+        "The positions are not those of this province's lines.";
 }
 
 /// State versions that brought refusals, each with the number of its first. Numbers ascend by age, as places do.
-const FIRST_OF: [(u16, StateVersion); 5] = [
+const FIRST_OF: [(u16, StateVersion); 6] = [
     (Refusal::NotYet.number(), StateVersion::OUTSIDE_RAILS),
     (Refusal::SpKeyUnusable.number(), StateVersion::DOORS),
     (Refusal::BalanceNotCash.number(), StateVersion::SAFEGUARDS),
     (Refusal::FrozenByOffice.number(), StateVersion::TIGHT_BOUNDS),
     (Refusal::NotPermitted.number(), StateVersion::STAFF),
+    (Refusal::NoAgreement.number(), StateVersion::ACCOUNTING),
 ];
 
 impl Refusal {

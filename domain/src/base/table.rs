@@ -98,6 +98,15 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         self.find(key).map(|slot| self.at_mut(slot))
     }
 
+    /// The row under `key`, to be changed; made by `new` when there is none.
+    pub(crate) fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
+        let slot = self.place(&key).unwrap_or_else(|place| {
+            self.insert_at(place, key, new());
+            self.find(&key).expect("just inserted")
+        });
+        self.at_mut(slot)
+    }
+
     /// Puts a row; returns the one it replaces.
     pub fn insert(&mut self, key: K, row: V) -> Option<V> {
         match self.place(&key) {

@@ -34,6 +34,13 @@ impl LogTime {
         BusinessDay(((self.0 + CHINA_OFFSET_MS) / DAY_MS) as u32)
     }
 
+    /// Date and time in China as the number `yyyyMMddHHmmss`.
+    #[must_use]
+    pub fn digits_in_china(self) -> u64 {
+        let (year, month, day, hour, minute, second, _) = civil(self.0.saturating_add(CHINA_OFFSET_MS));
+        [month, day, hour, minute, second].into_iter().fold(year, |digits, part| digits * 100 + part)
+    }
+
     /// Month, day, hour, minute and second in China, as banks write them.
     #[must_use]
     pub fn month_to_second_in_china(self) -> [u8; 5] {
@@ -60,6 +67,19 @@ impl BusinessDay {
         Self(self.0 + 1)
     }
 
+    /// The day of the week: 1 is Monday, 7 Sunday.
+    #[must_use]
+    pub const fn weekday(self) -> u8 {
+        ((self.0 + 3) % 7) as u8 + 1
+    }
+
+    /// Its calendar month as the number `yyyyMM`.
+    #[must_use]
+    pub fn month(self) -> u32 {
+        let (year, month, ..) = civil(u64::from(self.0) * DAY_MS);
+        (year * 100 + month) as u32
+    }
+
     /// The day with this month and day of the month that is nearest to this one, for dates that are written without their
     /// year. `None` when no year around it has such a day.
     #[must_use]
@@ -69,6 +89,16 @@ impl BusinessDay {
             |year: u64| from_civil(year, month.into(), day.into(), 0, 0, 0, 0).map(|ms| Self((ms / DAY_MS) as u32));
         let years = [year.saturating_sub(1), year, year + 1];
         years.into_iter().filter_map(of).min_by_key(|date| date.0.abs_diff(self.0))
+    }
+}
+
+/// Appends the last `width` digits of a number, with leading zeros.
+pub(crate) fn push_digits(out: &mut Vec<u8>, mut number: u64, width: usize) {
+    let begin = out.len();
+    out.resize(begin + width, b'0');
+    for digit in out[begin..].iter_mut().rev() {
+        *digit += (number % 10) as u8;
+        number /= 10;
     }
 }
 

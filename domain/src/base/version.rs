@@ -44,6 +44,8 @@
 //! | 6 | an SP is sold no more than it can deliver in time | `sps/delivery_line.rs` |
 //! | 6 | after a prize, bets on a lottery without draws stand like those on a draw that has closed | `fulfilment/lottery/draws.rs` |
 //! | 7 | people, tokens, acts with a second person, the audit log, the directory | `staff/`, `audit/`, `directory/`, `state/rows_v7.rs` |
+//! | 8 | charging records, lines, reconciliation, adjustments, settlement, the day cut and the close | `accounting/` |
+//! | 8 | a call is not sent again once it is past its bound, however late the leader comes to it | `rails/engine.rs` |
 
 use std::fmt;
 
@@ -74,7 +76,7 @@ impl StateVersion {
     /// The oldest rules this program still decides by.
     pub const OLDEST: Self = Self::FIRST;
     /// The newest rules this program decides by.
-    pub const NEWEST: Self = Self::STAFF;
+    pub const NEWEST: Self = Self::ACCOUNTING;
     /// The version that brought accounts outside, cards, tickets, bills and awards.
     pub const OUTSIDE_RAILS: Self = OUTSIDE_RAILS;
     /// The version that brought the rows of `state/rows_v4.rs`.
@@ -88,6 +90,14 @@ impl StateVersion {
 
     /// The version that brought the rows of `state/rows_v7.rs`.
     pub const STAFF: Self = Self(7);
+    /// The version that brought the rows of `accounting/`.
+    pub const ACCOUNTING: Self = Self(8);
+
+    /// True when this version writes charging records and lines, and cuts days.
+    #[must_use]
+    pub fn has_accounting(self) -> bool {
+        self >= Self::ACCOUNTING
+    }
 
     /// True when this version has accounts whose money is outside, and rows of them.
     #[must_use]

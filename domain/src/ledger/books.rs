@@ -96,6 +96,17 @@ impl Books {
         self.others.get(&account).copied().unwrap_or_default()
     }
 
+    /// Balance of one account other than a wallet, in fen: positive in debit.
+    pub(crate) fn balance(&self, account: LedgerAccount) -> i128 {
+        let turnover = self.turnover(account);
+        turnover.debit - turnover.credit
+    }
+
+    /// The same of all of them.
+    pub(crate) fn balances(&self) -> impl Iterator<Item = (LedgerAccount, i128)> {
+        self.others.iter().map(|(account, turnover)| (*account, turnover.debit - turnover.credit))
+    }
+
     /// The lines of the trial balance.
     pub(crate) fn lines(&self) -> Vec<TrialBalanceLine> {
         let line = |name, turnover: Turnover| TrialBalanceLine { name, debit: turnover.debit, credit: turnover.credit };

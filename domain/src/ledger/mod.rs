@@ -40,6 +40,16 @@ pub enum LedgerAccount {
     TaxPayable,
     /// Payable to the UPP for its orders that our subscribers paid.
     DueToUpp,
+    /// 手续费收入: fees that SPs have paid.
+    FeeIncome,
+    /// 通道成本: fees that rails, the UPP and agents have charged.
+    ChannelFees,
+    /// 风险准备金: an SP's money that is kept back for refunds.
+    SpReserve(SpId),
+    /// 在途出款: payouts that are approved and not paid yet.
+    PayoutsUnderWay,
+    /// 核销损益: differences that were written off.
+    WrittenOff,
 }
 
 impl std::fmt::Display for LedgerAccount {
@@ -61,6 +71,11 @@ impl std::fmt::Display for LedgerAccount {
             Self::AwardsWaiting => f.write_str("awards_waiting"),
             Self::TaxPayable => f.write_str("tax_payable"),
             Self::DueToUpp => f.write_str("due_to:upp"),
+            Self::FeeIncome => f.write_str("fee_income"),
+            Self::ChannelFees => f.write_str("channel_fees"),
+            Self::SpReserve(sp) => write!(f, "sp_reserve:{sp}"),
+            Self::PayoutsUnderWay => f.write_str("payouts_under_way"),
+            Self::WrittenOff => f.write_str("written_off"),
         }
     }
 }
@@ -70,7 +85,8 @@ impl std::fmt::Display for LedgerAccount {
 pub struct TrialBalanceLine {
     /// The account's name: `wallets`, `sp_payable:S…`, `due_to:51`, `due_from:51`, `agent_cash`,
     /// `rail_held:…`, `rail_clearing:…`, `rail_returning:…`, `suspense`, `prize_pool:S…`,
-    /// `settlement_account`, `awards_pending`, `awards_waiting`, `tax_payable`, `due_to:upp`.
+    /// `settlement_account`, `awards_pending`, `awards_waiting`, `tax_payable`, `due_to:upp`,
+    /// `fee_income`, `channel_fees`, `sp_reserve:S…`, `payouts_under_way`, `written_off`.
     pub name: String,
     /// Debit turnover in fen since the beginning.
     pub debit: i128,

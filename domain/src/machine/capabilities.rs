@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::accounting;
 use crate::accounts::{cash, freeze_account, office_freeze};
 use crate::base::ids::AccountId;
 use crate::base::time::LogTime;
@@ -93,6 +94,11 @@ pub(crate) const CAPABILITIES: &[Capability] = &[
         prune: |state, _, rows_max| waiting::prune_approvals(state, rows_max),
         ..PLAIN
     },
+    Capability {
+        check: |state, _| accounting::check::check_accounting(state),
+        prune: accounting::forget::prune_with_payments,
+        ..PLAIN
+    },
 ];
 
 /// Does what a timer is for: one line for each kind.
@@ -113,5 +119,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::DrawCancelled(cancellation) => cancellation::give_bets_back(state, timer, cancellation),
         TimerKind::ActLapses(act) => waiting::act_lapses(state, timer, act),
         TimerKind::Thaw(account) => freeze_account::thaw_due(state, timer, account),
+        TimerKind::DayWasCut(day) => accounting::forget::day_was_cut(state, timer, day),
+        TimerKind::ReserveReturns(party) => accounting::settlement::settle::reserve_returns(state, timer, party),
     }
 }

@@ -56,10 +56,9 @@ fn check_books(state: &State) -> Result<(), String> {
     ensure(hold == state.books.wallets_hold(), || {
         format!("wallets hold {hold} fen, the books say {}", state.books.wallets_hold())
     })?;
-    // What we owe an SP never turns into a claim: no more is taken back than was sold.
+    // By trade alone, what we owe an SP never turns into a claim: no more is taken back than was sold.
     for (id, _) in state.sps.iter() {
-        let turnover = state.books.turnover(LedgerAccount::SpPayable(*id));
-        ensure(turnover.debit <= turnover.credit, || format!("the SP {id} owes us"))?;
+        ensure(state.traded(LedgerAccount::SpPayable(*id)) <= 0, || format!("the SP {id} owes us"))?;
     }
     Ok(())
 }
@@ -180,7 +179,7 @@ fn check_calls(state: &State) -> Result<(), String> {
         let id = call.id;
         let waits = state.effects.get(&call.waits_for).map(|row| &row.effect);
         let forwarded = matches!(waits, Some(Effect::Call { call, .. }) if *call == id);
-        let moves = !call.phase.is_final() && call.phase != Phase::Queued;
+        let moves = !call.phase.is_final() && call.phase != Phase::Queued && call.rail != RailName::Custody;
         ensure(moves == forwarded, || format!("{id} is {:?} and waits for {waits:?}", call.phase))?;
         ensure(call.asked <= call.rail.profile().asks_max, || format!("{id} was asked about {} times", call.asked))?;
         if !call.phase.is_final() {
@@ -190,6 +189,8 @@ fn check_calls(state: &State) -> Result<(), String> {
         match (call.step, call.phase) {
             // Nothing is booked for a recharge card before it is used.
             _ if call.rail == RailName::Recharge => {}
+            // A payout has an account of its own.
+            _ if call.rail == RailName::Custody => {}
             // Nor for a top-up by bank card before the bank has taken the money.
             _ if matches!(call.subject, Subject::BankTopUp(_)) => {}
             (CallStep::Capture, phase) if !phase.is_final() => add(LedgerAccount::RailHeld(call.rail), call.amount),

@@ -13,6 +13,21 @@
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::accounting::balancing::adjust::{Adjust, DecideAdjustment, ReverseAdjustment};
+pub use crate::accounting::cdrs::files::RecordCdrFiles;
+pub use crate::accounting::cdrs::receipt::RecordCdrReceipt;
+pub use crate::accounting::days::Netting;
+pub use crate::accounting::days::close::{CertifyDay, PostPositions, RecordDayCheck};
+pub use crate::accounting::days::repair::RepairClearing;
+pub use crate::accounting::fees::FeePlan;
+pub use crate::accounting::noted::Noted;
+pub use crate::accounting::reconciliation::record::RecordMatch;
+pub use crate::accounting::reconciliation::take::TakeFile;
+pub use crate::accounting::settlement::instruct::{InstructPayouts, RecordPayoutFile, SetPayoutAccount};
+pub use crate::accounting::settlement::settle::{DecideSettlement, Settle};
+pub use crate::accounting::settlement::statement::RecordPayout;
+pub use crate::accounting::terms::set::SetLayout;
+pub use crate::accounting::terms::{AccountingPolicy, Agreement};
 pub use crate::accounts::cash_top_up::TopUpCash;
 pub use crate::accounts::change_account::ChangeAccount;
 pub use crate::accounts::close_account::CloseAccount;
@@ -89,7 +104,9 @@ pub use crate::staff::waiting::{AskAct, DecideAct, PermitGroupChange};
 pub use crate::staff::{ActPolicy, MakeToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
-use crate::{accounts, audit, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps, staff};
+use crate::{
+    accounting, accounts, audit, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps, staff,
+};
 
 /// The result of a rule: some can not refuse.
 trait Decided {
@@ -264,6 +281,30 @@ commands! {
     114 since 7 WitnessAnew(WitnessAnew) => audit::witness::witness_anew;
     115 since 7 Signed(Box<Signed<Verb>>) => envelope;
     116 since 7 Reseal(Reseal) => machine::reseal::reseal;
+    117 since 8 Noted(Box<Noted<Verb>>) => envelope;
+    118 since 8 SetAccountingPolicy(Box<AccountingPolicy>) => accounting::terms::set::set_policy;
+    119 since 8 SetAgreement(Box<Agreement>) => accounting::terms::set::set_agreement;
+    120 since 8 SetLayout(Box<SetLayout>) => accounting::terms::set::set_layout;
+    121 since 8 SetFeePlan(Box<FeePlan>) => accounting::fees::accrue::set_fee_plan;
+    122 since 8 CloseCdrFile => accounting::cdrs::files::close_by_hand;
+    123 since 8 RecordCdrFiles(RecordCdrFiles) => accounting::cdrs::files::record_files;
+    124 since 8 RecordCdrReceipt(Box<RecordCdrReceipt>) => accounting::cdrs::receipt::record_receipt;
+    125 since 8 TakeFile(Box<TakeFile>) => accounting::reconciliation::take::take_file;
+    126 since 8 RecordMatch(Box<RecordMatch>) => accounting::reconciliation::record::record_match;
+    127 since 8 Adjust(Adjust) => accounting::balancing::adjust::adjust;
+    128 since 8 DecideAdjustment(DecideAdjustment) => accounting::balancing::adjust::decide_adjustment;
+    129 since 8 ReverseAdjustment(ReverseAdjustment) => accounting::balancing::adjust::reverse_adjustment;
+    130 since 8 Settle(Settle) => accounting::settlement::settle::settle;
+    131 since 8 DecideSettlement(DecideSettlement) => accounting::settlement::settle::decide_settlement;
+    132 since 8 SetPayoutAccount(Box<SetPayoutAccount>) => accounting::settlement::instruct::set_payout_account;
+    133 since 8 InstructPayouts(InstructPayouts) => accounting::settlement::instruct::instruct_payouts;
+    134 since 8 RecordPayoutFile(RecordPayoutFile) => accounting::settlement::instruct::record_payout_file;
+    135 since 8 RecordPayout(RecordPayout) => accounting::settlement::statement::record_payout;
+    136 since 8 RecordDayCheck(Box<RecordDayCheck>) => accounting::days::close::record_check;
+    137 since 8 RepairClearing(Box<RepairClearing>) => accounting::days::repair::repair_clearing;
+    138 since 8 RecordNetting(Box<Netting>) => accounting::days::close::record_netting;
+    139 since 8 PostPositions(Box<PostPositions>) => accounting::days::close::post_positions;
+    140 since 8 CertifyDay(Box<CertifyDay>) => accounting::days::close::certify_day;
 }
 
 /// A command that runs another one is opened by `machine::execute`, above this table. Inside an act it is refused.

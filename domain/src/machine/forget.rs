@@ -111,6 +111,7 @@ pub(crate) fn prune(state: &mut State) {
         state.outside.tickets.issued.remove(&id);
         state.outside.shipping.rows.remove(&id);
         state.outside.draws.of_order.remove(&id);
+        state.accounting.fees.priced.remove(&id);
         state.requests.forget_order(id);
     }
     for id in payments {

@@ -13,6 +13,10 @@ pub(crate) mod readable;
 pub mod reseal;
 pub(crate) mod tick;
 
+use crate::accounting::balancing::suspense;
+use crate::accounting::days::cut;
+use crate::accounting::events;
+use crate::accounting::noted::CommandNotes;
 use crate::audit::signatures;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -47,14 +51,31 @@ impl State {
         self.entry.index = index;
         self.entry.at = self.now;
         self.requests.rotate(self.now, self.policy.duplicate_window_ms);
+        #[cfg(feature = "mutants")]
+        let cuts_first =
+            !self.is_mutant(crate::base::mutant::Mutant::CutAfterFirstCommand) || batch.commands.is_empty();
+        #[cfg(not(feature = "mutants"))]
+        let cuts_first = true;
+        if cuts_first {
+            cut::begin_entry(self);
+        }
+        // Only when there are any: entries of older versions have none, and their digests are frozen.
+        if !self.entry.journal.is_empty() {
+            self.entry.digest.feed(&self.entry.journal);
+        }
 
         let mut replies = Vec::with_capacity(batch.commands.len());
-        // A purchase, the usual command, leaves four records.
-        self.entry.journal.reserve(batch.commands.len() * 4);
+        // A purchase, the usual command, leaves six records.
+        self.entry.journal.reserve(batch.commands.len() * 6);
         for command in &batch.commands {
             let records = self.entry.journal.len();
             let reply = answer(self, command);
             self.books.check();
+            suspense::check(self);
+            self.entry.notes = CommandNotes::default();
+            if !cuts_first {
+                cut::begin_entry(self);
+            }
             self.entry.digest.feed(&self.entry.journal[records..]);
             self.entry.digest.feed(&reply);
             self.entry.digest.end_command();
@@ -98,13 +119,15 @@ fn answer(state: &mut State, command: &Command) -> Reply {
 }
 
 fn execute(state: &mut State, verb: &Verb) -> Outcome {
-    if verb.since() > state.version {
+    // The refusal is transient: whoever asked asks again.
+    if verb.since() > state.version || state.version.has_accounting() && state.entry.is_full() {
         return Outcome::Refused(Refusal::NotYet);
     }
     let result = match verb {
         Verb::AskAct(ask) => approval::ask_act(state, ask),
         Verb::DecideAct(decision) => approval::decide_act(state, decision),
         Verb::Signed(ask) => Ok(signatures::keep(state, ask, execute)),
+        Verb::Noted(ask) => Ok(events::with_note(state, ask, execute)),
         _ => verb.decide(state),
     };
     result.unwrap_or_else(Outcome::Refused)

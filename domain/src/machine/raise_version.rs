@@ -1,5 +1,6 @@
 //! State version upgrade: newer rules come in force at one entry of the log.
 
+use crate::accounting::opening;
 use crate::base::version::StateVersion;
 use crate::products::national_goods;
 use crate::state::State;
@@ -19,6 +20,9 @@ pub(crate) fn raise_version(state: &mut State, &RaiseVersion { to }: &RaiseVersi
     state.version = before.max(to);
     if !before.has_doors() && state.version.has_doors() {
         national_goods::changes::begin_distribution(state);
+    }
+    if !before.has_accounting() && state.version.has_accounting() {
+        opening::begin(state);
     }
     Outcome::Done
 }

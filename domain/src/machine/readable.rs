@@ -2,7 +2,7 @@
 
 use crate::base::refusal::Refusal;
 use crate::base::version::StateVersion;
-use crate::machine::command::{HearOrder, ReplyBySms, SmsOrder, Verb};
+use crate::machine::command::{HearOrder, Noted, ReplyBySms, Signed, SmsOrder, Verb};
 use crate::sms::answer::SmsAnswer;
 
 impl Verb {
@@ -10,8 +10,10 @@ impl Verb {
     #[must_use]
     pub fn readable_since(&self) -> StateVersion {
         match self {
-            Self::AskAct(ask) => return self.since().max(ask.verb.readable_since()),
+            Self::AskAct(ask) => return ask.by.since().max(ask.verb.readable_since()),
             Self::Signed(ask) => return self.since().max(ask.verb.readable_since()),
+            Self::Noted(ask) => return self.since().max(ask.verb.readable_since()),
+            Self::DecideAct(decision) => return self.since().max(decision.by.since()),
             _ => {}
         }
         let is_newer = matches!(
@@ -24,8 +26,16 @@ impl Verb {
 
     /// The verb as a group at `version` can read it. Another province may refuse by newer rules, for a reason that has no name
     /// here yet: it is recorded as [`Refusal::Unresolved`], which says as well that nothing was kept.
+    /// A note for accounting is left out where there is none yet.
     #[must_use]
     pub fn worded_for(mut self, version: StateVersion) -> Self {
+        if let Self::Noted(noted) = self {
+            let verb = noted.verb.worded_for(version);
+            return if version.has_accounting() { Self::Noted(Box::new(Noted { verb, ..*noted })) } else { verb };
+        }
+        if let Self::Signed(signed) = self {
+            return Self::Signed(Box::new(Signed { verb: signed.verb.worded_for(version), ..*signed }));
+        }
         let result = match &mut self {
             Self::RecordPayment(told) => &mut told.result,
             Self::RecordRefund(told) => &mut told.result,

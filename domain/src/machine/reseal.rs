@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::PartyKey;
 use crate::base::ids::{AccountId, BindingRequestId, Msisdn, ProductId, SpApplicationId, SpId, SpKeyId, TopUpId};
 use crate::fulfilment::pin_cards::card::{CardNumber, CardSerial};
 use crate::sps::keys::SpKeyMaterial;
@@ -21,6 +22,8 @@ pub enum SealedPlace {
     BankAccount(SpApplicationId, String),
     /// A secret of an SP.
     SpSecret(SpId, SpKeyId),
+    /// A counterparty's payout account at this place among its versions, of the holder of this name.
+    PayoutAccount(PartyKey, u32, String),
 }
 
 /// Exchange sealed values. One that was wiped or changed meanwhile stays as it is.
@@ -46,6 +49,9 @@ fn bytes_at<'a>(state: &'a mut State, place: &SealedPlace) -> Option<&'a mut Vec
         SealedPlace::Recharge(id, _) => &mut state.outside.recharges.rows.get_mut(id)?.pin.0,
         SealedPlace::Binding(id, _) => &mut state.outside.binding_requests.rows.get_mut(id)?.number.0,
         SealedPlace::BankAccount(id, _) => &mut state.doors.admissions.rows.get_mut(id)?.account.number.0,
+        SealedPlace::PayoutAccount(party, place, _) => {
+            &mut state.accounting.settlements.accounts.get_mut(party)?.get_mut(*place as usize)?.account.number.0
+        }
         SealedPlace::SpSecret(sp, key) => match &mut state.doors.sp_keys.rows.get_mut(&(*sp, *key))?.material {
             SpKeyMaterial::Secret(secret) => &mut secret.0,
             SpKeyMaterial::Public(_) => return None,
@@ -72,6 +78,17 @@ impl State {
             SpKeyMaterial::Secret(secret) => Some((SpSecret(sp, key), secret.as_bytes())),
             SpKeyMaterial::Public(_) => None,
         });
-        secrets.chain(accounts).chain(cards).chain(recharges).chain(bindings).filter(|(_, bytes)| !bytes.is_empty())
+        let payouts = self.accounting.settlements.accounts.iter().flat_map(|(party, rows)| {
+            (0..)
+                .zip(rows)
+                .map(|(place, row)| (PayoutAccount(*party, place, row.holder.clone()), row.account.number.as_bytes()))
+        });
+        secrets
+            .chain(accounts)
+            .chain(payouts)
+            .chain(cards)
+            .chain(recharges)
+            .chain(bindings)
+            .filter(|(_, bytes)| !bytes.is_empty())
     }
 }

@@ -1,5 +1,6 @@
 //! Timers and expiry: what is due fires (product §4: no order stays open for ever).
 
+use crate::accounting::days::cut;
 use crate::base::time::LogTime;
 use crate::machine::capabilities::fire;
 use crate::machine::forget;
@@ -15,6 +16,12 @@ impl State {
     pub fn next_timer(&self) -> Option<LogTime> {
         let first = self.timers.first().map(|(timer, ())| timer.due);
         [first, forget::prune_due(self)].into_iter().flatten().min()
+    }
+
+    /// The earliest moment at which a quiet province needs a log entry: for a timer, for midnight, or to end a CDR file.
+    #[must_use]
+    pub fn next_tick(&self) -> Option<LogTime> {
+        [self.next_timer(), cut::next_due(self)].into_iter().flatten().min()
     }
 }
 

@@ -1,5 +1,7 @@
 //! Debits the payer of an order, here or by the rail that has the money. The one place where a purchase is paid.
 
+use crate::accounting::events as accounting;
+use crate::accounting::events::Owed;
 use crate::accounts::movement;
 use crate::accounts::movement::{Counts, Movement, OpenOrders, Step};
 use crate::accounts::payer::{Debit, Payer};
@@ -37,6 +39,7 @@ pub(crate) fn pay_here(state: &mut State, order: &mut Order, payer: Payer, reser
         order.waits_until = state.now.plus_ms(state.policy.payment_bound_ms);
         state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(order.id)), ());
     }
+    accounting::note_goods(state, order);
     debit(state, what);
     match (outside, reserve) {
         (true, _) => {}
@@ -87,6 +90,8 @@ pub(crate) fn debit(state: &mut State, debit: Debit) {
     bills::count::count_if_bill(state, &debit);
     if hold {
         payment_calls::bound_hold(state, debit.payment);
+    } else {
+        accounting::wallet_payment(state, debit.payment, debit.against, Owed::Taken, amount);
     }
     sms::tell::tell_at(state, debit.payer.subscriber, SmsText::Debited { order, title: debit.title, amount, balance });
 }

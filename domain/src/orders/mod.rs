@@ -393,6 +393,12 @@ impl Order {
         self.timeline.iter().find(|entry| entry.event == OrderEvent::Paid).map(|entry| entry.at)
     }
 
+    /// True when the SP has accepted it, whatever happened afterwards.
+    #[must_use]
+    pub fn was_delivered(&self) -> bool {
+        self.timeline.iter().any(|entry| entry.event == OrderEvent::Delivered)
+    }
+
     /// Log time at which its cards were first shown to the buyer.
     #[must_use]
     pub fn shown_at(&self) -> Option<LogTime> {

@@ -1,5 +1,6 @@
 //! Delivery after payment: the SP is asked to deliver, the delivery captures what is held.
 
+use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::base::ids::EffectId;
 use crate::base::time::LogTime;
@@ -32,6 +33,7 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
         let (payment, amount) = (payment.id, order.amount);
         let account = state.accounts.get_mut(&account).expect("an account is kept for ever");
         account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
+        accounting::note_goods(state, order);
         payment_calls::capture_held(state, payment, amount);
     } else {
         have_captured(state, order);
@@ -85,6 +87,7 @@ pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
         movement::post(state, PostingReason::Clearing(order.id), home, sp, order.amount);
         order.booked = true;
     }
+    accounting::order_booked(state, order);
     let product = state.product(order.product.id).expect("a product that was sold is kept");
     let terms = &product.versions[order.product.version as usize - 1];
     let deadline_ms = terms.delivery_deadline_ms;

@@ -1,5 +1,6 @@
 //! Status changes of an order, the one place for them: its life cycle, its timeline, and whatever follows it.
 
+use crate::accounting::events as accounting;
 use crate::base::ids::{OrderId, PaymentId, ProvinceId};
 use crate::base::money::Money;
 use crate::fulfilment::{bills, pin_cards, shipping, tickets};
@@ -24,6 +25,7 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     shipping::follow::shipment_follows(state, order, event);
     busy::line_follows(state, order, event, before);
     events::notify::sp_follows(state, order, event, before);
+    accounting::order_moved(state, order, event);
 }
 
 /// Ends what an order waits for: the effect and the timer.

@@ -1,5 +1,6 @@
 //! Payment results of the home province for orders taken here (product §5, 6.3.3 steps 3 to 5).
 
+use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId};
 use crate::base::refusal::Refusal;
 use crate::orders;
@@ -106,6 +107,7 @@ pub(crate) fn record_capture(
     if let Some(effect) = state.outside.holds.get(&id).copied().filter(|effect| *effect != EffectId(0)) {
         state.outside.holds.remove(&id);
         state.end_effect(effect);
+        orders::progress::change_order(state, id, |state, order| accounting::capture_answered(state, order));
     }
     Ok(Outcome::Order(id))
 }

@@ -1,9 +1,11 @@
 //! 退款, refund: a new transaction that gives back part or all of what was captured, the way it came
 //! (product §4, §5 6.5). Never more in total than was paid.
 
+use crate::accounting::events as accounting;
+use crate::accounting::events::Owed;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::base::ids::{OrderId, PaymentId, RefundId};
+use crate::base::ids::{AnyId, OrderId, PaymentId, RefundId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::{awards, draws};
@@ -128,6 +130,7 @@ pub(crate) fn record_refund(
             Ok(()) => {
                 let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
                 movement::post(state, PostingReason::Refund(id, refund), sp, home, amount);
+                accounting::refund_answered(state, order, AnyId::of(refund), amount);
                 orders::progress::order_event(state, order, OrderEvent::Refunded(refund, amount));
             }
             Err(refusal) => orders::progress::order_event(state, order, OrderEvent::RefundDeclined(refund, refusal)),
@@ -164,5 +167,6 @@ pub(crate) fn give_back(state: &mut State, id: PaymentId, refund: RefundId, amou
             open_orders: OpenOrders::Same,
         },
     );
+    accounting::wallet_payment(state, id, against, Owed::Refunded(AnyId::of(refund)), amount);
     sms::tell::tell(state, msisdn, SmsText::Refunded { order, amount, balance });
 }

@@ -8,6 +8,7 @@
 //! Of a part that is charged the rest is free at once. All of it is taken when the order is delivered, as by any
 //! account that holds first.
 
+use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::pin_cards;
@@ -72,6 +73,7 @@ pub(crate) fn charge_reservation(
         orders::progress::order_event(state, order, OrderEvent::Charged(quantity));
         if order.home == state.province {
             if part {
+                accounting::note_goods(state, order);
                 payment_calls::capture_held(state, order.payment, order.amount);
             }
             order.booked = true;

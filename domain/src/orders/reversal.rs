@@ -8,9 +8,11 @@
 //! Once a reversal has begun nothing revives the order: a late payment or a late acceptance only
 //! leaves a line in the timeline.
 
+use crate::accounting::events as accounting;
+use crate::accounting::events::Owed;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::base::ids::{OrderId, PaymentId, ReversalId};
+use crate::base::ids::{AnyId, OrderId, PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::{bills, pin_cards, shipping, tickets};
@@ -140,6 +142,7 @@ pub(crate) fn begin_reversal(state: &mut State, id: OrderId, reason: ReversalRea
             finish_reversal(state, order);
         } else if order.home == state.province {
             let open = if before == OrderStatus::Delivered { OpenOrders::Same } else { OpenOrders::OneLess };
+            state.entry.notes.reason = Some((order.payment, reason));
             undo_payment(state, order.payment, reversal, LedgerAccount::SpPayable(order.sp), open);
             order.booked = false;
             finish_reversal(state, order);
@@ -167,6 +170,9 @@ fn overdue(state: &mut State, id: OrderId, waiting: &[OrderStatus], reason: Reve
 
 fn finish_reversal(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
+    if order.home != state.province {
+        accounting::reversal_answered(state, order);
+    }
     if std::mem::take(&mut order.booked) {
         let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
         movement::post(state, PostingReason::Reversal(order.id), sp, home, order.amount);
@@ -213,5 +219,6 @@ pub(crate) fn undo_payment(
             open_orders,
         },
     );
+    accounting::wallet_payment(state, id, against, Owed::Reversed(AnyId::of(reversal)), amount);
     sms::tell::tell(state, msisdn, SmsText::Reversed { order, amount, balance });
 }

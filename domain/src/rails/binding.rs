@@ -9,6 +9,7 @@
 //! The bank may end a binding, put another card in its place (`card_change.rs`), freeze the account bound to its card
 //! (`accounts/office_freeze.rs`), and push money into the subscriber's virtual account (划账充值).
 
+use crate::accounting::events as accounting;
 use crate::accounts::Language;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::open_account::OpenAccount;
@@ -235,12 +236,12 @@ pub struct PushTopUpNamed {
 
 /// See [`push`].
 pub(crate) fn push_top_up(state: &mut State, &PushTopUp { msisdn, amount }: &PushTopUp) -> Result<Outcome, Refusal> {
-    push(state, msisdn, amount).map(|(_, outcome)| outcome)
+    push(state, msisdn, amount, "").map(|(_, outcome)| outcome)
 }
 
 /// See [`push`].
 pub(crate) fn push_top_up_named(state: &mut State, ask: &PushTopUpNamed) -> Result<Outcome, Refusal> {
-    let (top_up, outcome) = push(state, ask.msisdn, ask.amount)?;
+    let (top_up, outcome) = push(state, ask.msisdn, ask.amount, &ask.reference)?;
     movement::record_source(state, top_up, TopUpSource::Bank(ask.reference.clone()));
     Ok(outcome)
 }
@@ -249,7 +250,7 @@ pub(crate) fn push_top_up_named(state: &mut State, ask: &PushTopUpNamed) -> Resu
 ///
 /// # Errors
 /// In this order: the amount; the number; the account, its status, whether it is kept here; the ceiling.
-fn push(state: &mut State, msisdn: Msisdn, amount: Money) -> Result<(TopUpId, Outcome), Refusal> {
+fn push(state: &mut State, msisdn: Msisdn, amount: Money, reference: &str) -> Result<(TopUpId, Outcome), Refusal> {
     amount.check_request()?;
     home_check::check_home_is_here(state, msisdn)?;
     let account = state
@@ -276,6 +277,7 @@ fn push(state: &mut State, msisdn: Msisdn, amount: Money) -> Result<(TopUpId, Ou
             open_orders: OpenOrders::Same,
         },
     );
+    accounting::top_up_pushed(state, top_up, msisdn, amount, reference);
     sms::tell::tell(state, msisdn, SmsText::ToppedUp { amount, balance });
     Ok((top_up, Outcome::ToppedUp { top_up, account: id, amount, balance }))
 }

@@ -13,7 +13,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AccountId, AwardId, CallId, EffectId, Msisdn, PaymentId, RailName, RefundId, TopUpId};
+use crate::base::ids::{
+    AccountId, AwardId, CallId, DifferenceId, EffectId, Msisdn, PaymentId, RailName, RefundId, SettlementId, TopUpId,
+};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::{BusinessDay, LogTime};
@@ -63,6 +65,12 @@ impl CallStep {
         matches!(self, Self::Hold | Self::Take)
     }
 
+    /// True when it takes money from the subscriber.
+    #[must_use]
+    pub const fn takes(self) -> bool {
+        matches!(self, Self::Take | Self::Capture)
+    }
+
     /// True when it releases a hold and forbids what may still come. There may be nothing to release.
     #[must_use]
     pub const fn gives_up(self) -> bool {
@@ -85,15 +93,19 @@ pub enum Subject {
     Recharge(TopUpId),
     /// A top-up by bank card.
     BankTopUp(TopUpId),
+    /// Money that an adjustment gives back.
+    GiveBack(DifferenceId),
+    /// The payout of a settlement.
+    Payout(SettlementId),
 }
 
 impl Subject {
-    /// The payment it belongs to; `None` for prizes and top-ups.
+    /// The payment it belongs to; `None` for all others.
     #[must_use]
     pub const fn payment(self) -> Option<PaymentId> {
         match self {
             Self::Payment(payment) | Self::Refund(payment, _) | Self::Rest(payment) => Some(payment),
-            Self::Award(_) | Self::Recharge(_) | Self::BankTopUp(_) => None,
+            _ => None,
         }
     }
 }
@@ -189,7 +201,7 @@ pub struct Call {
     pub step: CallStep,
     /// The payment, prize or top-up it belongs to.
     pub subject: Subject,
-    /// The subscriber's number.
+    /// The subscriber's number; no number for a payout, which has no account here either.
     pub msisdn: Msisdn,
     /// The account whose money it moves.
     pub account: AccountId,
@@ -229,6 +241,12 @@ impl Call {
         let profile = self.rail.profile();
         let asks = (0..profile.asks_max).filter(|number| profile.ask_after_ms(*number).is_some()).count();
         u8::try_from(asks).unwrap_or(u8::MAX).saturating_sub(self.asked)
+    }
+
+    /// The first and the last day whose file can have it: it is sent until its bound, and waits for `wait_files` more files.
+    pub(crate) fn days_at_peer(&self, wait_files: u32) -> (BusinessDay, BusinessDay) {
+        let first = self.first_sent_at.max(self.keys.at).business_day();
+        (first, BusinessDay(first.0 + wait_files).max(self.bound.business_day()))
     }
 
     /// The call as another one refers to it.

@@ -1,9 +1,10 @@
 //! Calls to the system behind a rail as rows of state: added, sent in their order, ended.
 
-use crate::base::ids::{AccountId, CallId, EffectId, Msisdn, PaymentId, RailName};
+use crate::base::ids::{AccountId, CallId, EffectId, IssuedId, Msisdn, PaymentId, RailName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::rails::Asking;
 use crate::rails::call::{Call, CallStep, Keys, Original, Phase, Subject};
 use crate::rails::funding::{Card, FundingSource, Link, RailPayment};
 use crate::state::State;
@@ -38,6 +39,8 @@ subject_rows! {
     Subject::Award(id) => outside.awards.prizes[id], |state, id| state.prize(id)?.being_paid();
     Subject::Recharge(id) => outside.recharges.rows[id], |state, id| state.recharge(id).map(|row| (row.msisdn, row.account));
     Subject::BankTopUp(id) => outside.bank_top_ups.rows[id], |state, id| state.bank_top_up(id).map(|row| (row.msisdn, row.bank));
+    Subject::GiveBack(id) => accounting.balancing.differences[id], |state, id| state.difference(id)?.case.as_ref().map(|case| (case.call.msisdn, case.call.account));
+    Subject::Payout(id) => accounting.settlements.rows[id], |_, _| Some((Msisdn::NOBODY, AccountId::from_bits(0)));
 }
 
 impl State {
@@ -51,6 +54,22 @@ impl State {
     #[must_use]
     pub fn call(&self, id: CallId) -> Option<&Call> {
         self.outside.calls.get(&id)
+    }
+
+    /// The call with this serial. Ids and serials rise together, so it is found by halving the ids.
+    #[must_use]
+    pub fn call_with_serial(&self, serial: u64) -> Option<&Call> {
+        let from = |bits| self.outside.calls.iter_from(CallId::from_bits(bits)).next().map(|(_, call)| call);
+        let (mut low, mut high) = (0, u64::MAX);
+        while low < high && serial <= self.outside.last_serial {
+            let middle = low + (high - low) / 2;
+            match from(middle) {
+                Some(call) if call.keys.serial == serial => return Some(call),
+                Some(call) if call.keys.serial < serial => low = call.id.bits() + 1,
+                _ => high = middle,
+            }
+        }
+        None
     }
 
     /// All calls kept, oldest first.
@@ -161,12 +180,18 @@ fn make_ready(state: &mut State, call: &mut Call) {
     if let Some(original) = &mut call.original
         && let Some(row) = state.outside.calls.get(&original.call)
     {
-        row.reference.clone_into(&mut original.reference);
+        if !(row.reference.is_empty() && matches!(call.subject, Subject::GiveBack(_))) {
+            row.reference.clone_into(&mut original.reference);
+        }
     }
     call.card = card_of(state, call.account, call);
     // Time begins when it may go: what was queued before it has had its own.
     call.bound = state.now.plus_ms(call.rail.profile().bound_ms);
-    wait_until(state, call, state.now);
+    if call.rail.profile().asking == Asking::ByStatement {
+        (call.phase, call.sent, call.first_sent_at) = (Phase::Sent, 1, state.now);
+    } else {
+        wait_until(state, call, state.now);
+    }
 }
 
 /// Sets the time of a call's next step.

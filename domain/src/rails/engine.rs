@@ -10,8 +10,10 @@
 //! back what came of it. A leader that dies between the two leaves a row that says "it may have
 //! happened", and the next one goes on by the same rules.
 
+use crate::accounting::events as accounting;
 use crate::base::ids::CallId;
 use crate::rails;
+use crate::rails::Asking;
 use crate::rails::call::{Answer, Call, CallAnswer, CallStep, Phase, Subject};
 use crate::rails::subjects::End;
 use crate::rails::{give_up, subjects};
@@ -36,12 +38,18 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             break;
         }
         let Some(call) = state.call(id) else { continue };
-        if call.phase.is_final() || call.phase == Phase::Queued || call.next_at > state.now {
+        if call.rail.profile().asking == Asking::ByStatement
+            || call.phase.is_final()
+            || call.phase == Phase::Queued
+            || call.next_at > state.now
+        {
             continue;
         }
         match call.phase {
             Phase::Ready => rails::calls::change_call(state, id, send),
             Phase::Unknown if call.step.is_asked() => rails::calls::change_call(state, id, ask),
+            // Reconciliation looks for it in the files up to its bound, and in no later one.
+            Phase::Unknown if state.version.has_accounting() && state.now > call.bound => unanswered(state, id),
             Phase::Unknown => rails::calls::change_call(state, id, send),
             _ => unanswered(state, id),
         }
@@ -84,7 +92,8 @@ pub(crate) fn record_calls(state: &mut State, RecordCalls { answers }: &RecordCa
     Outcome::Done
 }
 
-fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
+/// Brings a call on by its answer.
+pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
     let phase = state.call(id).expect("the caller has found it").phase;
     let is_news = !phase.is_final() || phase == Phase::Superseded;
     if let Some((reference, on)) = answer.settlement().filter(|_| is_news) {
@@ -103,6 +112,7 @@ fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
                 state.outside.calls.get_mut(&id).expect("just found").amount = *amount;
             }
             rails::calls::end_call(state, id, Phase::Approved, reference);
+            accounting::call_approved(state, id, answer.settlement().map(|(_, day)| day));
             subjects::call_ended(state, id, End::Approved);
             rails::calls::next_call(state, id);
         }

@@ -1,8 +1,10 @@
 //! Undoing calls without an answer: whatever such a call was for can never happen from here on.
 
+use crate::accounting::events as accounting;
+use crate::accounting::events::Owed;
 use crate::accounts::movement;
 use crate::accounts::movement::OpenOrders;
-use crate::base::ids::{CallId, PaymentId, ReversalId};
+use crate::base::ids::{AnyId, CallId, PaymentId, ReversalId};
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::rails;
@@ -54,6 +56,10 @@ pub(crate) fn undo_outside(state: &mut State, id: PaymentId, reversal: ReversalI
     }
     payment_calls::uncount_payment(state, id, amount);
     let reason = PostingReason::Reversal(order);
+    if before != PaymentStatus::Pending {
+        let how = if before == PaymentStatus::Reserved { Owed::Released } else { Owed::Reversed(AnyId::of(reversal)) };
+        accounting::payment_moved(state, id, row.against, how, amount);
+    }
     match before {
         PaymentStatus::Pending => {
             let asked = state.calls_of(id).find(|call| call.step.is_asked() && !call.phase.is_final());

@@ -48,6 +48,8 @@ pub enum Asking {
     ByQuery,
     /// Queries are not possible; the call is undone instead.
     Never,
+    /// The call goes in a file, once, and the peer's statement answers it whenever that comes.
+    ByStatement,
 }
 
 /// Capabilities and time-outs of the system behind a rail. Times in ms.
@@ -93,7 +95,7 @@ impl RailName {
     /// True when subscribers' accounts stand on this rail, and count its open calls.
     #[must_use]
     pub const fn has_accounts(self) -> bool {
-        !matches!(self, Self::Recharge)
+        !matches!(self, Self::Recharge | Self::Custody)
     }
 
     /// Capabilities and time-outs of the system behind this rail.
@@ -129,6 +131,9 @@ impl RailName {
             },
             Self::BankRealTime => RailProfile { holds: false, captures_less: false, ..USUAL },
             Self::BankPreFreeze => USUAL,
+            Self::Custody => {
+                RailProfile { holds: false, captures_less: false, voids: false, asking: Asking::ByStatement, ..USUAL }
+            }
         }
     }
 }
@@ -137,7 +142,7 @@ impl RailProfile {
     /// Delay of query `number` (0 is the first) after the call, in ms; `None` past the budget.
     #[must_use]
     pub fn ask_after_ms(&self, number: u8) -> Option<u64> {
-        if self.asking == Asking::Never || number >= self.asks_max {
+        if self.asking != Asking::ByQuery || number >= self.asks_max {
             return None;
         }
         let after = self.first_ask_ms.saturating_mul(10_u64.saturating_pow(u32::from(number)));

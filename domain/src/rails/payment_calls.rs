@@ -1,9 +1,11 @@
 //! Payment by an external rail: hold, debit, capture, release, refund; and what the books say meanwhile.
 
+use crate::accounting::events as accounting;
+use crate::accounting::events::Owed;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::payer::Debit;
-use crate::base::ids::{AccountId, OrderId, PaymentId, RailName, RefundId, ReversalId};
+use crate::base::ids::{AccountId, AnyId, OrderId, PaymentId, RailName, RefundId, ReversalId};
 use crate::base::money::Money;
 use crate::fulfilment::bills;
 use crate::ledger::LedgerAccount;
@@ -84,6 +86,7 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
             open_orders: OpenOrders::Same,
         };
         movement::move_money(state, account, step(Step::CaptureHeld, amount, PostingReason::Purchase(order)));
+        accounting::wallet_payment(state, id, against, Owed::Taken, amount);
         if rest.is_positive() {
             let day = bills::count::counted_day(state, id);
             bills::count::uncount_bill(state, id, rest);
@@ -92,6 +95,7 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
         }
         return;
     };
+    accounting::payment_moved(state, id, row.against, Owed::Captured { rest }, amount);
     let reason = PostingReason::Reversal(order);
     if rest.is_positive() {
         uncount_payment(state, id, rest);
@@ -166,6 +170,7 @@ pub(crate) fn refund_outside(state: &mut State, id: PaymentId, refund: RefundId,
         LedgerAccount::RailReturning(row.rail),
         amount,
     );
+    accounting::payment_moved(state, id, row.against, Owed::Refunded(AnyId::of(refund)), amount);
     let taken = taking_call(state, id).map(crate::rails::call::Call::as_original);
     rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Refund(id, refund), amount, taken);
 }

@@ -1,5 +1,8 @@
 //! Payment results after a call: made, refused, given back.
 
+use crate::accounting::balancing::suspense;
+use crate::accounting::events as accounting;
+use crate::accounting::events::Owed;
 use crate::accounts::movement;
 use crate::base::ids::{PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
@@ -23,11 +26,13 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
         CallStep::Take => {
             let hold = state.rail_payment(payment).is_some_and(|row| row.hold);
             let status = if hold { PaymentStatus::Reserved } else { PaymentStatus::Captured };
+            accounting::call_charged(state, call);
             payment_made(state, payment, status, LedgerAccount::RailClearing(rail));
         }
         CallStep::Capture => {
             let (held, clearing) = (LedgerAccount::RailHeld(rail), LedgerAccount::RailClearing(rail));
             movement::post(state, PostingReason::Settled(id), clearing, held, call.amount);
+            accounting::call_charged(state, call);
         }
         CallStep::Release | CallStep::Undo | CallStep::Credit => {}
         CallStep::Void | CallStep::Refund => {
@@ -40,6 +45,7 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
                 _ => PostingReason::Settled(id),
             };
             payment_calls::post_line(state, call.account, reason, returning, clearing, call.amount, call.amount);
+            accounting::call_charged(state, call);
             payment_calls::tell_payer(state, payment, |kind| match call.subject {
                 Subject::Payment(_) => SmsText::ReversedOutside { order, amount: call.amount, kind },
                 _ => SmsText::RefundedOutside { order, amount: call.amount, kind },
@@ -67,8 +73,14 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
         (CallStep::Hold | CallStep::Take, Phase::Declined(refusal)) => payment_refused(state, payment, refusal),
         (CallStep::Hold | CallStep::Take, _) => payment_refused(state, payment, Refusal::RailUnavailable),
         (CallStep::Capture, _) => {
-            let (suspense, held) = (LedgerAccount::Suspense, LedgerAccount::RailHeld(rail));
-            movement::post(state, PostingReason::Settled(id), suspense, held, call.amount);
+            movement::post(
+                state,
+                PostingReason::Settled(id),
+                LedgerAccount::Suspense,
+                LedgerAccount::RailHeld(rail),
+                call.amount,
+            );
+            suspense::open_doubt(state, call, -call.amount);
         }
         // What is held ends by itself; what is not there to be undone needs no undoing.
         (CallStep::Release | CallStep::Undo | CallStep::Credit, _) => {}
@@ -77,8 +89,14 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
             rails::calls::add_call(state, rail, CallStep::Refund, call.subject, call.amount, call.original.clone());
         }
         (CallStep::Void | CallStep::Refund, _) => {
-            let (returning, suspense) = (LedgerAccount::RailReturning(rail), LedgerAccount::Suspense);
-            movement::post(state, PostingReason::Settled(id), returning, suspense, call.amount);
+            movement::post(
+                state,
+                PostingReason::Settled(id),
+                LedgerAccount::RailReturning(rail),
+                LedgerAccount::Suspense,
+                call.amount,
+            );
+            suspense::open_doubt(state, call, call.amount);
         }
     }
 }
@@ -121,6 +139,8 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
     payment.index = state.index;
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
     payment_calls::post_line(state, account, PostingReason::Purchase(order), debit, row.against, amount, -amount);
+    let how = if status == PaymentStatus::Reserved { Owed::Held } else { Owed::Taken };
+    accounting::payment_moved(state, id, row.against, how, amount);
     if status == PaymentStatus::Reserved {
         payment_calls::bound_hold(state, id);
     }

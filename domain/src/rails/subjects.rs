@@ -3,6 +3,8 @@
 //! The engine knows phases and time-outs, and nothing of payments, prizes or top-ups. A new subject is a variant of
 //! [`Subject`], a line here, and a line in `calls.rs` that says where its row is.
 
+use crate::accounting::balancing::give_back;
+use crate::accounting::settlement::payout_calls;
 use crate::base::ids::CallId;
 use crate::fulfilment::lottery::awards::credit;
 use crate::rails::call::{Call, Subject};
@@ -42,6 +44,8 @@ subjects! {
     Subject::Award(id) => id: credit::prize_credited, credit::prize_not_credited, never_asked;
     Subject::Recharge(id) => id: recharge::ask::approved, recharge::ask::failed, recharge::ask::given_up;
     Subject::BankTopUp(id) => id: bank_top_up::ask::approved, bank_top_up::ask::failed, bank_top_up::ask::given_up;
+    Subject::GiveBack(id) => id: give_back::approved, give_back::failed, never_asked;
+    Subject::Payout(id) => id: payout_calls::approved, payout_calls::failed, never_asked;
 }
 
 /// For subjects whose calls all have to be done.

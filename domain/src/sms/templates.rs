@@ -126,6 +126,13 @@ impl SmsText {
             Self::ToppedUpByBank { amount, balance } => {
                 format!("银行卡充值{amount}元成功，当前可用余额{balance}元。")
             }
+            Self::GivenBack { amount, kind } => format!("经对账，多扣的{amount}元已退回您的{}。", kind_zh(*kind)),
+            Self::Corrected { amount, balance } if amount.is_negative() => {
+                format!("经对账更正，已从您的账户扣回{}元，余额{balance}元。", -*amount)
+            }
+            Self::Corrected { amount, balance } => {
+                format!("退款{amount}元无法原路退回，已转入您的虚拟账户，余额{balance}元。")
+            }
             Self::BankTopUpRefused { amount, why } => {
                 format!("银行卡充值{amount}元未成功：{}。", why.text_zh())
             }
@@ -267,6 +274,15 @@ impl SmsText {
             Self::ToppedUpByBank { amount, balance } => {
                 format!("{amount} yuan topped up from your bank card. Available: {balance} yuan.")
             }
+            Self::GivenBack { amount, kind } => {
+                format!("{amount} yuan was charged in error and went back to your {}.", kind_en(*kind))
+            }
+            Self::Corrected { amount, balance } if amount.is_negative() => {
+                format!("A correction took back {} yuan. Balance {balance} yuan.", -*amount)
+            }
+            Self::Corrected { amount, balance } => format!(
+                "Your bank declined a refund of {amount} yuan, so it is in your stored value. Balance {balance} yuan."
+            ),
             Self::BankTopUpRefused { amount, why } => {
                 format!("The top-up of {amount} yuan from your bank card failed: {}.", why.code().replace('_', " "))
             }
@@ -576,6 +592,20 @@ pub enum SmsText {
     },
     /// Staff return money of this order: the one who asked, and the one who approved.
     Approved(OrderId, Box<[StaffName; 2]>),
+    /// Money that reconciliation has found, of no order, went back to an account outside.
+    GivenBack {
+        /// Amount returned, in fen.
+        amount: Money,
+        /// Kind of that account.
+        kind: AccountKind,
+    },
+    /// An adjustment has changed stored value.
+    Corrected {
+        /// In fen; negative when an earlier one was undone.
+        amount: Money,
+        /// Available balance after it, in fen.
+        balance: Money,
+    },
 }
 
 impl SmsText {

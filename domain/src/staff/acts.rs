@@ -145,6 +145,21 @@ acts! {
     AuditRead "audit.read" [Auditor] => [] [] "查看审计日志" "Read the audit log";
     WitnessAnew "audit.witness_anew" [Security] => [Security] [] "重新见证他省审计日志" "Witness the audit log of a restored province anew";
     AuditExport "audit.export" [Auditor] => [] [] "导出审计日志" "Read the audit log's checkpoints";
+
+    AccountingRead "accounting.read" [Operator, Finance, Auditor] => [] [] "查看对账与结算" "Read runs, differences, suspense, terms, settlements and reports";
+    DayRead "day.read" [Operator, National, Finance, Auditor] => [] [] "查看轧账" "Read days, certificates, positions and custody";
+    CdrRead "cdr.read" [Finance, Auditor] => [] [] "读取话单" "List and fetch CDR files";
+    CdrClose "cdr.close" [Finance] => [] [] "截断话单文件" "End the open CDR file now";
+    CdrReceipt "cdr.receipt" [Finance] => [] [] "提交话单回执" "Give billing's receipt for a CDR file";
+    ReconUpload "recon.upload" [Finance, Sp] => [] [] "上传对账文件" "Upload a counterparty's file";
+    ReconAdjust "recon.adjust" [Finance] => [] [] "差错处理" "Decide differences, or undo that; a large one waits for recon.approve";
+    ReconApprove "recon.approve" [Finance] => [] [] "调账复核" "Decide an adjustment that somebody else made";
+    AgreementMake "agreement.make" [Operator, Finance] => [Finance] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account or the accounting policy";
+    AgreementApprove "agreement.approve" [Finance] => [] [] "协议复核" "Approve or reject such a change";
+    SettlementMake "settlement.make" [Finance] => [] [] "生成结算单" "Draw a settlement; a large one waits for settlement.approve";
+    SettlementApprove "settlement.approve" [Finance] => [] [] "结算复核" "Decide a settlement that somebody else drew";
+    PayoutRelease "payout.release" [Finance] => [] [] "出款" "Instruct payouts, read their file with its account numbers, record the bank's word";
+    SpOwn "sp.own" [Sp] => [] [] "查看本商户结算" "Read an SP's own statements and settlements";
 }
 
 impl Act {
@@ -154,13 +169,23 @@ impl Act {
         use Act::*;
         matches!(self, ProductReview | SpAdmit | AwardDecide | ActDecide | SignOut)
             || matches!(self, PersonAdd | PersonRole | PersonFactor | TokenMake | ChannelSet)
+            || matches!(self, ReconApprove | AgreementApprove | SettlementApprove)
+    }
+
+    /// True for the acts of accounting, which stand at the end of the table.
+    #[must_use]
+    pub const fn is_of_accounting(self) -> bool {
+        self as usize >= Self::AccountingRead as usize
     }
 
     /// True for reading that the audit log has before anything is shown.
     #[must_use]
     pub const fn is_recorded_look(self) -> bool {
         use Act::*;
-        matches!(self, SubscriberLook | OrderLook | AwardLook | ApplicationLook | AuditRead | AuditExport)
+        matches!(
+            self,
+            SubscriberLook | OrderLook | AwardLook | ApplicationLook | AuditRead | AuditExport | PayoutRelease
+        )
     }
 
     /// The act of this stable name.

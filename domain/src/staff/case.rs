@@ -7,6 +7,7 @@ use std::fmt::Display;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use crate::accounting::Counterparty;
 use crate::base::ids::{Msisdn, OrderId, ProductId, SpId};
 use crate::base::money::Money;
 use crate::machine::command::Verb;
@@ -68,6 +69,7 @@ impl State {
             .or_else(|| of_goods(self, verb))
             .or_else(|| of_sps(self, verb))
             .or_else(|| of_province(self, verb))
+            .or_else(|| of_accounting(self, verb))
     }
 }
 
@@ -213,6 +215,57 @@ fn of_province(state: &State, verb: &Verb) -> Option<Case> {
     })
 }
 
+fn of_accounting(state: &State, verb: &Verb) -> Option<Case> {
+    let terms = |about: &dyn Display| Case::new(Act::AgreementMake, about);
+    let approved = |approved: bool| json!({ "approved": approved });
+    Some(match verb {
+        Verb::SetAccountingPolicy(new) => {
+            terms(&"accounting-policy").from(state.accounting_policy().to_json()).to(new.to_json())
+        }
+        Verb::SetAgreement(new) => terms(&new.counterparty)
+            .from(state.agreement_versions(&new.counterparty).last().map(|last| last.to_json()))
+            .to(new.to_json()),
+        Verb::SetFeePlan(new) => {
+            terms(&new.sp).from(state.fee_plans(new.sp).last().map(|last| last.to_json())).to(new.to_json())
+        }
+        Verb::SetLayout(new) => terms(&new.name).from(state.layout_versions(new.name).last()).to(&new.text),
+        Verb::SetPayoutAccount(new) => {
+            let shown = |(holder, account): (&str, &crate::sps::admission::SettlementAccount)| json!({ "bank": account.bank, "last_four": account.last_four, "name": holder });
+            let before = state.payout_account(&new.counterparty, state.payout_account_version(&new.counterparty));
+            terms(&new.counterparty).from(before.map(shown)).to(shown((&new.account.holder, &new.account.account)))
+        }
+        Verb::CloseCdrFile => Case::new(Act::CdrClose, "cdr-files"),
+        Verb::RecordCdrReceipt(told) => Case::new(Act::CdrReceipt, format_args!("cdr-file:{}", told.file))
+            .to(json!({ "accepted": told.accepted, "rejected": told.rejected.len() })),
+        Verb::TakeFile(ask) => Case {
+            sp: if let Counterparty::Sp(sp) = ask.counterparty { Some(sp) } else { None },
+            ..Case::new(Act::ReconUpload, &ask.counterparty)
+        }
+        .to(json!({ "day": ask.day.to_string(), "sha256": hex::encode(ask.file.sha256) })),
+        Verb::Adjust(ask) => {
+            let ways: BTreeMap<_, _> =
+                ask.decisions.iter().map(|decision| (decision.difference.to_string(), decision.way.name())).collect();
+            let customer = if let [one] = &ask.decisions[..] {
+                state.difference(one.difference).and_then(|row| row.msisdn)
+            } else {
+                None
+            };
+            Case { customer, ..Case::new(Act::ReconAdjust, "differences").to(ways) }
+        }
+        Verb::ReverseAdjustment(ask) => Case::new(Act::ReconAdjust, ask.adjustment).to("reversed"),
+        Verb::DecideAdjustment(ask) => Case::new(Act::ReconApprove, ask.adjustment).to(approved(ask.approved)),
+        Verb::Settle(ask) => {
+            Case::new(Act::SettlementMake, &ask.counterparty).to(json!({ "upto_day": ask.upto_day.to_string() }))
+        }
+        Verb::DecideSettlement(ask) => Case::new(Act::SettlementApprove, ask.settlement).to(approved(ask.approved)),
+        Verb::InstructPayouts(ask) => {
+            Case::new(Act::PayoutRelease, "payouts").to(json!({ "settlements": ask.settlements.len() }))
+        }
+        Verb::RecordPayout(told) => Case::new(Act::PayoutRelease, told.settlement).to(json!({ "paid": told.paid })),
+        _ => return None,
+    })
+}
+
 /// The lines of `plan` that `other` has not: how many, and the first of them.
 fn plan_beside(plan: &NumberPlan, other: &NumberPlan) -> Value {
     const SHOWN_MAX: usize = 200;
@@ -243,6 +296,14 @@ pub(super) fn in_name_of(mut verb: Verb, name: Name) -> Verb {
         Verb::DecideAward(ask) => ask.by = text,
         Verb::RecordTier(ask) => ask.checked_by = text,
         Verb::TopUpCash(ask) => ask.agent = text,
+        Verb::TakeFile(ask) => ask.file.by = text,
+        Verb::Adjust(ask) => ask.by = text,
+        Verb::DecideAdjustment(ask) => ask.by = text,
+        Verb::ReverseAdjustment(ask) => ask.by = text,
+        Verb::Settle(ask) => ask.by = text,
+        Verb::DecideSettlement(ask) => ask.by = text,
+        Verb::InstructPayouts(ask) => ask.by = text,
+        Verb::RecordPayout(ask) => ask.by = text,
         Verb::ChangePerson(ask) if ask.change == PersonChange::SignOut => ask.name = name,
         Verb::MakeToken(ask) => {
             if let Holder::Script { maker, .. } = &mut ask.holder {

@@ -14,7 +14,9 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{ActId, Msisdn, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
+use crate::base::time::IdError;
 use crate::base::time::{BusinessDay, LogTime};
+use crate::base::version::StateVersion;
 
 pub mod acts;
 pub mod approval;
@@ -58,6 +60,23 @@ pub enum Actor {
     Person(Name),
     /// A script or a channel.
     Token(Name),
+    /// A name that nobody has proved, at a door that proves nobody (`door.callers`); it counts as finance, for accounting alone.
+    Claimed(Name),
+}
+
+impl Actor {
+    /// The claimed name; small and capital letters are one person's.
+    ///
+    /// # Errors
+    /// For a text that is no [`Name`].
+    pub fn claimed(name: &str) -> Result<Self, IdError> {
+        name.to_ascii_lowercase().parse().map(Self::Claimed)
+    }
+
+    /// The state version that brought this kind of caller.
+    pub(crate) const fn since(self) -> StateVersion {
+        if matches!(self, Self::Claimed(_)) { StateVersion::ACCOUNTING } else { StateVersion::STAFF }
+    }
 }
 
 impl fmt::Display for Actor {
@@ -65,6 +84,7 @@ impl fmt::Display for Actor {
         match self {
             Self::Person(name) => write!(f, "{name}"),
             Self::Token(name) => write!(f, "token:{name}"),
+            Self::Claimed(name) => write!(f, "unproved:{name}"),
         }
     }
 }
@@ -91,6 +111,10 @@ impl Rights {
     #[must_use]
     pub fn may_begin(&self, act: Act) -> bool {
         let rule = act.rule();
+        if matches!(self.actor, Actor::Claimed(_)) && !(act.is_of_accounting() || act == Act::ActDecide) {
+            return false;
+        }
+
         match self.channel {
             Some(kind) => rule.outsiders.iter().any(|open| [kind, Outsider::Channel].contains(open)),
             None => self.has_any(rule.begins) && (self.is_person() || !act.needs_person()),
@@ -100,7 +124,7 @@ impl Rights {
     /// True for a person, false for a token.
     #[must_use]
     pub const fn is_person(&self) -> bool {
-        matches!(self.actor, Actor::Person(_))
+        !matches!(self.actor, Actor::Token(_))
     }
 
     /// True with at least one of `roles`.
@@ -115,6 +139,7 @@ impl fmt::Display for Rights {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.actor, self.channel) {
             (Actor::Person(name), _) => write!(f, "{name}"),
+            (Actor::Claimed(_), _) => write!(f, "{}", self.actor),
             (Actor::Token(token), None) => write!(f, "{}/{token}", self.name),
             (Actor::Token(token), Some(_)) => write!(f, "channel:{token}"),
         }

@@ -1,6 +1,7 @@
 //! What one log entry leaves behind while it is applied: journal records, and its digest in
 //! the making. Empty between entries, so no part of what replicas agree on.
 
+use crate::accounting::noted::CommandNotes;
 use crate::base::digest::EntryDigest;
 use crate::base::ids::RecordPosition;
 use crate::base::time::LogTime;
@@ -14,6 +15,9 @@ pub const BATCH_COMMANDS_MAX: usize = 4_096;
 /// Records after which a command that handles many things leaves the rest for the next entry.
 const RECORDS_SOFT_MAX: usize = 24_000;
 
+/// Records after which an entry takes no more commands: none leaves as many as are left of 16 bits then.
+const RECORDS_HARD_MAX: usize = 56_000;
+
 /// The entry that is being applied.
 #[derive(Debug, Default)]
 pub(crate) struct Entry {
@@ -23,6 +27,8 @@ pub(crate) struct Entry {
     pub(crate) effects_added: bool,
     pub(crate) digest: EntryDigest,
     pub(crate) diverged: Option<Divergence>,
+    /// Of the command that is being applied.
+    pub(crate) notes: CommandNotes,
 }
 
 impl Clone for Entry {
@@ -45,6 +51,11 @@ impl Entry {
         if version.has_tight_bounds() && !(by.is_empty() && reason.is_empty()) {
             self.record(None, JournalBody::Ordered { change, by: by.to_owned(), reason: reason.to_owned() });
         }
+    }
+
+    /// True when another command might leave more records than can be counted.
+    pub(crate) fn is_full(&self) -> bool {
+        self.journal.len() >= RECORDS_HARD_MAX
     }
 
     /// True while a command that handles many things may handle one more.

@@ -3,11 +3,17 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting;
+use crate::accounting::balancing::Adjustment;
+use crate::accounting::cdrs::{Cdr, CdrFile};
+use crate::accounting::days::DayCut;
+use crate::accounting::lines::ClearingLine;
+use crate::accounting::settlement::Settlement;
 use crate::accounts::Tier;
 use crate::audit;
 use crate::base::ids::{
-    AccountId, AwardId, CallId, IssuedId, Msisdn, OrderId, ProductId, ProvinceId, RecordPosition, RefundId, SpId,
-    TopUpId, TransferId,
+    AccountId, AdjustmentId, AwardId, CallId, DifferenceId, IssuedId, Msisdn, OrderId, ProductId, ProvinceId,
+    RecordPosition, RefundId, SettlementId, SpId, TopUpId, TransferId,
 };
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
@@ -121,6 +127,20 @@ pub enum JournalBody {
     },
     /// Another province has signed its request for a debit.
     DebitSigned(Box<audit::SignedDebit>),
+    /// A charging record (话单).
+    Charged(Box<Cdr>),
+    /// A line with a counterparty (往来流水).
+    Cleared(Box<ClearingLine>),
+    /// A day was cut (日切).
+    DayCut(Box<DayCut>),
+    /// A CDR file has ended.
+    CdrFileClosed(Box<CdrFile>),
+    /// An adjustment was proposed, posted, refused or reversed: as it is now, with both names.
+    Adjusted(Box<Adjustment>),
+    /// A settlement moved on: as it is now.
+    SettledFor(Box<Settlement>),
+    /// A day's certificate, as JWS.
+    DayCertified(BusinessDay, String),
 }
 
 /// A change that somebody orders by name or with a reason.
@@ -160,6 +180,10 @@ impl JournalBody {
             Self::DebitSigned(debit) => Some((debit.payment.bits(), 1)),
             Self::Audited { number, .. } => Some((audit::LINES, *number)),
             Self::Checkpointed { number, .. } => Some((audit::CHECKPOINTS, *number)),
+            Self::Charged(cdr) => Some((accounting::CDRS, cdr.number)),
+            Self::Cleared(line) => Some((line.counterparty.key().0, line.number)),
+            Self::CdrFileClosed(file) => Some((accounting::CDR_FILES, file.number)),
+            Self::DayCertified(day, _) => Some((accounting::certificate_stream(*day), 1)),
             _ => None,
         }
     }
@@ -190,6 +214,16 @@ pub enum PostingReason {
     Award(AwardId),
     /// A prize pool was funded, or money was taken out of it.
     PoolFunded(SpId),
+    /// A difference was parked, or its parking changed.
+    Parked(DifferenceId),
+    /// An adjustment was posted.
+    Adjustment(AdjustmentId),
+    /// A settlement was approved, paid or returned.
+    Settlement(SettlementId),
+    /// Revenue shares of an order moved between SPs.
+    Share(OrderId),
+    /// The positions of a day with other provinces were posted.
+    Positions(BusinessDay),
 }
 
 /// One line of a subscriber's statement.

@@ -20,6 +20,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::AccountingRows;
 use crate::accounts::policy::Policy;
 use crate::accounts::transfer::{IncomingTransfer, Transfer};
 use crate::accounts::{Account, AccountSelector, Subscriber};
@@ -102,6 +103,9 @@ pub struct State {
     /// Rows of state version 7, written apart.
     #[serde(skip)]
     pub(crate) access: RowsV7,
+    /// Rows of state version 8, written apart.
+    #[serde(skip)]
+    pub(crate) accounting: AccountingRows,
     #[serde(skip)]
     pub(crate) entry: Entry,
     #[cfg(feature = "mutants")]
@@ -116,6 +120,7 @@ rows::later_rows! {
     5 safeguards RowsV5;
     6 bounds RowsV6;
     7 access RowsV7;
+    8 accounting AccountingRows;
 }
 
 /// Rows alone say nothing of their version.
@@ -173,6 +178,7 @@ impl State {
             safeguards: RowsV5::default(),
             bounds: RowsV6::default(),
             access: RowsV7::default(),
+            accounting: AccountingRows::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::planted(),

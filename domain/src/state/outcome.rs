@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{
-    AccountId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, ProductId, RefundId, SpApplicationId, SpId,
-    TopUpId, TransferId,
+    AccountId, AdjustmentId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, PayoutFileId, ProductId,
+    RefundId, RunId, SettlementId, SpApplicationId, SpId, TopUpId, TransferId,
 };
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -107,6 +107,23 @@ pub enum Outcome {
     TextsTaken(Box<crate::sms::TextsTaken>),
     /// The command waits for a second person; nothing has moved.
     ActWaits(crate::ActId),
+    /// A counterparty's file was taken, now or before.
+    FileTaken {
+        /// Its run.
+        run: RunId,
+        /// Its version, from 1 on.
+        version: u32,
+        /// True when these bytes were taken before; the newest version stays in force.
+        repeated: bool,
+    },
+    /// An adjustment was made or moved on; see its row.
+    Adjustment(AdjustmentId),
+    /// A settlement was drawn or moved on; see its row.
+    Settlement(SettlementId),
+    /// An instruction to the bank was made; see its row.
+    PayoutFile(PayoutFileId),
+    /// The CDR file of this number has ended, or has its receipt.
+    CdrFile(u64),
 }
 
 /// An account as it was when a command had changed it.

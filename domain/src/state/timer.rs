@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{AccountId, ActId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, ReversalId};
 use crate::base::table::Table;
-use crate::base::time::LogTime;
+use crate::base::time::{BusinessDay, LogTime};
 use crate::fulfilment::pin_cards::card::CardSerial;
 
 /// One timer; they sort by the time they are due.
@@ -43,6 +43,10 @@ pub(crate) enum TimerKind {
     DrawCancelled(ReversalId),
     /// An act has waited long enough, or its row has been kept long enough.
     ActLapses(ActId),
+    /// A day was cut: files are expected, and old rows of accounting forgotten.
+    DayWasCut(BusinessDay),
+    /// A part of the reserve of the counterparty with this key returns.
+    ReserveReturns(u64),
 }
 
 /// All timers, by the time they are due.

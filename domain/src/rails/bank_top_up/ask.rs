@@ -1,5 +1,7 @@
 //! Life cycle of a top-up by bank card, from the request to the credit.
 
+use crate::accounting::balancing::suspense;
+use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus, password_check};
@@ -89,7 +91,10 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
             change_bank_top_up(state, id, |row| row.status = BankTopUpStatus::Capturing);
             rails::calls::add_call(state, rail, CallStep::Capture, Subject::BankTopUp(id), amount, Some(original));
         }
-        CallStep::Take | CallStep::Capture => credit_bank_top_up(state, id, LedgerAccount::RailClearing(rail)),
+        CallStep::Take | CallStep::Capture => {
+            credit_bank_top_up(state, id, LedgerAccount::RailClearing(rail));
+            accounting::top_up_credited(state, id, call);
+        }
         _ => {}
     }
 }
@@ -107,7 +112,11 @@ pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
         }
         // It is set aside for us, and it may be taken: it is the subscriber's money, and reconciliation has the
         // bank pay for it.
-        (CallStep::Capture, _) => credit_bank_top_up(state, id, LedgerAccount::Suspense),
+        (CallStep::Capture, _) => {
+            credit_bank_top_up(state, id, LedgerAccount::Suspense);
+            accounting::top_up_credited(state, id, call);
+            suspense::open_doubt(state, call, -amount);
+        }
         // What is held ends by itself; what is not there to be undone needs no undoing.
         _ => {}
     }

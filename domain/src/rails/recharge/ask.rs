@@ -1,5 +1,7 @@
 //! Life cycle of a top-up by recharge card, from the request to the credit.
 
+use crate::accounting::balancing::suspense;
+use crate::accounting::events as accounting;
 use crate::accounts::AccountKind;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
@@ -136,7 +138,10 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
                 }
             }
         }
-        CallStep::Capture => credit_recharge(state, id, LedgerAccount::RailClearing(RAIL)),
+        CallStep::Capture => {
+            credit_recharge(state, id, LedgerAccount::RailClearing(RAIL));
+            accounting::top_up_credited(state, id, call);
+        }
         _ => free_card(state, id),
     }
 }
@@ -161,6 +166,8 @@ pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
                 return;
             }
             credit_recharge(state, id, LedgerAccount::Suspense);
+            accounting::top_up_credited(state, id, call);
+            suspense::open_doubt(state, call, -call.amount);
         }
         _ => free_card(state, id),
     }

@@ -62,8 +62,7 @@ pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>
     if listed != rows.open.len() || with_card != rows.cards.len() {
         return Err("open top-ups or cards without a row".into());
     }
-    let turnover = state.books.turnover(LedgerAccount::RailClearing(RailName::Recharge));
-    let balance = turnover.debit - turnover.credit;
+    let balance = state.traded(LedgerAccount::RailClearing(RailName::Recharge));
     if balance != clearing {
         return Err(format!("the recharge platform owes {balance} fen by the books and {clearing} by its rows"));
     }

@@ -47,6 +47,7 @@ pub(crate) fn pay_upp(state: &mut State, ask: &PayUpp) -> Result<Outcome, Refusa
     }
 
     // From here it must succeed.
+    state.entry.notes.upp = Some(ask.number);
     let (payment, order) = (state.ids.issue(state.now, state.province), state.ids.issue(state.now, state.province));
     match payer {
         Ok(payer) => debit::debit(
@@ -147,6 +148,7 @@ pub(crate) fn reverse_upp(
     }
 
     // From here it must succeed.
+    state.entry.notes.upp_event = Some(reversal);
     let undone: ReversalId = state.ids.issue(state.now, state.province);
     match status {
         PaymentStatus::Captured | PaymentStatus::Reserved | PaymentStatus::Pending => {
@@ -218,6 +220,7 @@ pub(crate) fn refund_upp(
 
     // From here it must succeed.
     let (id, held) = (row.payment, payment.amount);
+    state.entry.notes.upp_event = Some(refund);
     let ours: RefundId = state.ids.issue(state.now, state.province);
     payment_calls::capture_held(state, id, held);
     refund::give_back(state, id, ours, amount, LedgerAccount::DueToUpp);

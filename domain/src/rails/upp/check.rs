@@ -53,8 +53,7 @@ pub(crate) fn check_upp(state: &State) -> Result<(), String> {
     if upp.numbers.len() != upp.rows.len() {
         return Err(format!("{} payments for {} orders of the UPP", upp.numbers.len(), upp.rows.len()));
     }
-    let turnover = state.books.turnover(LedgerAccount::DueToUpp);
-    let balance = turnover.credit - turnover.debit;
+    let balance = -state.traded(LedgerAccount::DueToUpp);
     if balance != owed {
         return Err(format!("the UPP is owed {balance} fen by the books and {owed} by its orders"));
     }

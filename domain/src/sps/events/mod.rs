@@ -16,7 +16,8 @@ pub(crate) mod queries;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AwardId, EffectId, OrderId, SpId};
+use crate::base::ids::{AwardId, EffectId, OrderId, SettlementId, SpId};
+use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::fulfilment::lottery::awards::AwardStatus;
 use crate::orders::{Order, OrderEvent, OrderStatus};
@@ -41,6 +42,13 @@ pub enum SpEvent {
         order: OrderId,
         /// The award's status after it.
         status: AwardStatus,
+    },
+    /// The bank has returned its payout; it is paid again once its account is changed.
+    PayoutReturned {
+        /// The settlement.
+        settlement: SettlementId,
+        /// In fen.
+        amount: Money,
     },
 }
 

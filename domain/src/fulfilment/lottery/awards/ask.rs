@@ -1,5 +1,6 @@
 //! 派奖, prize payout, serving province: prize pool, bet, second approval, forwarding to the winner's home province.
 
+use crate::accounting::events as accounting;
 use crate::accounts::AccountKind;
 use crate::accounts::movement;
 use crate::base::ids::{AwardId, EffectId, IssuedId, Msisdn, OrderId, SpId};
@@ -75,6 +76,7 @@ pub(crate) fn fund_pool(
     // From here it must succeed.
     movement::post(state, PostingReason::PoolFunded(sp), debit, credit, amount);
     state.entry.record_ordered(state.version, OrderedChange::PoolFunded(sp), by, "");
+    accounting::pool_funded(state, sp, if out { -amount } else { amount });
     Ok(Outcome::Pool { sp, balance: state.prize_pool(sp) })
 }
 
@@ -262,6 +264,7 @@ fn award_accepted(state: &mut State, id: AwardId) {
     if tax.is_positive() {
         movement::post(state, PostingReason::Award(id), pending, LedgerAccount::TaxPayable, tax);
     }
+    accounting::award_accepted(state, id);
     end_award(state, id, AwardStatus::Accepted);
 }
 
@@ -321,7 +324,11 @@ pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime
     }
     let prizes = state.prizes().take_while(|prize| prize.id.issued_at() < before);
     let over = |prize: &&crate::fulfilment::lottery::awards::Prize| {
-        prize.at < before
+        // What is in doubt waits for reconciliation, once there is any.
+        let is_in_doubt = matches!(prize.status, crate::fulfilment::lottery::awards::PrizeStatus::InDoubt(_));
+        let waits = is_in_doubt && prize.calls.iter().any(|call| state.doubt_of(*call).is_some());
+        !waits
+            && prize.at < before
             && !matches!(
                 prize.status,
                 crate::fulfilment::lottery::awards::PrizeStatus::Waiting

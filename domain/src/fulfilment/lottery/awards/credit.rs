@@ -1,5 +1,7 @@
 //! 派奖, prize payout, home province: which account is credited, and what happens while none can be.
 
+use crate::accounting::balancing::suspense;
+use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
@@ -139,6 +141,7 @@ pub(crate) fn accept_prize(state: &mut State, coming: &CreditAward) -> Result<()
     let serving = coming.award.province().expect("an issued id names its province");
     let from = if serving == state.province { LedgerAccount::AwardsPending } else { LedgerAccount::DueFrom(serving) };
     movement::post(state, PostingReason::Award(coming.award), from, LedgerAccount::AwardsWaiting, coming.amount);
+    accounting::prize_accepted(state, coming.award, serving, coming.amount);
     let prize = new_prize(state, coming);
     state.outside.awards.waiting.insert((coming.msisdn, coming.award), ());
     state.outside.awards.prizes.insert(coming.award, prize);
@@ -227,19 +230,47 @@ fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
         },
     );
     change_prize(state, prize.id, |prize| prize.status = PrizeStatus::Paid(account));
+    accounting::prize_in_wallet(state, prize.id, prize.msisdn, prize.amount);
     sms::tell::tell(state, prize.msisdn, SmsText::Awarded { order: prize.order, amount: prize.amount, balance });
 }
 
 /// The bank, ISMP or UPP has credited a prize.
 pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: &Call) {
-    let prize = state.prize(id).expect("a prize is kept while it has calls").clone();
-    let (rail, account) = (call.rail, call.account);
-    let (returning, clearing) = (LedgerAccount::RailReturning(rail), LedgerAccount::RailClearing(rail));
-    let reason = PostingReason::Award(id);
-    payment_calls::post_line(state, account, reason, returning, clearing, prize.amount, prize.amount);
-    change_prize(state, id, |prize| prize.status = PrizeStatus::Paid(account));
-    let kind = state.account(account).expect("an account is kept for ever").kind;
-    sms::tell::tell(state, prize.msisdn, SmsText::AwardedOutside { order: prize.order, amount: prize.amount, kind });
+    let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::RailClearing(call.rail));
+    payment_calls::post_line(
+        state,
+        call.account,
+        PostingReason::Award(id),
+        returning,
+        clearing,
+        call.amount,
+        call.amount,
+    );
+    prize_is_paid(state, id, call);
+}
+
+/// The winner has the prize, by the call's answer or by the peer's file; it is posted already.
+pub(crate) fn prize_is_paid(state: &mut State, id: AwardId, call: &Call) {
+    let order = state.prize(id).expect("a prize is kept while it has calls").order;
+    change_prize(state, id, |prize| prize.status = PrizeStatus::Paid(call.account));
+    accounting::call_charged(state, call);
+    let kind = state.account(call.account).expect("an account is kept for ever").kind;
+    sms::tell::tell(state, call.msisdn, SmsText::AwardedOutside { order, amount: call.amount, kind });
+}
+
+/// Nobody knows whether a call has credited the prize.
+pub(crate) fn prize_is_in_doubt(state: &mut State, id: AwardId, call: &Call) {
+    if state.prize(id).is_some() {
+        change_prize(state, id, |prize| prize.status = PrizeStatus::InDoubt(call.account));
+    }
+}
+
+/// A prize that was not credited is paid again by its own rules; `awards_waiting` has it already.
+pub(crate) fn prize_waits_again(state: &mut State, id: AwardId) {
+    change_prize(state, id, |prize| prize.status = PrizeStatus::Waiting);
+    let msisdn = state.prize(id).expect("just found").msisdn;
+    state.outside.awards.waiting.insert((msisdn, id), ());
+    pay_prize(state, id);
 }
 
 /// The bank, ISMP or UPP has not credited a prize, or the result is unknown.
@@ -249,18 +280,14 @@ pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
     let reason = PostingReason::Award(id);
     if phase == Phase::Abandoned {
         movement::post(state, reason, returning, LedgerAccount::Suspense, amount);
-        change_prize(state, id, |prize| prize.status = PrizeStatus::InDoubt(account));
+        prize_is_in_doubt(state, id, call);
+        suspense::open_doubt(state, call, amount);
         return;
     }
     movement::post(state, reason, returning, LedgerAccount::AwardsWaiting, amount);
     let kind = state.account(account).expect("an account is kept for ever").kind;
-    change_prize(state, id, |prize| {
-        prize.status = PrizeStatus::Waiting;
-        prize.declined[kind as usize] = true;
-    });
-    let msisdn = state.prize(id).expect("just found").msisdn;
-    state.outside.awards.waiting.insert((msisdn, id), ());
-    pay_prize(state, id);
+    state.outside.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid").declined[kind as usize] = true;
+    prize_waits_again(state, id);
 }
 
 /// An account of a winner can take money again: whatever waits for it is looked at with the next

@@ -1,0 +1,22 @@
+//! Alarms about something that happened once.
+
+use crate::accounting::alarms::OF_A_CODE_MAX;
+use crate::accounting::{Alarm, AlarmCode};
+use crate::state::State;
+
+/// Time for which an alarm about something that happened once is shown, in ms.
+const SHOWN_MS: u64 = 7 * 86_400_000;
+
+/// Raises an alarm about something that has just happened.
+pub(crate) fn raise(state: &mut State, code: AlarmCode, about: String) {
+    let (alarm, raised) = (Alarm { code, about, since: state.now }, &mut state.accounting.raised);
+    state.entry.digest.feed(&alarm);
+    if raised.iter().filter(|known| known.code == code).count() < OF_A_CODE_MAX {
+        raised.push(alarm);
+    }
+}
+
+pub(crate) fn forget_old(state: &mut State) {
+    let now = state.now;
+    state.accounting.raised.retain(|alarm| now.ms_since(alarm.since) < SHOWN_MS);
+}

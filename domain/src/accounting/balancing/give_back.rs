@@ -1,0 +1,85 @@
+//! Money that an adjustment gives back by the original channel: a subject of the rail engine.
+
+use crate::accounting::balancing::{CallCase, suspense};
+use crate::accounting::cdrs::write as cdrs;
+use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::accounting::events;
+use crate::accounts::movement;
+use crate::base::ids::{AdjustmentId, AnyId, DifferenceId, OrderId};
+use crate::ledger::LedgerAccount;
+use crate::orders::payment::PaymentStatus;
+use crate::rails::call::{Call, Subject};
+use crate::rails::payment_calls;
+use crate::sms::tell;
+use crate::sms::templates::SmsText;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// The peer has given the money back.
+pub(crate) fn approved(state: &mut State, id: DifferenceId, call: &Call) {
+    let row = state.difference(id).expect("a difference is kept while it has calls");
+    let case = CallCase { call: call.clone(), ..*row.case.clone().expect("what is given back has a call") };
+    let (order, adjustment) = (row.order, row.adjustment.expect("what is given back was decided"));
+    let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::RailClearing(call.rail));
+    payment_calls::post_line(
+        state,
+        call.account,
+        PostingReason::Adjustment(adjustment),
+        returning,
+        clearing,
+        call.amount,
+        call.amount,
+    );
+    is_back(state, &case, order, adjustment);
+}
+
+/// The peer has declined, or nobody knows: the money is an item again.
+pub(crate) fn failed(state: &mut State, _: DifferenceId, call: &Call) {
+    let returning = LedgerAccount::RailReturning(call.rail);
+    movement::post(state, PostingReason::Settled(call.id), returning, LedgerAccount::Suspense, call.amount);
+    suspense::open_doubt(state, call, call.amount);
+}
+
+/// The subscriber has the money of a reversal, a refund or a correction back: its record, its text, its payment.
+pub(super) fn is_back(state: &mut State, case: &CallCase, order: Option<OrderId>, adjustment: AdjustmentId) {
+    let (call, amount) = (&case.call, case.call.amount);
+    cdrs::charge(state, |state| match case.is_correction {
+        true => correction(state, CdrKind::CorrectionGiven, case, order, adjustment).outside_by(state, call),
+        false => events::record_of_call(state, call, case.subject),
+    });
+    let kind = state.account(call.account).expect("an account is kept for ever").kind;
+    let text = match (order, case.subject) {
+        (Some(order), Subject::Payment(_)) => SmsText::ReversedOutside { order, amount, kind },
+        (Some(order), _) => SmsText::RefundedOutside { order, amount, kind },
+        (None, _) => SmsText::GivenBack { amount, kind },
+    };
+    tell::tell(state, call.msisdn, text);
+    end_reversal(state, case);
+}
+
+/// A payment whose reversal waited for this money is reversed.
+pub(super) fn end_reversal(state: &mut State, case: &CallCase) {
+    if let Subject::Payment(id) = case.subject
+        && !case.is_correction
+        && let Some(payment) = state.payments.get_mut(&id).filter(|payment| payment.status == PaymentStatus::Reversing)
+    {
+        payment.status = PaymentStatus::Reversed;
+    }
+}
+
+/// A record of type 90 or 91 about stored value, for the amount of the case's call.
+pub(super) fn correction(
+    state: &State,
+    kind: CdrKind,
+    case: &CallCase,
+    order: Option<OrderId>,
+    adjustment: AdjustmentId,
+) -> Cdr {
+    let plain = cdrs::plain(state, kind, case.call.msisdn, case.call.amount);
+    let reason = if case.is_correction { "never_charged" } else { "call_in_doubt" }.to_owned();
+    let record = Cdr { order, event: Some(AnyId::of(adjustment)), reason, ..plain };
+    match case.subject.payment() {
+        Some(payment) => record.for_payment(state, payment),
+        None => record,
+    }
+}

@@ -1,0 +1,153 @@
+//! The rows of differences and their items: the one place where an item changes.
+
+use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, Side, Verdict};
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::posting;
+use crate::accounting::reconciliation::{Class, take};
+use crate::base::ids::{DifferenceId, IssuedId};
+use crate::base::money::Money;
+use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
+use crate::rails::call::{Call, Phase, Subject};
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// An open difference without money that says no more than this.
+pub(crate) fn new_difference(
+    state: &mut State,
+    counterparty: Counterparty,
+    day: BusinessDay,
+    class: Class,
+) -> Difference {
+    Difference {
+        id: state.ids.issue(state.now, state.province),
+        account: counterparty.account(),
+        counterparty,
+        day,
+        run: None,
+        class,
+        status: DifferenceStatus::Open,
+        ours: None,
+        theirs: None,
+        fen: Money::ZERO,
+        item: Money::ZERO,
+        parked: Money::ZERO,
+        since: state.now,
+        changed_at: state.now,
+        order: None,
+        msisdn: None,
+        sp: None,
+        case: None,
+        verdict: Verdict::Unknown,
+        adjustment: None,
+        claim_due: None,
+        key: 0,
+        calls: Vec::new(),
+    }
+}
+
+/// The difference with its call, and with the order and subscriber behind that.
+pub(crate) fn about_call(state: &State, row: Difference, case: CallCase) -> Difference {
+    let order = match case.subject {
+        Subject::Award(award) => state.prize(award).map(|prize| prize.order),
+        subject => subject.payment().and_then(|payment| state.payment(payment)?.order),
+    };
+    let sp = order.and_then(|order| state.order(order)).map(|order| order.sp);
+    Difference { order, sp, msisdn: Some(case.call.msisdn), case: Some(Box::new(case)), ..row }
+}
+
+/// Adds a row; its item is in the books already.
+pub(crate) fn keep(state: &mut State, row: Difference) -> DifferenceId {
+    let (id, rows) = (row.id, &mut state.accounting.balancing);
+    state.entry.digest.feed(&row);
+    rows.items += row.item;
+    rows.open.insert(id, ());
+    row.run.map(|run| rows.by_run.insert((run, row.key), id));
+    rows.differences.insert(id, row);
+    id
+}
+
+/// Changes a row. What it does to the item is in the books already, or will be before the command ends.
+pub(crate) fn change<R>(state: &mut State, id: DifferenceId, change: impl FnOnce(&mut Difference) -> R) -> R {
+    let rows = &mut state.accounting.balancing;
+    let row = rows.differences.get_mut(&id).expect("the caller has found it");
+    let before = (row.item, row.status);
+    let result = change(row);
+    if (row.item, row.status) != before {
+        row.changed_at = state.now;
+    }
+    rows.items += row.item - before.0;
+    if row.status.is_over() {
+        rows.open.remove(&id);
+    } else {
+        rows.open.insert(id, ());
+    }
+    state.entry.digest.feed(row);
+    result
+}
+
+/// Brings what is parked for a difference to `credit`, by one more posting. Nobody's money moves by it.
+pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
+    let row = state.difference(id).expect("the caller has found it");
+    let (more, counterparty) = (credit - row.parked, row.counterparty.clone());
+    let Some(account) = row.account.filter(|_| more != Money::ZERO) else { return };
+    posting::post(state, PostingReason::Parked(id), account, LedgerAccount::Suspense, more);
+    posting::carry(state, &counterparty, account, more);
+    change(state, id, |row| {
+        (row.parked, row.item) = (credit, row.item + more);
+        row.status = match row.status {
+            DifferenceStatus::Decided | DifferenceStatus::ToLookAt if row.item == Money::ZERO => {
+                DifferenceStatus::Decided
+            }
+            DifferenceStatus::Decided | DifferenceStatus::ToLookAt => DifferenceStatus::ToLookAt,
+            // What was proposed was proposed about another amount.
+            _ => DifferenceStatus::Open,
+        };
+    });
+}
+
+/// A call that had to be done was declined or is past its bound, and its money was posted to `suspense`: `credit` fen.
+pub(crate) fn open_doubt(state: &mut State, call: &Call, credit: Money) {
+    if !state.version.has_accounting() {
+        return;
+    }
+    let (counterparty, day) = (Counterparty::of_rail(call.rail), call.keys.at.business_day());
+    let ours = Side {
+        kind: call.step.name().to_owned(),
+        our_id: call.id.to_string(),
+        time: Some(call.keys.at),
+        amount: call.amount,
+        status: call.phase.name().to_owned(),
+        day: Some(day),
+        ..Side::default()
+    };
+    let row = Difference {
+        ours: Some(Box::new(ours)),
+        fen: credit,
+        item: credit,
+        verdict: if call.phase == Phase::Abandoned { Verdict::Unknown } else { Verdict::Declined },
+        account: Some(LedgerAccount::RailClearing(call.rail)),
+        key: call.id.bits().into(),
+        ..new_difference(state, counterparty.clone(), day, Class::InDoubt)
+    };
+    let (subject, is_correction) = state.purpose_of(call);
+    let id =
+        keep(state, about_call(state, row, CallCase { call: call.clone(), subject, is_correction, booked: false }));
+    state.accounting.balancing.doubts.insert(call.id, id);
+    // The files that decide it may be in already.
+    let (_, last) = call.days_at_peer(state.terms_on(&counterparty, day).files_to_wait());
+    if let Some(run) = state.run_of(&counterparty, last).map(|run| run.id) {
+        take::match_anew(state, run);
+    }
+}
+
+/// Checks that `suspense` is the sum of its items.
+///
+/// # Panics
+/// When it is not: the replica must not go on.
+pub(crate) fn check(state: &State) {
+    if state.version.has_accounting() {
+        let (books, items) = (-state.balance(LedgerAccount::Suspense), state.accounting.balancing.items.as_fen());
+        assert!(books == i128::from(items), "broken invariant: suspense is {books} fen and its items are {items}");
+    }
+}

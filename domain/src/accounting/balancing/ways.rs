@@ -1,0 +1,248 @@
+//! The ways of deciding a difference (accounting 4.3, 4.4): when each is possible, what it posts, and how it is undone.
+
+use crate::accounting::balancing::{
+    CallCase, Decision, Difference, DifferenceStatus, Verdict, Way, give_back, suspense,
+};
+use crate::accounting::cdrs::write as cdrs;
+use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::reconciliation::Class;
+use crate::accounting::{events, posting};
+use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::{AccountKind, AccountSelector, movement};
+use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::fulfilment::lottery::awards::credit;
+use crate::ledger::LedgerAccount;
+use crate::rails::call::{CallStep, Subject};
+use crate::rails::{calls, payment_calls};
+use crate::sms::tell;
+use crate::sms::templates::SmsText;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// What a decision does with an item.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Move {
+    /// A call in doubt was done.
+    Book,
+    /// A prize in doubt was not paid.
+    PayAgain,
+    GiveBack,
+    IntoWallet(AccountId),
+    ToSp(SpId),
+    WriteOff,
+    Claim,
+    Nothing,
+}
+
+fn move_of(state: &State, row: &Difference, way: Way, sp: Option<SpId>) -> Option<Move> {
+    let case = row.case.as_deref();
+    let is_doubt = row.class == Class::InDoubt && !row.is_booked();
+    let is_undone = is_doubt && matches!(row.verdict, Verdict::NotDone | Verdict::Declined);
+    // Money of a subscriber's that the peer has, and that nothing of ours was given for.
+    let is_owed_back = case.is_some_and(|case| {
+        let is_back = match case.call.step {
+            CallStep::Void | CallStep::Refund => is_undone,
+            CallStep::Take | CallStep::Capture => row.class != Class::InDoubt,
+            _ => false,
+        };
+        is_back && row.item.is_positive() && row.item <= Money::REQUEST_MAX && case.call.rail.has_accounts()
+    });
+    let prize =
+        case.and_then(|case| if let Subject::Award(award) = case.subject { Some(state.prize(award)) } else { None });
+    let (is_prize, is_doubt) = (prize.flatten().is_some(), is_doubt && prize != Some(None));
+    match way {
+        Way::TheirWord if is_doubt && row.verdict == Verdict::Done => Some(Move::Book),
+        Way::TheirWord if is_undone && is_prize => Some(Move::PayAgain),
+        Way::TheirWord if is_undone && is_owed_back => Some(Move::GiveBack),
+        Way::GiveBack if is_owed_back => Some(Move::GiveBack),
+        Way::IntoWallet if is_owed_back && row.verdict == Verdict::Declined => {
+            let account = state.select_account(row.msisdn?, AccountSelector::Kind(AccountKind::StoredValue))?;
+            state.link(account.id).is_none().then_some(Move::IntoWallet(account.id))
+        }
+        Way::Claim if row.item.is_negative() || row.item == Money::ZERO && row.fen != Money::ZERO => Some(Move::Claim),
+        Way::SpBears if row.item != Money::ZERO => row.sp.or(sp).filter(|sp| state.sp(*sp).is_some()).map(Move::ToSp),
+        Way::WriteOff if row.item != Money::ZERO => Some(Move::WriteOff),
+        Way::Explain if row.item == Money::ZERO => Some(Move::Nothing),
+        _ => None,
+    }
+}
+
+impl State {
+    /// True when a difference, as it stands, can be decided this way; `sp` as in [`Decision::sp`].
+    #[must_use]
+    pub fn is_possible(&self, row: &Difference, way: Way, sp: Option<SpId>) -> bool {
+        move_of(self, row, way, sp).is_some()
+    }
+}
+
+/// Carries out a decision that is possible.
+pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision) {
+    let row = state.difference(decision.difference).expect("the verb has found it").clone();
+    let what = move_of(state, &row, decision.way, decision.sp).expect("the verb has checked the way");
+    let claim_due =
+        BusinessDay(state.open_day().0 + u32::from(state.terms_on(&row.counterparty, row.day).suspense_days));
+    suspense::change(state, row.id, |row| {
+        row.adjustment = Some(id);
+        if what == Move::Claim {
+            (row.status, row.claim_due) = (DifferenceStatus::Open, Some(claim_due));
+        } else {
+            (row.status, row.item) = (DifferenceStatus::Decided, Money::ZERO);
+            row.case.iter_mut().for_each(|case| case.booked |= what == Move::Book);
+        }
+    });
+    #[cfg(feature = "mutants")]
+    if what == Move::WriteOff && state.is_mutant(crate::base::mutant::Mutant::ItemClosedWithoutPosting) {
+        return;
+    }
+    move_item(state, id, &row, what, row.item);
+    let Some(case) = row.case.as_deref() else { return };
+    let call = &case.call;
+    match (what, case.subject) {
+        (Move::Book, Subject::Award(award)) if call.step == CallStep::Credit => {
+            payment_calls::tell_line(state, call.account, PostingReason::Adjustment(id), Vec::new(), call.amount);
+            credit::prize_is_paid(state, award, call);
+        }
+        (Move::Book, _) if matches!(call.step, CallStep::Void | CallStep::Refund) => {
+            payment_calls::tell_line(state, call.account, PostingReason::Adjustment(id), Vec::new(), call.amount);
+            give_back::is_back(state, case, row.order, id);
+        }
+        // A top-up in doubt was credited, with its record, when it was given up.
+        (Move::Book, Subject::Payment(_)) => events::call_charged(state, call),
+        (Move::PayAgain, Subject::Award(award)) => credit::prize_waits_again(state, award),
+        (Move::GiveBack, _) => {
+            let mut original = if case.call.step.takes() { Some(call.as_original()) } else { call.original.clone() };
+            if let Some((original, theirs)) =
+                original.as_mut().zip(row.theirs.as_ref()).filter(|(original, _)| original.reference.is_empty())
+            {
+                original.reference.clone_from(&theirs.their_id);
+            }
+            calls::add_call(state, call.rail, CallStep::Refund, Subject::GiveBack(row.id), row.item, original);
+        }
+        (Move::IntoWallet(_), _) => give_back::end_reversal(state, case),
+        _ => {}
+    }
+}
+
+/// Moves `item` out of `suspense`; a negative of it moves it back.
+fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, what: Move, item: Money) {
+    let rail = || row.case.as_ref().expect("the way was possible").call.rail;
+    let (account, party) = match what {
+        Move::Book => (LedgerAccount::RailClearing(rail()), Some(row.counterparty.clone())),
+        Move::PayAgain => (LedgerAccount::AwardsWaiting, None),
+        Move::GiveBack => (LedgerAccount::RailReturning(rail()), None),
+        Move::ToSp(sp) => (LedgerAccount::SpPayable(sp), Some(Counterparty::Sp(sp))),
+        Move::WriteOff => (LedgerAccount::WrittenOff, None),
+        Move::IntoWallet(account) => return move_wallet(state, id, row, account, item),
+        Move::Claim | Move::Nothing => return,
+    };
+    posting::post(state, PostingReason::Adjustment(id), LedgerAccount::Suspense, account, item);
+    if let Some(party) = party {
+        posting::carry(state, &party, account, -item);
+    }
+}
+
+fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: AccountId, item: Money) {
+    let case = row.case.as_deref().expect("the way was possible");
+    let (step, kind) = if item.is_positive() {
+        (Step::Credit, CdrKind::CorrectionGiven)
+    } else {
+        (Step::PayOut, CdrKind::CorrectionTaken)
+    };
+    let (amount, reason, against) = (item.abs(), PostingReason::Adjustment(id), LedgerAccount::Suspense);
+    let balance = movement::move_money(
+        state,
+        account,
+        Movement { step, amount, reason, against, counterparty: None, open_orders: OpenOrders::Same },
+    );
+    cdrs::charge(state, |state| Cdr { amount, ..give_back::correction(state, kind, case, row.order, id) });
+    tell::tell(state, case.call.msisdn, SmsText::Corrected { amount: item, balance });
+}
+
+/// What a posted decision has done, if it can still be undone; `taken` is what the same undoing takes from wallets before it.
+///
+/// # Errors
+/// [`Refusal::AdjustmentPaidOut`] once the money has left.
+fn posted_move(
+    state: &State,
+    posted: AdjustmentId,
+    (decision, item): &(Decision, Money),
+    taken: Money,
+) -> Result<Move, Refusal> {
+    let row = state.difference(decision.difference).ok_or(Refusal::DifferenceNotFound)?;
+    if row.adjustment != Some(posted) && row.status != DifferenceStatus::Proposed {
+        return Err(Refusal::AdjustmentOver);
+    }
+    let at = state.adjustment(posted).map_or(state.now, |adjustment| adjustment.at);
+    let is_settled = |party: &Counterparty| {
+        state.party(party).and_then(|party| party.last_settlement).is_some_and(|id| id.issued_at() >= at)
+    };
+    let what = match decision.way {
+        Way::TheirWord if row.is_booked() && !is_settled(&row.counterparty) => Some(Move::Book),
+        Way::TheirWord | Way::GiveBack => None,
+        Way::IntoWallet => {
+            let account = row
+                .msisdn
+                .and_then(|msisdn| state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue)));
+            account.filter(|account| account.available >= *item + taken).map(|account| Move::IntoWallet(account.id))
+        }
+        Way::SpBears => row.sp.or(decision.sp).filter(|sp| !is_settled(&Counterparty::Sp(*sp))).map(Move::ToSp),
+        Way::WriteOff => Some(Move::WriteOff),
+        Way::Claim => Some(Move::Claim),
+        Way::Explain => Some(Move::Nothing),
+    };
+    what.ok_or(Refusal::AdjustmentPaidOut)
+}
+
+/// Checks that every decision of a posted adjustment can be undone; see [`posted_move`].
+pub(super) fn check_undoing(
+    state: &State,
+    posted: AdjustmentId,
+    decisions: &[(Decision, Money)],
+) -> Result<(), Refusal> {
+    let mut taken = std::collections::BTreeMap::new();
+    decisions.iter().try_for_each(|decided| {
+        let before =
+            taken.entry(state.difference(decided.0.difference).and_then(|row| row.msisdn)).or_insert(Money::ZERO);
+        if let Move::IntoWallet(_) = posted_move(state, posted, decided, *before)? {
+            *before += decided.1;
+        }
+        Ok(())
+    })
+}
+
+/// Posts the opposite of a decision of `posted` under `id`, and opens its difference again.
+pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, decided: &(Decision, Money)) {
+    let what = posted_move(state, posted, decided, Money::ZERO).expect("the verb has checked it");
+    let row = state.difference(decided.0.difference).expect("the verb has found it").clone();
+    let item = if what == Move::Claim { Money::ZERO } else { decided.1 };
+    move_item(state, id, &row, what, -item);
+    suspense::change(state, row.id, |row| {
+        (row.item, row.adjustment, row.claim_due) = (row.item + item, Some(id), None);
+        row.status = if (row.item, row.fen) == (Money::ZERO, Money::ZERO) && item != Money::ZERO {
+            DifferenceStatus::Gone
+        } else {
+            DifferenceStatus::Open
+        };
+        row.case.iter_mut().for_each(|case| case.booked &= what != Move::Book);
+    });
+    if let Some(case) = row.case.as_deref().filter(|_| what == Move::Book) {
+        unbook(state, id, &row, case);
+    }
+}
+
+/// A record is never changed: the one that `their_word` wrote is answered by a correction.
+fn unbook(state: &mut State, id: AdjustmentId, row: &Difference, case: &CallCase) {
+    let kind = match (case.call.step.takes(), case.subject) {
+        (true, Subject::Payment(_)) => CdrKind::CorrectionGiven,
+        (true, _) => return,
+        (false, _) => CdrKind::CorrectionTaken,
+    };
+    cdrs::charge(state, |state| give_back::correction(state, kind, case, row.order, id).outside_by(state, &case.call));
+    if let Subject::Award(award) = case.subject {
+        credit::prize_is_in_doubt(state, award, &case.call);
+    }
+}

@@ -1,0 +1,123 @@
+//! Where CDR files end (accounting 1.4), and what is recorded of them afterwards.
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::cdrs::{CdrFile, CdrFileRow, EndReason, LAYOUT, RECORD_BYTES_MAX, Rendered};
+use crate::accounting::{AlarmCode, alarms};
+use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
+use crate::state::State;
+use crate::state::journal::JournalBody;
+use crate::state::outcome::Outcome;
+
+impl State {
+    /// Number of the last charging record; 0 before the first.
+    #[must_use]
+    pub fn last_cdr(&self) -> u64 {
+        self.accounting.cdrs.last
+    }
+
+    /// Number of the last closed CDR file; 0 before the first.
+    #[must_use]
+    pub fn last_cdr_file(&self) -> u64 {
+        self.accounting.cdrs.last_file.0
+    }
+
+    /// Number of the last CDR file that was pushed to billing.
+    #[must_use]
+    pub fn last_cdr_file_pushed(&self) -> u64 {
+        self.accounting.cdrs.pushed
+    }
+
+    /// A CDR file of the last 400 days.
+    #[must_use]
+    pub fn cdr_file(&self, number: u64) -> Option<&CdrFileRow> {
+        self.accounting.cdrs.files.get(&number)
+    }
+
+    /// The CDR files behind number `after`, ascending.
+    pub fn cdr_files_after(&self, after: u64) -> impl Iterator<Item = &CdrFileRow> {
+        self.accounting.cdrs.files.iter_from(after.saturating_add(1)).map(|(_, row)| row)
+    }
+}
+
+/// Log time at which the open file ends by its age.
+pub(crate) fn file_due(state: &State) -> Option<LogTime> {
+    let (rows, policy) = (&state.accounting.cdrs, state.accounting_policy());
+    match rows.open {
+        Some((first, _)) => Some(first.plus_ms(policy.open_ms_max)),
+        None if state.province.is_national() => None,
+        None => policy.empty_every_open_ms.map(|ms| rows.last_file.1.plus_ms(ms)),
+    }
+}
+
+/// Ends the open file when it is full.
+pub(crate) fn end_if_full(state: &mut State) {
+    let (records, policy) = (state.accounting.cdrs.last - state.accounting.cdrs.filed, state.accounting_policy());
+    if records >= u64::from(policy.records_max) {
+        end_file(state, EndReason::Records);
+    } else if records >= policy.bytes_max / RECORD_BYTES_MAX as u64 {
+        end_file(state, EndReason::Size);
+    }
+}
+
+/// Ends the open file, also an empty one.
+pub(crate) fn end_file(state: &mut State, reason: EndReason) -> u64 {
+    let rows = &mut state.accounting.cdrs;
+    let number = rows.last_file.0 + 1;
+    #[cfg(feature = "mutants")]
+    let number = number
+        - u64::from(
+            number > 2
+                && reason == EndReason::DayCut
+                && state.mutant == Some(crate::base::mutant::Mutant::CdrFileNumberTwice),
+        );
+    let file = CdrFile {
+        number,
+        province: state.province,
+        day: state.accounting.days.open.day,
+        first: rows.filed + 1,
+        records: rows.last - rows.filed,
+        reason,
+        times: rows.open.take(),
+        layout: LAYOUT,
+    };
+    (rows.filed, rows.last_file) = (rows.last, (number, state.now));
+    rows.files.insert(number, CdrFileRow { file, closed_at: state.now, rendered: None, receipt: None });
+    state.entry.record(None, JournalBody::CdrFileClosed(Box::new(file)));
+    number
+}
+
+/// Ends the open CDR file now.
+///
+/// # Errors
+/// [`Refusal::CdrFileNotFound`] at the national platform, which writes none.
+pub(crate) fn close_by_hand(state: &mut State) -> Result<Outcome, Refusal> {
+    if state.province.is_national() {
+        return Err(Refusal::CdrFileNotFound);
+    }
+    Ok(Outcome::CdrFile(end_file(state, EndReason::ByHand)))
+}
+
+/// What the leader has done with CDR files.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RecordCdrFiles {
+    /// Files that it has rendered, by number.
+    pub rendered: Vec<(u64, Rendered)>,
+    /// Number of the last file that billing has acknowledged by HTTP; 0 says nothing.
+    pub pushed: u64,
+}
+
+/// Harmless when repeated. The first digest of a file stands; another one raises an alarm.
+pub(crate) fn record_files(state: &mut State, told: &RecordCdrFiles) -> Outcome {
+    state.entry.digest.feed(told);
+    for &(number, rendered) in &told.rendered {
+        let Some(row) = state.accounting.cdrs.files.get_mut(&number) else { continue };
+        if *row.rendered.get_or_insert(rendered) != rendered {
+            alarms::raised::raise(state, AlarmCode::ResultDiffers, format!("CDR file {number}"));
+        }
+    }
+    let rows = &mut state.accounting.cdrs;
+    rows.pushed = rows.pushed.max(told.pushed.min(rows.last_file.0));
+    Outcome::Done
+}

@@ -1,0 +1,74 @@
+//! Receipts (回执, accounting 1.6): billing says which records of a file it has not accepted. A record is never changed; each
+//! rejected one becomes a difference.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::balancing::{Difference, DifferenceStatus, Side, suspense};
+use crate::accounting::cdrs::Receipt;
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::days::DayStatus;
+use crate::accounting::reconciliation::Class;
+use crate::base::digest::ContentDigest;
+use crate::base::refusal::Refusal;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// Billing's receipt for a CDR file.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RecordCdrReceipt {
+    /// The file's number.
+    pub file: u64,
+    /// SHA-256 of the whole file, as billing has it.
+    pub sha256: [u8; 32],
+    /// Number of records accepted.
+    pub accepted: u64,
+    /// Number of each rejected record, with billing's code and text.
+    pub rejected: Vec<(u64, String)>,
+}
+
+/// Records a receipt. The same one again changes nothing; another replaces it while the day is not certified.
+///
+/// # Errors
+/// In this order: [`Refusal::CdrFileNotFound`]; [`Refusal::ReceiptMismatch`] for another hash or count, a number that is not
+/// the file's or stands twice, and a second receipt of a certified day.
+pub(crate) fn record_receipt(state: &mut State, told: &RecordCdrReceipt) -> Result<Outcome, Refusal> {
+    let row = state.cdr_file(told.file).ok_or(Refusal::CdrFileNotFound)?;
+    let (file, rejected) = (row.file, told.rejected.iter().cloned().collect::<BTreeMap<_, _>>());
+    let fits = row.rendered.is_some_and(|rendered| rendered.sha256 == told.sha256)
+        && told.accepted.checked_add(told.rejected.len() as u64) == Some(file.records)
+        && rejected.len() == told.rejected.len()
+        && rejected.keys().all(|number| (file.first..=file.last()).contains(number));
+    if !fits {
+        return Err(Refusal::ReceiptMismatch);
+    }
+    let mut digest = ContentDigest::default();
+    digest.feed(&rejected);
+    let digest = digest.finish();
+    let is_certified = state.day(file.day).is_some_and(|day| day.status == DayStatus::Certified);
+    let mut before: BTreeMap<_, _> = match &row.receipt {
+        Some(known) if known.digest == digest => return Ok(Outcome::CdrFile(told.file)),
+        Some(_) if is_certified => return Err(Refusal::ReceiptMismatch),
+        known => known.iter().flat_map(|known| known.rejected.iter().copied()).collect(),
+    };
+    // From here it must succeed.
+    let mut differences = Vec::new();
+    for (number, why) in rejected {
+        let id = before.remove(&number).unwrap_or_else(|| {
+            let side = |note| Some(Box::new(Side { line: number, kind: "cdr".to_owned(), note, ..Side::default() }));
+            let new = suspense::new_difference(state, Counterparty::Billing, file.day, Class::BillingRejected);
+            suspense::keep(state, Difference { ours: side(file.name()), theirs: side(why), ..new })
+        });
+        differences.push((number, id));
+    }
+    for id in before.into_values() {
+        if state.difference(id).is_some_and(|row| row.status == DifferenceStatus::Open) {
+            suspense::change(state, id, |row| row.status = DifferenceStatus::Gone);
+        }
+    }
+    let receipt = Receipt { accepted: told.accepted, rejected: differences, at: state.now, digest };
+    state.entry.digest.feed(&receipt);
+    state.accounting.cdrs.files.get_mut(&told.file).expect("just found").receipt = Some(receipt);
+    Ok(Outcome::CdrFile(told.file))
+}

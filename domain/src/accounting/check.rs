@@ -1,0 +1,192 @@
+//! Invariants between accounting's rows and the books. The day's checks K4 to K7 are the same comparisons.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::lines::LineRows;
+use crate::accounting::settlement::SettlementStatus;
+use crate::base::ids::{RailName, SpId};
+use crate::base::money::Money;
+use crate::base::time::BusinessDay;
+use crate::fulfilment::lottery::awards::PrizeStatus;
+use crate::ledger::LedgerAccount;
+use crate::ledger::books::Books;
+use crate::orders::payment::PaymentStatus;
+use crate::state::State;
+
+/// Two figures that must be equal.
+#[derive(Debug)]
+pub(crate) struct Compared {
+    pub(crate) what: String,
+    pub(crate) books: i128,
+    pub(crate) other: i128,
+    pub(crate) holds: bool,
+}
+
+impl Compared {
+    pub(crate) fn of(what: impl ToString, books: i128, other: i128) -> Self {
+        let holds = books == other;
+        Self { what: if holds { String::new() } else { what.to_string() }, books, other, holds }
+    }
+
+    /// As [`Compared::of`], but nothing that a check's sum counts.
+    pub(crate) fn unless_equal(what: impl ToString, books: i128, other: i128) -> Self {
+        if books == other { Self::of("", 0, 0) } else { Self::of(what, books, other) }
+    }
+}
+
+impl fmt::Display for Compared {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {} by the books, {} otherwise", self.what, self.books, self.other)
+    }
+}
+
+/// Credit balances by rows.
+#[derive(Default)]
+struct Credits(BTreeMap<LedgerAccount, i128>);
+
+impl Credits {
+    fn add(&mut self, account: LedgerAccount, amount: Money) {
+        *self.0.entry(account).or_default() += i128::from(amount.as_fen());
+    }
+
+    /// Against the books, for every account that has a row or is `wanted`.
+    fn against(mut self, books: &Books, wanted: impl Fn(LedgerAccount) -> bool) -> Vec<Compared> {
+        books
+            .balances()
+            .filter(|(account, _)| wanted(*account))
+            .for_each(|(account, _)| self.add(account, Money::ZERO));
+        self.0.into_iter().map(|(account, rows)| Compared::of(account, -books.balance(account), rows)).collect()
+    }
+}
+
+/// K4, for every counterparty that is settled: its account is what is pending, not settled, carried, returned and awaited.
+pub(crate) fn parties(books: &Books, lines: &LineRows) -> Vec<Compared> {
+    let mut credits = Credits::default();
+    for (key, party) in lines.parties.iter().filter(|(_, party)| party.counterparty.is_settled()) {
+        let (mut owed, mut pre_freeze) =
+            (party.pending + party.carried + party.returned - party.awaited, party.carried_pre_freeze);
+        for (_, sums) in lines.unsettled.iter_from((*key, BusinessDay(0))).take_while(|((of, _), _)| of == key) {
+            owed += sums.owed_to(&party.counterparty);
+            pre_freeze += sums.pre_freeze;
+        }
+        credits.add(party.counterparty.account().expect("who is settled has an account"), owed + pre_freeze);
+        credits.add(LedgerAccount::RailClearing(RailName::BankPreFreeze), -pre_freeze);
+    }
+    use LedgerAccount::*;
+    let mut all =
+        credits.against(books, |account| matches!(account, SpPayable(_) | RailClearing(_) | DueToUpp | AgentCash));
+    // The figure of K4 is that of the SPs; the others only have to hold.
+    let sps: i128 =
+        books.balances().filter(|(account, _)| matches!(account, SpPayable(_))).map(|(_, balance)| -balance).sum();
+    all.retain(|one| !one.holds);
+    all.push(Compared::of("", sps, sps));
+    all
+}
+
+/// K5: what provinces owe each other is their lines that are not netted, and what is in flight.
+pub(crate) fn provinces(books: &Books, lines: &LineRows) -> Vec<Compared> {
+    let mut credits = Credits::default();
+    for ((peer, _), sums) in lines.pairs.iter() {
+        credits.add(LedgerAccount::DueTo(*peer), sums.due_to);
+        credits.add(LedgerAccount::DueFrom(*peer), -sums.due_from);
+    }
+    for (_, row) in lines.in_flight.iter() {
+        credits.add(row.account, if matches!(row.account, LedgerAccount::DueTo(_)) { row.amount } else { -row.amount });
+    }
+    credits.against(books, |account| matches!(account, LedgerAccount::DueTo(_) | LedgerAccount::DueFrom(_)))
+}
+
+/// K6.
+pub(crate) fn items(books: &Books, items: Money, under_way: Money) -> Vec<Compared> {
+    let mut credits = Credits::default();
+    credits.add(LedgerAccount::Suspense, items);
+    credits.add(LedgerAccount::PayoutsUnderWay, under_way);
+    credits.against(books, |_| false)
+}
+
+/// K7: reserves, prize pools, awards and their tax.
+pub(crate) fn pools(state: &State) -> Vec<Compared> {
+    use LedgerAccount::*;
+    let mut credits = Credits::default();
+    for party in state.parties() {
+        if let Counterparty::Sp(sp) = party.counterparty {
+            credits.add(SpReserve(sp), party.reserve());
+            credits.add(PrizePool(sp), party.pool);
+        }
+    }
+    for award in state.awards().filter(|award| !award.status.is_final()) {
+        credits.add(PrizePool(award.sp), -award.prize);
+        credits.add(AwardsPending, award.prize);
+    }
+    state
+        .prizes()
+        .filter(|prize| prize.status == PrizeStatus::Waiting)
+        .for_each(|prize| credits.add(AwardsWaiting, prize.amount));
+    credits.add(TaxPayable, state.accounting.lines.tax_withheld);
+    credits
+        .against(&state.books, |account| matches!(account, SpReserve(_) | PrizePool(_) | AwardsPending | AwardsWaiting))
+}
+
+/// What stands in each SP's account for orders that are not delivered, by the orders and their payments; in fen.
+pub(crate) fn pending_by_orders(state: &State) -> BTreeMap<SpId, Money> {
+    let mut pending = BTreeMap::new();
+    for order in state.orders().filter(|order| !order.status.is_final() && !order.was_delivered()) {
+        let credited = match state.payment(order.payment).filter(|_| order.home == state.province) {
+            Some(payment) if payment.status == PaymentStatus::Captured => payment.amount,
+            Some(payment) if payment.status == PaymentStatus::Reserved && state.rail_payment(payment.id).is_some() => {
+                payment.amount
+            }
+            None if order.booked => order.amount,
+            _ => continue,
+        };
+        *pending.entry(order.sp).or_default() += credited;
+    }
+    pending
+}
+
+/// See [`State::check_all`].
+pub(crate) fn check_accounting(state: &State) -> Result<(), String> {
+    if !state.version.has_accounting() {
+        return Ok(());
+    }
+    let (rows, books) = (&state.accounting, &state.books);
+    let by_orders = pending_by_orders(state);
+    let pending = state.sps().map(|sp| {
+        let kept = state.party(&Counterparty::Sp(sp.id)).map_or(0, |party| party.pending.as_fen());
+        Compared::of(
+            format_args!("pending of {}", sp.id),
+            kept.into(),
+            by_orders.get(&sp.id).map_or(0, |sum| sum.as_fen()).into(),
+        )
+    });
+    let all_items: Money = state.differences_after(None).map(|row| row.item).sum();
+    let open_items: Money = state.suspense_items().map(|row| row.item).sum();
+    let paying = |row: &&_| {
+        matches!(
+            row,
+            crate::accounting::settlement::Settlement {
+                status: SettlementStatus::Approved | SettlementStatus::Instructed,
+                ..
+            }
+        )
+    };
+    let under_way = state.settlements().filter(paying).map(|row| row.payout).sum();
+    let wallets = Compared::of("wallets against all records", books.wallets_hold(), rows.cdrs.wallets);
+    let compared = [
+        parties(books, &rows.lines),
+        provinces(books, &rows.lines),
+        items(books, rows.balancing.items, rows.settlements.under_way),
+        items(books, all_items, under_way),
+        items(books, open_items, under_way),
+        pools(state),
+    ];
+    compared
+        .into_iter()
+        .flatten()
+        .chain(pending)
+        .chain([wallets])
+        .find(|one| !one.holds)
+        .map_or(Ok(()), |one| Err(one.to_string()))
+}

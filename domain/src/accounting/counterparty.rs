@@ -1,0 +1,177 @@
+//! Counterparties (对方): whoever must have in their own books what we have in ours (accounting 0.1).
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use crate::base::ids::{IssuedId, ProvinceId, RailName, SpId};
+use crate::base::time::IdError;
+use crate::ledger::LedgerAccount;
+
+/// Most bytes of an agent's name.
+const AGENT_BYTES_MAX: usize = 400;
+
+// Streams of the journal are named by 64 bits, as ids are. These stand where an id has its province, and no province has them.
+const SPS: u64 = 126;
+const NAMED: u64 = 125;
+const AGENTS: u64 = 124;
+pub(super) const CERTIFICATES: u64 = 123;
+
+pub(super) const fn stream(space: u64, number: u64) -> u64 {
+    (number >> 16 << 23) | (space << 16) | (number & 0xffff)
+}
+
+/// A counterparty, or a class of them that one agreement covers.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Counterparty {
+    /// An SP of this province.
+    Sp(SpId),
+    /// Another province, or the national platform.
+    Province(ProvinceId),
+    /// The bank, with both of its rails.
+    Bank,
+    /// The ISMP, which charges the phone bill.
+    Ismp,
+    /// The recharge platform.
+    Recharge,
+    /// The UPP as a seller: its orders that our subscribers paid.
+    Upp,
+    /// The UPP as the keeper of virtual accounts.
+    UppAccounts,
+    /// An agent who takes and pays out cash, by name.
+    Agent(String),
+    /// The billing system, which answers CDR files with receipts.
+    Billing,
+    /// The bank of the custody account (备付金存管账户).
+    Custody,
+    /// Every SP without an agreement of its own.
+    EverySp,
+    /// Every agent without an agreement of its own.
+    EveryAgent,
+    /// Nobody: what stood in suspense before it had items.
+    CarriedOver,
+}
+
+/// A counterparty as a key of tables; also the journal's stream of its lines.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PartyKey(pub u64);
+
+const WORDS: [(&str, Counterparty); 10] = [
+    ("bank", Counterparty::Bank),
+    ("ismp", Counterparty::Ismp),
+    ("recharge", Counterparty::Recharge),
+    ("upp", Counterparty::Upp),
+    ("upp_accounts", Counterparty::UppAccounts),
+    ("billing", Counterparty::Billing),
+    ("custody", Counterparty::Custody),
+    ("sp:*", Counterparty::EverySp),
+    ("agent:*", Counterparty::EveryAgent),
+    ("carried_over", Counterparty::CarriedOver),
+];
+
+impl Counterparty {
+    /// The system behind a rail.
+    #[must_use]
+    pub const fn of_rail(rail: RailName) -> Self {
+        match rail {
+            RailName::Communication => Self::Ismp,
+            RailName::BankRealTime | RailName::BankPreFreeze => Self::Bank,
+            RailName::Recharge => Self::Recharge,
+            RailName::Upp => Self::UppAccounts,
+            RailName::Custody => Self::Custody,
+        }
+    }
+
+    /// The agent of this name; cash of which no name was kept is that of `unknown`.
+    #[must_use]
+    pub fn agent(name: &str) -> Self {
+        Self::Agent(if name.is_empty() { "unknown" } else { name }.to_owned())
+    }
+
+    /// Its key. SPs of two provinces may share one: a state knows its own alone.
+    #[must_use]
+    pub fn key(&self) -> PartyKey {
+        PartyKey(match self {
+            Self::Sp(sp) => sp.bits() & !(0x7f << 16) | (SPS << 16),
+            Self::Province(province) => stream(NAMED, 256 + u64::from(province.code())),
+            Self::Agent(name) => {
+                let digest = Sha256::digest(name);
+                stream(AGENTS, u64::from_be_bytes(std::array::from_fn(|place| digest[place])) >> 7)
+            }
+            named => stream(NAMED, WORDS.iter().take_while(|(_, known)| known != named).count() as u64),
+        })
+    }
+
+    /// The class whose agreement counts when it has none of its own.
+    #[must_use]
+    pub const fn class(&self) -> Option<Self> {
+        match self {
+            Self::Sp(_) => Some(Self::EverySp),
+            Self::Agent(_) => Some(Self::EveryAgent),
+            _ => None,
+        }
+    }
+
+    /// Its first account in the books; `None` for provinces, which have two, and for those without money.
+    #[must_use]
+    pub const fn account(&self) -> Option<LedgerAccount> {
+        Some(match self {
+            Self::Sp(sp) => LedgerAccount::SpPayable(*sp),
+            Self::Bank => LedgerAccount::RailClearing(RailName::BankRealTime),
+            Self::Ismp => LedgerAccount::RailClearing(RailName::Communication),
+            Self::Recharge => LedgerAccount::RailClearing(RailName::Recharge),
+            Self::UppAccounts => LedgerAccount::RailClearing(RailName::Upp),
+            Self::Upp => LedgerAccount::DueToUpp,
+            Self::Agent(_) => LedgerAccount::AgentCash,
+            Self::Custody => LedgerAccount::SettlementAccount,
+            Self::Province(_) | Self::Billing | Self::EverySp | Self::EveryAgent | Self::CarriedOver => return None,
+        })
+    }
+
+    /// True when its trade is money that we owe it; false when it collects money for us.
+    #[must_use]
+    pub const fn is_seller(&self) -> bool {
+        matches!(self, Self::Sp(_) | Self::Upp)
+    }
+
+    /// True when it is paid, or pays, by a settlement.
+    #[must_use]
+    pub const fn is_settled(&self) -> bool {
+        self.account().is_some() && !matches!(self, Self::Custody)
+    }
+}
+
+impl fmt::Display for Counterparty {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Sp(sp) => write!(f, "sp:{sp}"),
+            Self::Province(province) => write!(f, "province:{province}"),
+            Self::Agent(name) => write!(f, "agent:{name}"),
+            named => f.write_str(WORDS.iter().find(|(_, known)| known == named).map_or("", |(word, _)| word)),
+        }
+    }
+}
+
+impl FromStr for Counterparty {
+    type Err = IdError;
+
+    fn from_str(text: &str) -> Result<Self, IdError> {
+        if let Some((_, named)) = WORDS.iter().find(|(word, _)| *word == text) {
+            return Ok(named.clone());
+        }
+        match text.split_once(':') {
+            Some(("sp", id)) => id.parse().map(Self::Sp),
+            Some(("province", code)) => code.parse().map(Self::Province),
+            Some(("agent", name))
+                if (1..=AGENT_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control) =>
+            {
+                Ok(Self::agent(name))
+            }
+            _ => Err(IdError(
+                "a counterparty is sp:ID, province:CODE, agent:NAME, bank, ismp, recharge, upp, upp_accounts, billing or custody",
+            )),
+        }
+    }
+}

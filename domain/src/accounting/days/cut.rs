@@ -1,0 +1,94 @@
+//! The day cut (日切, accounting 2): made by the first log entry at or after midnight, before its first command. No command asks
+//! for it, so none can be lost or raced.
+
+use std::sync::Arc;
+
+use crate::accounting::cdrs::{EndReason, files};
+use crate::accounting::days::{BooksThen, Day, DayCut, DayStatus, OpenDay, Workings};
+use crate::accounting::lines::LineRows;
+use crate::accounting::{AlarmCode, alarms};
+use crate::base::table::Table;
+use crate::base::time::{BusinessDay, LogTime};
+use crate::state::State;
+use crate::state::journal::JournalBody;
+use crate::state::timer::{Timer, TimerKind};
+
+/// Days for which the rows of days and CDR files are kept. A clock that jumps further skips the empty days before these.
+pub(crate) const DAYS_KEPT: u32 = 400;
+/// More midnights at once raise an alarm.
+const MIDNIGHTS_USUAL: u32 = 3;
+
+/// Log time at which an entry has something to end by its mere time.
+pub(crate) fn next_due(state: &State) -> Option<LogTime> {
+    let midnight = state.version.has_accounting().then(|| state.open_day().next().start())?;
+    Some(files::file_due(state).map_or(midnight, |due| due.min(midnight)))
+}
+
+/// Cuts every day that has ended, and ends a CDR file that is open for too long.
+pub(crate) fn begin_entry(state: &mut State) {
+    if next_due(state).is_none_or(|due| due > state.now) {
+        return;
+    }
+    let (first, today) = (state.open_day(), state.now.business_day());
+    while state.open_day() < today {
+        let next = state.open_day().next().max(BusinessDay(today.0.saturating_sub(DAYS_KEPT)));
+        cut(state);
+        open(state, next);
+    }
+    if today.0 - first.0 > MIDNIGHTS_USUAL {
+        alarms::raised::raise(state, AlarmCode::LogTimeJumped, format!("from {first} to {today}"));
+    }
+    if files::file_due(state).is_some_and(|due| due <= state.now) {
+        files::end_file(state, EndReason::Age);
+    }
+}
+
+fn cut(state: &mut State) {
+    let has_file = state.last_cdr_file() >= state.accounting.days.open.first_file;
+    if !state.province.is_national() && (state.accounting.cdrs.open.is_some() || !has_file) {
+        files::end_file(state, EndReason::DayCut);
+    }
+    let (rows, open) = (&state.accounting, &state.accounting.days.open);
+    let cut = DayCut {
+        day: open.day,
+        entries: (open.first_entry, state.index - 1),
+        cdrs: (open.first_cdr, rows.cdrs.last),
+        files: (open.first_file, rows.cdrs.last_file.0),
+        digest: state.digest,
+    };
+    let workings = Workings {
+        before: open.before.clone(),
+        moved: rows.moved.clone(),
+        lines: LineRows { named_days: Table::default(), ..rows.lines.clone() },
+        items: rows.balancing.items,
+        under_way: rows.settlements.under_way,
+    };
+    let day = Day {
+        cut,
+        cut_at: state.now,
+        status: DayStatus::Cut,
+        report: None,
+        positions: Vec::new(),
+        deferred: Vec::new(),
+        disagreements: Vec::new(),
+        certificate: None,
+        suspense: rows.balancing.items,
+        books: Some(state.books.clone()),
+        workings: Some(Arc::new(workings)),
+    };
+    state.accounting.days.days.insert(cut.day, day);
+    state.entry.record(None, JournalBody::DayCut(Box::new(cut)));
+    // What takes longer with more counterparties waits for the next tick.
+    state.timers.insert(Timer::new(state.now, TimerKind::DayWasCut(cut.day)), ());
+}
+
+/// Opens `day` with the entry that is being applied.
+pub(crate) fn open(state: &mut State, day: BusinessDay) {
+    state.accounting.days.open = OpenDay {
+        day,
+        first_entry: state.index,
+        first_cdr: state.last_cdr() + 1,
+        first_file: state.last_cdr_file() + 1,
+        before: BooksThen { books: state.books.clone(), moved: state.accounting.moved.clone() },
+    };
+}

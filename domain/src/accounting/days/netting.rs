@@ -1,0 +1,103 @@
+//! Netting at the national platform (accounting 6.3): both sides of each pair are compared before anything is netted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::days::close::PostPositions;
+use crate::accounting::days::{DayStatus, Netting, Position};
+use crate::accounting::lines::PairDay;
+use crate::base::ids::ProvinceId;
+use crate::base::time::BusinessDay;
+use crate::state::State;
+
+/// What a province tells the national platform of a day.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PositionReport {
+    /// The province that reports.
+    pub province: ProvinceId,
+    /// True when that day and all before it are checked, or it began later.
+    pub is_ready: bool,
+    /// Its days with each other province that are not posted, up to that day.
+    pub pairs: Vec<(ProvinceId, BusinessDay, PairDay)>,
+}
+
+impl State {
+    /// This province's report for the netting of `day`.
+    #[must_use]
+    pub fn position_report(&self, day: BusinessDay) -> PositionReport {
+        let is_ready = self.version.has_accounting()
+            && day < self.open_day()
+            && self.first_day_before(DayStatus::Checked).is_none_or(|first| first.cut.day > day);
+        let pairs =
+            self.pair_days().filter(|(_, of, _)| *of <= day).map(|(peer, day, sums)| (peer, day, *sums)).collect();
+        PositionReport { province: self.province, is_ready, pairs }
+    }
+
+    /// At the national platform: the oldest day that is cut and not netted.
+    #[must_use]
+    pub fn next_to_net(&self) -> Option<BusinessDay> {
+        let last = self.nettings().last().map(|netting| netting.day);
+        self.days().map(|day| day.cut.day).find(|day| Some(*day) > last)
+    }
+
+    /// At the national platform: the netting of `day` among `provinces`, by the reports that have come; its own is one of them.
+    #[must_use]
+    pub fn net(&self, day: BusinessDay, provinces: &[ProvinceId], reports: &[PositionReport]) -> Netting {
+        let ready: BTreeMap<_, _> =
+            reports.iter().filter(|report| report.is_ready).map(|report| (report.province, report)).collect();
+        let (mut pairs, mut differing) = (Vec::new(), Vec::new());
+        for (&one, one_says) in &ready {
+            for (&other, other_says) in ready.range(one..).skip(1) {
+                // A province that has not posted the last netting yet still reports its days.
+                let after = self.accounting.days.netted_upto.get(&(one, other)).copied();
+                let mut from_day = None::<BusinessDay>;
+                let mut sum = |report: &PositionReport, peer| {
+                    let mut sum = PairDay::default();
+                    for (_, day, sums) in report
+                        .pairs
+                        .iter()
+                        .filter(|(of, since, _)| *of == peer && Some(*since) > after && *since <= day)
+                    {
+                        from_day = Some(from_day.map_or(*day, |first| first.min(*day)));
+                        sum.add(sums);
+                    }
+                    sum
+                };
+                let (ours, theirs) = (sum(one_says, other), sum(other_says, one));
+                let by_lines =
+                    ours.by_sums || theirs.by_sums || (ours.asked, ours.asking) == (theirs.asking, theirs.asked);
+                if !by_lines || ours.due_to - ours.due_from != theirs.due_from - theirs.due_to {
+                    differing.push((one, other));
+                } else if let Some(from_day) = from_day {
+                    pairs.push(Position { one, other, one_owes: ours.due_to, other_owes: ours.due_from, from_day });
+                }
+            }
+        }
+        let held: BTreeSet<_> = differing.iter().flat_map(|(one, other)| [*one, *other]).collect();
+        pairs.retain(|pair| !held.contains(&pair.one) && !held.contains(&pair.other));
+        let absent = provinces.iter().copied().filter(|province| !ready.contains_key(province)).collect();
+        Netting {
+            day,
+            pairs,
+            netted: ready.into_keys().filter(|province| !held.contains(province)).collect(),
+            absent,
+            differing,
+        }
+    }
+
+    /// At the national platform: what `province` is to post for `day`. `None` while the day is not netted, and while a province
+    /// that was held back has not been netted since: nothing of it is signed until then.
+    #[must_use]
+    pub fn positions_for(&self, province: ProvinceId, day: BusinessDay) -> Option<PostPositions> {
+        let netting = self.nettings().find(|netting| netting.day >= day && netting.netted.contains(&province))?;
+        let (peers, positions) = match netting.day == day {
+            true => (
+                netting.netted.clone(),
+                netting.pairs.iter().filter(|pair| pair.seen_by(province).is_some()).copied().collect(),
+            ),
+            false => (Vec::new(), Vec::new()),
+        };
+        Some(PostPositions { day, peers, positions })
+    }
+}

@@ -1,0 +1,54 @@
+//! Reads days.
+
+use crate::accounting::days::{Day, DayStatus, Netting};
+use crate::base::time::BusinessDay;
+use crate::ledger::TrialBalanceLine;
+use crate::state::State;
+
+impl State {
+    /// The day whose entries are being written; day 0 before state version 8.
+    #[must_use]
+    pub fn open_day(&self) -> BusinessDay {
+        self.accounting.days.open.day
+    }
+
+    /// Index of the first log entry of the open day.
+    #[must_use]
+    pub fn open_day_first_entry(&self) -> u64 {
+        self.accounting.days.open.first_entry
+    }
+
+    /// A day that is cut.
+    #[must_use]
+    pub fn day(&self, day: BusinessDay) -> Option<&Day> {
+        self.accounting.days.days.get(&day)
+    }
+
+    /// All days that are cut and kept, the oldest first.
+    pub fn days(&self) -> impl Iterator<Item = &Day> {
+        self.accounting.days.days.iter().map(|(_, day)| day)
+    }
+
+    /// The oldest day that has not reached `status`: days are netted and certified in order.
+    #[must_use]
+    pub fn first_day_before(&self, status: DayStatus) -> Option<&Day> {
+        self.days().find(|day| day.status < status)
+    }
+
+    /// The trial balance at a cut of the last 40 days, or of now for the open day.
+    #[must_use]
+    pub fn books_at(&self, day: BusinessDay) -> Option<Vec<TrialBalanceLine>> {
+        if day == self.open_day() { Some(self.books.lines()) } else { Some(self.day(day)?.books.as_ref()?.lines()) }
+    }
+
+    /// At the national platform: the netting of a day.
+    #[must_use]
+    pub fn netting(&self, day: BusinessDay) -> Option<&Netting> {
+        self.accounting.days.nettings.get(&day)
+    }
+
+    /// At the national platform: all nettings kept, the oldest first.
+    pub fn nettings(&self) -> impl Iterator<Item = &Netting> {
+        self.accounting.days.nettings.iter().map(|(_, netting)| netting)
+    }
+}

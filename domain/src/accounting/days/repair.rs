@@ -1,0 +1,154 @@
+//! Repair between provinces (accounting 3.6.3): the asked side is right. The asking province has compared its lines of a day
+//! with the asked one's, and books the difference against `suspense`, where a person finds it under the event's id.
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::balancing::{Difference, Side, suspense};
+use crate::accounting::lines::{LineKind, PairDay, Tally, line_digest, provinces};
+use crate::accounting::reconciliation::Class;
+use crate::accounting::{AlarmCode, Counterparty, alarms};
+use crate::base::ids::{AnyId, AwardId, IssuedId, OrderId, PaymentId, ProvinceId, RefundId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
+use crate::orders::{Order, OrderStatus};
+use crate::state::State;
+use crate::state::effect::Effect;
+use crate::state::outcome::Outcome;
+
+/// Most events in one command, and most ids that a day keeps.
+pub const REPAIRS_MAX: usize = 1_000;
+
+/// An event that only one of two provinces has a line of.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Unpaired {
+    /// Kind of the line.
+    pub kind: LineKind,
+    /// The payment, reversal, refund, transfer or award; issued by this province.
+    pub id: AnyId,
+    /// In fen.
+    pub amount: Money,
+    /// True when the asked province has it; false when this one has it alone.
+    pub is_theirs: bool,
+}
+
+/// What a comparison of the lines that this province asked `peer` for has found.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RepairClearing {
+    /// The asked province.
+    pub peer: ProvinceId,
+    /// The day, which both have cut.
+    pub day: BusinessDay,
+    /// Our tally that was compared; nothing is done when it is another by now.
+    pub compared: Tally,
+    /// At most [`REPAIRS_MAX`].
+    pub events: Vec<Unpaired>,
+}
+
+impl State {
+    /// True while this province still waits for the answer that writes an event's line: it is waited for, not repaired.
+    #[must_use]
+    pub fn is_being_driven(&self, id: AnyId) -> bool {
+        let is_reversing = |order: OrderId| {
+            self.order(order).and_then(Order::reversal).is_some_and(|(reversal, _)| AnyId::of(reversal) == id)
+        };
+        self.accounting.lines.in_flight.get(&id).is_some()
+            || id.as_id::<RefundId>().is_some_and(|refund| self.refund_effects.get(&refund).is_some())
+            || id.as_id::<AwardId>().and_then(|award| self.award(award)).is_some_and(|award| !award.status.is_final())
+            || order_of(self, id).is_some_and(|order| {
+                !order.status.is_final() && (!order.booked && order.status != OrderStatus::Delivering)
+            })
+            || id.letter() == b'V'
+                && self
+                    .effects
+                    .iter()
+                    .any(|(_, row)| matches!(row.effect, Effect::ReversePayment { order, .. } if is_reversing(order)))
+    }
+}
+
+/// The order of a payment id: it was issued just before it.
+fn order_of(state: &State, id: AnyId) -> Option<&Order> {
+    let payment = id.as_id::<PaymentId>()?;
+    state.order(OrderId::from_bits(payment.bits().wrapping_sub(1))).filter(|order| order.payment == payment)
+}
+
+/// See [`RepairClearing`].
+///
+/// # Errors
+/// In this order: [`Refusal::DayOpen`]; [`Refusal::AmountOutOfRange`] for too many events, or an amount that none can have.
+pub(crate) fn repair_clearing(state: &mut State, told: &RepairClearing) -> Result<Outcome, Refusal> {
+    let &RepairClearing { peer, day, compared, .. } = told;
+    state.day(day).ok_or(Refusal::DayOpen)?;
+    if told.events.len() > REPAIRS_MAX || told.events.iter().any(|event| event.amount.check_request().is_err()) {
+        return Err(Refusal::AmountOutOfRange);
+    }
+    let is_posted = state.accounting.days.posted_upto.get(&peer).is_some_and(|posted| *posted >= day);
+    if is_posted || state.pair_day(peer, day).map_or(Tally::default(), |sums| sums.asking) != compared {
+        return Ok(Outcome::Done);
+    }
+    for event in &told.events {
+        if state.is_being_driven(event.id) {
+            continue;
+        }
+        #[cfg(feature = "mutants")]
+        let is_booked = !state.is_mutant(crate::base::mutant::Mutant::ClearingOneSide);
+        #[cfg(not(feature = "mutants"))]
+        let is_booked = true;
+        let done =
+            if is_booked { format!("parked as {}", repair(state, peer, day, event)) } else { "not booked".to_owned() };
+        let whose = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly };
+        let named = (peer, format!("{} {} {} {}: {done}", whose.name(), event.kind.name(), event.id, event.amount));
+        state.entry.digest.feed(&named);
+        let list = &mut state.accounting.days.days.get_mut(&day).expect("just found").disagreements;
+        if list.len() < REPAIRS_MAX && !list.contains(&named) {
+            list.push(named);
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+fn repair(
+    state: &mut State,
+    peer: ProvinceId,
+    day: BusinessDay,
+    &Unpaired { kind, id, amount, is_theirs }: &Unpaired,
+) -> crate::base::ids::DifferenceId {
+    let (account, mut more) = provinces::effect_of(peer, false, kind, amount);
+    if is_theirs {
+        provinces::line(state, peer, false, Some(day), (kind, Some(id), amount));
+    } else {
+        // A line is never taken out of the journal: it is taken out of the day's sums.
+        more = -more;
+        let sums = state.accounting.lines.pairs.get_or_insert_with((peer, day), PairDay::default);
+        let digest = sums.asking.digest.wrapping_sub(line_digest(kind, Some(id), amount));
+        sums.asking = Tally { count: sums.asking.count.saturating_sub(1), sum: sums.asking.sum - amount, digest };
+        *(if account == LedgerAccount::DueTo(peer) { &mut sums.due_to } else { &mut sums.due_from }) += more;
+        alarms::raised::raise(state, AlarmCode::ClearingWithoutEvent, format!("province:{peer} {id}"));
+    }
+    let side = Side {
+        kind: kind.name().to_owned(),
+        our_id: id.to_string(),
+        amount,
+        status: "done".to_owned(),
+        day: Some(day),
+        ..Side::default()
+    };
+    let (side, class) = (Some(Box::new(side)), if is_theirs { Class::TheirsOnly } else { Class::OursOnly });
+    let (ours, theirs) = if is_theirs { (None, side) } else { (side, None) };
+    let order = order_of(state, id).map(|order| (order.id, order.msisdn, order.sp));
+    let credit = if account == LedgerAccount::DueTo(peer) { -more } else { more };
+    let row = Difference {
+        ours,
+        theirs,
+        fen: credit,
+        account: Some(account),
+        order: order.map(|order| order.0),
+        msisdn: order.map(|order| order.1),
+        sp: order.map(|order| order.2),
+        ..suspense::new_difference(state, Counterparty::Province(peer), day, class)
+    };
+    let difference = suspense::keep(state, row);
+    suspense::park(state, difference, credit);
+    difference
+}

@@ -1,0 +1,387 @@
+//! What each event of trade means for accounting: its charging record, its lines, what is pending or in flight. The rules of
+//! trade call these beside their postings; before state version 8 they do nothing.
+
+use crate::accounting::cdrs::write as cdrs;
+use crate::accounting::cdrs::{Cdr, CdrKind, Source};
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::fees::accrue;
+use crate::accounting::lines::{ClearingLine, Detail, LineKind, provinces, write};
+use crate::accounting::noted::{Note, Noted};
+use crate::accounting::settlement::awaited;
+use crate::accounts::transfer::Transfer;
+use crate::base::ids::{
+    AccountId, AnyId, AwardId, CallId, IssuedId, Msisdn, PaymentId, ProvinceId, RailName, SpId, TopUpId, TransferId,
+};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
+use crate::orders::{Order, OrderEvent, OrderStatus};
+use crate::rails::call::{Call, CallStep, Subject};
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// Leaves the function before state version 8.
+macro_rules! since_accounting {
+    ($state:ident) => {
+        if !$state.version.has_accounting() {
+            return;
+        }
+    };
+}
+
+/// Runs a command with its note, and keeps what later records need of it.
+pub(crate) fn with_note<V>(state: &mut State, ask: &Noted<V>, run: impl FnOnce(&mut State, &V) -> Outcome) -> Outcome {
+    let is_known = |state: &State, id| state.payment(id).is_some() || state.confirmation(id).is_some();
+    // Only the message that makes a payment or a prize says what it is.
+    let notes = match ask.note {
+        Note::Goods(id, goods) if !is_known(state, id) => (Some((id, goods)), None),
+        Note::Tax(id, tax) if state.prize(id).is_none() && tax.check_request().is_ok() => (None, Some((id, tax))),
+        Note::Days(days) => {
+            state.entry.notes.days = days;
+            (None, None)
+        }
+        Note::Goods(..) | Note::Tax(..) => (None, None),
+    };
+    (state.entry.notes.goods, state.entry.notes.tax) = notes;
+    let outcome = run(state, &ask.verb);
+    if !matches!(outcome, Outcome::Refused(_)) {
+        state.entry.digest.feed(&notes);
+        notes.0.map(|(id, goods)| state.accounting.cdrs.goods.insert(id, goods));
+        notes.1.map(|(id, tax)| state.accounting.cdrs.taxes.insert(id, tax));
+    }
+    outcome
+}
+
+/// The records of this command take what an order buys from `order`, which is out of its table.
+pub(crate) fn note_goods(state: &mut State, order: &Order) {
+    since_accounting!(state);
+    state.entry.notes.goods = state.goods_of(order).map(|goods| (order.payment, goods));
+}
+
+/// How a payment has moved the account of whom we owe for it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Owed {
+    /// Posted and captured at once.
+    Taken,
+    /// Posted, while a rail only holds it.
+    Held,
+    /// What was posted as held is captured, less `rest`.
+    Captured { rest: Money },
+    /// What was posted as held is given up.
+    Released,
+    /// What was captured is reversed.
+    Reversed(AnyId),
+    /// A part of what was captured is refunded.
+    Refunded(AnyId),
+}
+
+/// At home: a payment has moved `amount` on the account `against`.
+pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAccount, how: Owed, amount: Money) {
+    since_accounting!(state);
+    let payment = AnyId::of(id);
+    match against {
+        LedgerAccount::SpPayable(sp) => {
+            write::party_mut(state, &Counterparty::Sp(sp)).pending += match how {
+                Owed::Taken | Owed::Held => amount,
+                Owed::Captured { rest } => -rest,
+                Owed::Released | Owed::Reversed(_) | Owed::Refunded(_) => -amount,
+            };
+        }
+        LedgerAccount::DueTo(peer) => {
+            provinces::land(state, payment);
+            match how {
+                Owed::Taken | Owed::Captured { .. } => {
+                    provinces::asked(state, peer, LineKind::Purchase, payment, amount)
+                }
+                Owed::Held => provinces::take_off(state, payment, against, amount),
+                Owed::Released => {}
+                Owed::Reversed(reversal) => provinces::asked(state, peer, LineKind::Reversal, reversal, amount),
+                Owed::Refunded(refund) => provinces::asked(state, peer, LineKind::Refund, refund, amount),
+            }
+        }
+        // The UPP is told `paid` of what is held too, and always captures the whole.
+        _ => {
+            let kind = match how {
+                Owed::Taken | Owed::Held => LineKind::Payment,
+                Owed::Captured { .. } => return,
+                Owed::Released | Owed::Reversed(_) => LineKind::Reversal,
+                Owed::Refunded(_) => LineKind::Refund,
+            };
+            let number = state
+                .entry
+                .notes
+                .upp_event
+                .or(state.entry.notes.upp)
+                .or_else(|| state.outside.upp.numbers.get(&id).copied());
+            let theirs = number.map(|number| number.to_string()).unwrap_or_default();
+            write::write(
+                state,
+                ClearingLine { theirs, ..write::plain(state, Counterparty::Upp, kind, Some(payment), amount) },
+            );
+        }
+    }
+}
+
+/// At home: a payment from stored value was taken, reversed or refunded.
+pub(crate) fn wallet_payment(state: &mut State, id: PaymentId, against: LedgerAccount, how: Owed, amount: Money) {
+    let (kind, event) = match how {
+        Owed::Reversed(reversal) => (CdrKind::Reversal, Some(reversal)),
+        Owed::Refunded(refund) => (CdrKind::Refund, Some(refund)),
+        _ => (CdrKind::Charge, None),
+    };
+    cdrs::charge(state, |state| {
+        let row = state.payment(id).expect("a payment that moves money is kept");
+        let plain = cdrs::plain(state, kind, row.msisdn.expect("it has a payer"), amount);
+        Cdr { event, order: row.order, ..plain }.for_payment(state, id)
+    });
+    payment_moved(state, id, against, how, amount);
+}
+
+/// The kind of line that a call of this step has when it is done; `None` when it moves no money.
+#[must_use]
+pub(crate) const fn kind_of(step: CallStep) -> Option<LineKind> {
+    match step {
+        CallStep::Take => Some(LineKind::Take),
+        CallStep::Capture => Some(LineKind::Capture),
+        CallStep::Void => Some(LineKind::Void),
+        CallStep::Refund => Some(LineKind::Refund),
+        CallStep::Credit => Some(LineKind::Credit),
+        CallStep::Hold | CallStep::Release | CallStep::Undo => None,
+    }
+}
+
+/// A rail has approved a call, and said perhaps when it settles.
+pub(crate) fn call_approved(state: &mut State, id: CallId, their_day: Option<BusinessDay>) {
+    since_accounting!(state);
+    let call = state.call(id).expect("it has just ended");
+    // A payout has its line from its instruction on.
+    let Some(kind) = kind_of(call.step).filter(|_| call.rail != RailName::Custody) else { return };
+    let original = call.original.as_ref().map(|original| (original.call, original.keys.serial));
+    let detail = Detail::Call { rail: call.rail, serial: call.keys.serial, original, their_day };
+    let plain = write::plain(state, Counterparty::of_rail(call.rail), kind, Some(AnyId::of(call.id)), call.amount);
+    write::write(state, ClearingLine { theirs: call.reference.clone(), detail, ..plain });
+}
+
+/// The record of a call about a payment or a prize that has moved a subscriber's money outside; `subject` is what it was for.
+pub(crate) fn record_of_call(state: &State, call: &Call, subject: Subject) -> Cdr {
+    let plain = |kind| cdrs::plain(state, kind, call.msisdn, call.amount).outside_by(state, call);
+    let (kind, id, event) = match subject {
+        Subject::Payment(id) if matches!(call.step, CallStep::Take | CallStep::Capture) => (CdrKind::Charge, id, None),
+        Subject::Payment(id) => (CdrKind::Reversal, id, state.payment(id).and_then(|row| row.reversal).map(AnyId::of)),
+        Subject::Rest(id) => (CdrKind::Reversal, id, None),
+        Subject::Refund(id, refund) => (CdrKind::Refund, id, Some(AnyId::of(refund))),
+        Subject::Award(id) => return plain(CdrKind::Prize).for_prize(state, id),
+        other => unreachable!("{other:?} moves stored value, or no subscriber's money"),
+    };
+    Cdr { event, ..plain(kind) }.for_payment(state, id)
+}
+
+/// A call about a payment or a prize has moved a subscriber's money outside.
+pub(crate) fn call_charged(state: &mut State, call: &Call) {
+    cdrs::charge(state, |state| record_of_call(state, call, call.subject));
+}
+
+/// In the serving province: an order has moved on; `order` has the event already.
+pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
+    since_accounting!(state);
+    #[cfg(feature = "mutants")]
+    let event = match event {
+        OrderEvent::Paid if state.is_mutant(crate::base::mutant::Mutant::SaleLineBeforeDelivery) => {
+            OrderEvent::Delivered
+        }
+        OrderEvent::Delivered if state.is_mutant(crate::base::mutant::Mutant::SaleLineBeforeDelivery) => {
+            OrderEvent::Paid
+        }
+        other => other,
+    };
+    match event {
+        OrderEvent::Delivered => accrue::sold(state, order),
+        OrderEvent::Refunded(id, amount) => accrue::given_back(state, order, LineKind::Refund, AnyId::of(id), amount),
+        OrderEvent::Reversed if order.was_delivered() => {
+            accrue::given_back(state, order, LineKind::Reversal, AnyId::of(order.id), order.amount);
+        }
+        _ => {}
+    }
+}
+
+/// In the serving province: home has taken or holds the money of an order, and the SP is credited.
+pub(crate) fn order_booked(state: &mut State, order: &Order) {
+    since_accounting!(state);
+    write::party_mut(state, &Counterparty::Sp(order.sp)).pending += order.amount;
+    if !order.booked {
+        return;
+    }
+    if state.outside.holds.get(&order.id).is_some() {
+        provinces::take_off(state, AnyId::of(order.payment), LedgerAccount::DueFrom(order.home), order.amount);
+    } else {
+        purchase_answered(state, order);
+    }
+}
+
+fn purchase_answered(state: &mut State, order: &Order) {
+    let day = state.entry.notes.days.purchase;
+    provinces::answered(state, order.home, LineKind::Purchase, AnyId::of(order.payment), order.amount, day);
+}
+
+/// In the serving province: home has answered a capture. Of an order that is being reversed it may have had nothing to take.
+pub(crate) fn capture_answered(state: &mut State, order: &Order) {
+    since_accounting!(state);
+    let is_taken = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
+    if is_taken && provinces::land(state, AnyId::of(order.payment)) {
+        purchase_answered(state, order);
+    }
+}
+
+/// In the serving province: home has made a refund.
+pub(crate) fn refund_answered(state: &mut State, order: &Order, refund: AnyId, amount: Money) {
+    since_accounting!(state);
+    write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= amount;
+    capture_answered(state, order);
+    provinces::answered(state, order.home, LineKind::Refund, refund, amount, state.entry.notes.days.event);
+}
+
+/// In the serving province: home has acknowledged a reversal, and `order` still says whether it was booked here.
+pub(crate) fn reversal_answered(state: &mut State, order: &Order) {
+    since_accounting!(state);
+    if order.booked {
+        write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= order.amount;
+    }
+    let day = state.entry.notes.days.event;
+    if provinces::land(state, AnyId::of(order.payment)) || !order.booked {
+        // Home may have taken the money without our hearing of it: then it has both lines, perhaps in two days.
+        if day.is_none() {
+            return;
+        }
+        purchase_answered(state, order);
+    }
+    let (reversal, _) = order.reversal().expect("what is reversed was asked to be");
+    provinces::answered(state, order.home, LineKind::Reversal, AnyId::of(reversal), order.amount, day);
+}
+
+fn transfer_record(
+    state: &mut State,
+    kind: CdrKind,
+    id: TransferId,
+    (msisdn, other): (Msisdn, Msisdn),
+    amount: Money,
+    reason: &str,
+) {
+    cdrs::charge(state, |state| Cdr {
+        other: Some(other),
+        reason: reason.to_owned(),
+        ..cdrs::plain(state, kind, msisdn, amount).about(id)
+    });
+}
+
+/// The payer of a transfer was debited.
+pub(crate) fn transfer_sent(state: &mut State, transfer: &Transfer) {
+    since_accounting!(state);
+    let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
+    transfer_record(state, CdrKind::TransferOut, id, (payer, payee), amount, "");
+    if payee_home != state.province {
+        provinces::take_off(state, AnyId::of(id), LedgerAccount::DueTo(payee_home), amount);
+    }
+}
+
+/// The payee of a transfer was credited.
+pub(crate) fn transfer_credited(state: &mut State, id: TransferId, (payer, payee): (Msisdn, Msisdn), amount: Money) {
+    since_accounting!(state);
+    transfer_record(state, CdrKind::TransferIn, id, (payee, payer), amount, "");
+    if let Some(peer) = id.province().filter(|peer| *peer != state.province) {
+        provinces::asked(state, peer, LineKind::Transfer, AnyId::of(id), amount);
+    }
+}
+
+/// The payee's province has answered a transfer; after a refusal the payer has the money back.
+pub(crate) fn transfer_answered(state: &mut State, transfer: &Transfer, result: Result<(), Refusal>) {
+    since_accounting!(state);
+    let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
+    provinces::land(state, AnyId::of(id));
+    match result {
+        Ok(()) => provinces::answered(
+            state,
+            payee_home,
+            LineKind::Transfer,
+            AnyId::of(id),
+            amount,
+            state.entry.notes.days.event,
+        ),
+        Err(refusal) => transfer_record(state, CdrKind::TransferReturned, id, (payer, payee), amount, refusal.code()),
+    }
+}
+
+/// At home: a prize is owed to its winner.
+pub(crate) fn prize_accepted(state: &mut State, id: AwardId, serving: ProvinceId, amount: Money) {
+    since_accounting!(state);
+    if serving != state.province {
+        provinces::asked(state, serving, LineKind::Prize, AnyId::of(id), amount);
+    }
+}
+
+/// At home: a prize is in the winner's stored value.
+pub(crate) fn prize_in_wallet(state: &mut State, id: AwardId, msisdn: Msisdn, amount: Money) {
+    cdrs::charge(state, |state| cdrs::plain(state, CdrKind::Prize, msisdn, amount).for_prize(state, id));
+}
+
+/// In the serving province: the winner's home has taken an award.
+pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
+    since_accounting!(state);
+    let award = state.award(id).expect("the caller has found it");
+    let (sp, home, prize, tax, ours) = (award.sp, award.home, award.prize, award.tax, AnyId::of(id));
+    let theirs = award.reference.clone();
+    write::write(
+        state,
+        ClearingLine { theirs, ..write::plain(state, Counterparty::Sp(sp), LineKind::Prize, Some(ours), prize) },
+    );
+    state.accounting.lines.tax_withheld += tax;
+    if home != state.province {
+        provinces::answered(state, home, LineKind::Prize, ours, prize - tax, state.entry.notes.days.event);
+    }
+}
+
+/// An SP's prize pool was funded from the custody account, or by a negative amount paid back to it.
+pub(crate) fn pool_funded(state: &mut State, sp: SpId, amount: Money) {
+    since_accounting!(state);
+    let kind = if amount.is_positive() { LineKind::PoolIn } else { LineKind::PoolOut };
+    write::write(state, write::plain(state, Counterparty::Sp(sp), kind, None, amount.abs()));
+    awaited::expect(state, Counterparty::Sp(sp), amount, None);
+}
+
+/// An agent has taken cash for a top-up.
+pub(crate) fn cash_taken(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, agent: &str) {
+    since_accounting!(state);
+    let record = cdrs::plain(state, CdrKind::TopUp, msisdn, amount).about(id);
+    cash(state, record, LineKind::CashIn, AnyId::of(id), agent);
+}
+
+/// An agent has paid out the balance of a closed account.
+pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, amount: Money, agent: &str) {
+    since_accounting!(state);
+    cash(state, cdrs::plain(state, CdrKind::PayOut, msisdn, amount), LineKind::CashOut, AnyId::of(account), agent);
+}
+
+fn cash(state: &mut State, record: Cdr, kind: LineKind, id: AnyId, agent: &str) {
+    let line = write::plain(state, Counterparty::agent(agent), kind, Some(id), record.amount);
+    cdrs::charge(state, |_| Cdr { source: Source::Agent, reason: agent.to_owned(), ..record });
+    write::write(state, line);
+}
+
+/// The bank has pushed a top-up, under its own `reference`.
+pub(crate) fn top_up_pushed(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, reference: &str) {
+    since_accounting!(state);
+    let rail = RailName::BankRealTime;
+    cdrs::charge(state, |state| Cdr {
+        source: Source::Rail(rail),
+        outside: reference.to_owned(),
+        ..cdrs::plain(state, CdrKind::TopUp, msisdn, amount).about(id)
+    });
+    let detail = Detail::Call { rail, serial: 0, original: None, their_day: None };
+    let plain = write::plain(state, Counterparty::Bank, LineKind::Push, Some(AnyId::of(id)), amount);
+    write::write(state, ClearingLine { theirs: reference.to_owned(), detail, ..plain });
+}
+
+/// Stored value was credited for a call about a recharge card or a bank card, done or in doubt.
+pub(crate) fn top_up_credited(state: &mut State, id: TopUpId, call: &Call) {
+    cdrs::charge(state, |state| cdrs::plain(state, CdrKind::TopUp, call.msisdn, call.amount).about(id).through(call));
+}

@@ -1,0 +1,84 @@
+//! Lines between provinces (accounting 2.5, 3.6). The asked province writes its line when the event is firm there, and its
+//! answer names the day; the asking one writes its line under that day. So both have the same lines for each day, whatever
+//! their clocks say.
+
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::lines::{ClearingLine, Detail, InFlight, LineKind, PairDay, Tally, write};
+use crate::base::ids::{AnyId, ProvinceId};
+use crate::base::money::Money;
+use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
+use crate::state::State;
+
+/// The account that a line stands on, and by how much it raises what is owed there; in fen.
+#[must_use]
+pub fn effect_of(peer: ProvinceId, asked: bool, kind: LineKind, amount: Money) -> (LedgerAccount, Money) {
+    // Who is asked for a payment owes it; who is asked to credit is owed.
+    let is_credit = matches!(kind, LineKind::Transfer | LineKind::Prize);
+    let account = if asked != is_credit { LedgerAccount::DueTo(peer) } else { LedgerAccount::DueFrom(peer) };
+    (account, if is_credit { amount } else { kind.signed(amount) })
+}
+
+/// Writes the line of an event that `peer` has asked for, and keeps its day for the answer.
+pub(crate) fn asked(state: &mut State, peer: ProvinceId, kind: LineKind, id: AnyId, amount: Money) {
+    let today = state.accounting.days.open.day;
+    state.accounting.lines.named_days.insert(id.bits(), today);
+    line(state, peer, true, Some(today), (kind, Some(id), amount));
+}
+
+/// Writes the line of an event that `peer` has answered, under the day that it named.
+pub(crate) fn answered(
+    state: &mut State,
+    peer: ProvinceId,
+    kind: LineKind,
+    id: AnyId,
+    amount: Money,
+    day: Option<BusinessDay>,
+) {
+    #[cfg(feature = "mutants")]
+    let day = if state.is_mutant(crate::base::mutant::Mutant::DayNamedByAskingSide) {
+        Some(state.accounting.days.open.day)
+    } else {
+        day
+    };
+    line(state, peer, false, day, (kind, Some(id), amount));
+}
+
+/// Writes a line with `peer`; without a named day it is of today.
+pub(crate) fn line(
+    state: &mut State,
+    peer: ProvinceId,
+    asked: bool,
+    named: Option<BusinessDay>,
+    (kind, id, amount): (LineKind, Option<AnyId>, Money),
+) {
+    let plain = write::plain(state, Counterparty::Province(peer), kind, id, amount);
+    let detail = Detail::Province { asked, day_unnamed: named.is_none() };
+    let line = ClearingLine { day: named.unwrap_or(plain.day), detail, ..plain };
+    let (day, tally) = (line.day, Tally::of(&line));
+    let number = write::write(state, line);
+    let mut one = PairDay { by_sums: named.is_none(), lines: (number, number), ..PairDay::default() };
+    *(if asked { &mut one.asked } else { &mut one.asking }) = tally;
+    match effect_of(peer, asked, kind, amount) {
+        (LedgerAccount::DueTo(_), more) => one.due_to = more,
+        (_, more) => one.due_from = more,
+    }
+    add_to_day(state, peer, day, one);
+}
+
+/// Adds to a day's sums. What comes for a day whose position is posted counts for the first one that is not.
+pub(crate) fn add_to_day(state: &mut State, peer: ProvinceId, day: BusinessDay, mut sums: PairDay) {
+    let first_open = state.accounting.days.posted_upto.get(&peer).map_or(day, |posted| day.max(posted.next()));
+    sums.by_sums |= first_open != day;
+    state.accounting.lines.pairs.get_or_insert_with((peer, first_open), PairDay::default).add(&sums);
+}
+
+/// Notes a posting whose event is not firm yet.
+pub(crate) fn take_off(state: &mut State, id: AnyId, account: LedgerAccount, amount: Money) {
+    state.accounting.lines.in_flight.insert(id, InFlight { account, amount });
+}
+
+/// The event is firm, or undone; true when it was in flight.
+pub(crate) fn land(state: &mut State, id: AnyId) -> bool {
+    state.accounting.lines.in_flight.remove(&id).is_some()
+}

@@ -1,0 +1,53 @@
+//! What accounting has to know of a command that the command itself does not say: its encoding is frozen.
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::cdrs::Goods;
+use crate::base::ids::{AwardId, PaymentId, UppNumber};
+use crate::base::money::Money;
+use crate::base::time::BusinessDay;
+use crate::orders::ReversalReason;
+
+/// A command of clearing between provinces, with what the other province has said beside it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Noted<V> {
+    /// From the request's header, or from the answer.
+    pub note: Note,
+    /// The command.
+    pub verb: V,
+}
+
+/// What another province has said beside a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Note {
+    /// What a payment buys, for its charging records (accounting 1.1.5).
+    Goods(PaymentId, Goods),
+    /// Tax that was withheld from a prize, in fen.
+    Tax(AwardId, Money),
+    /// The days of the asked province's lines (accounting 2.5).
+    Days(ClearingDays),
+}
+
+/// The days under which the asked province has written its lines; `None` where it has no such line.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClearingDays {
+    /// Of the payment's `purchase` line. Every answer about a payment names it, since the answer that would have may be lost.
+    pub purchase: Option<BusinessDay>,
+    /// Of the reversal, refund, transfer or prize that was asked for.
+    pub event: Option<BusinessDay>,
+}
+
+/// Known while one command is applied, and no longer.
+#[derive(Debug, Default)]
+pub(crate) struct CommandNotes {
+    /// Of a payment whose order is not in its table as it stands.
+    pub(crate) goods: Option<(PaymentId, Goods)>,
+    pub(crate) tax: Option<(AwardId, Money)>,
+    pub(crate) days: ClearingDays,
+    /// Of a reversal that has just begun.
+    pub(crate) reason: Option<(PaymentId, ReversalReason)>,
+    /// The UPP's number of an order that is not kept yet.
+    pub(crate) upp: Option<UppNumber>,
+    /// The UPP's number of the reversal or refund that it asks for.
+    pub(crate) upp_event: Option<UppNumber>,
+}

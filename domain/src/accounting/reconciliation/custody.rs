@@ -1,0 +1,127 @@
+//! Matching of the custody account's statement (accounting 5.7): payouts by their reference, other money by payer and amount.
+//! Nothing of ours is ever `ours_only` for being late: a payout waits until the bank pays or returns it.
+
+use std::collections::BTreeSet;
+
+use crate::accounting::balancing::Side;
+use crate::accounting::lines::LineKind;
+use crate::accounting::reconciliation::their_line::{Finding, Findings, Found, Met};
+use crate::accounting::reconciliation::{Class, Run};
+use crate::base::ids::RunId;
+use crate::base::money::Money;
+use crate::state::State;
+
+/// Matches the entries of a statement, each with its kind.
+pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind, Side)>, findings: &mut Findings) {
+    // Payouts before their returns; equal entries by the bank's reference, and by their place where they have none.
+    entries.sort_by(|(_, one), (_, other)| {
+        (&one.status, &one.their_id, one.line).cmp(&(&other.status, &other.their_id, other.line))
+    });
+    let mut met = BTreeSet::new();
+    let mut keys = BTreeSet::new();
+    let is_free = |by: Option<RunId>| by.is_none_or(|by| by == run.id);
+    let debited: BTreeSet<_> =
+        entries.iter().filter(|(_, entry)| entry.is_done()).map(|(_, entry)| entry.our_id.clone()).collect();
+    for (kind, entry) in entries {
+        // A returned payout is money that comes in, a reversed credit money that goes out.
+        let moved = match entry.status.as_str() {
+            "done" => kind.signed(entry.amount),
+            "failed" => -kind.signed(entry.amount),
+            _ => {
+                findings.count(Class::Waiting, entry.amount);
+                continue;
+            }
+        };
+        let payout = entry
+            .our_id
+            .parse()
+            .ok()
+            .and_then(|reference| state.payout(reference))
+            .filter(|_| kind == LineKind::Payout);
+        let (class, fen, ours) = if let Some(payout) = payout {
+            let (event, by) = if entry.is_done() {
+                (Met::Paid(payout.reference), payout.paid_in)
+            } else {
+                (Met::Returned(payout.reference), payout.returned_in)
+            };
+            // Declared returned by hand, and debited all the same: no account of ours has it.
+            let is_unbooked = entry.is_done() && payout.is_returned && !payout.is_paid;
+            let is_debited = payout.is_paid || debited.contains(&entry.our_id);
+            let ours = payout_side(payout.reference, payout.amount);
+            if is_unbooked {
+                (Class::StatusDiffers, moved, Some(ours))
+            } else if !is_free(by) || !met.insert(event) {
+                (Class::RepeatedLine, moved, None)
+            } else if entry.amount == payout.amount || !is_debited {
+                (Class::Matched, Money::ZERO, None)
+            } else {
+                (Class::AmountDiffers, moved + if entry.is_done() { payout.amount } else { -payout.amount }, Some(ours))
+            }
+        } else {
+            let awaited = state
+                .awaited()
+                .filter(|row| row.amount == moved && is_free(row.met_in) && !met.contains(&Met::Moved(row.line)));
+            let named = awaited.filter_map(|row| {
+                let terms = state.terms_on(&row.payer, run.day);
+                [&entry.note, &entry.their_id, &entry.our_id]
+                    .iter()
+                    .any(|text| text.contains(&terms.payer))
+                    .then_some((terms.payer.is_empty(), row.line))
+            });
+            match named.min() {
+                Some((_, line)) => {
+                    met.insert(Met::Moved(line));
+                    (Class::Matched, Money::ZERO, None)
+                }
+                None if kind == LineKind::Payout && !entry.our_id.is_empty() => (Class::UnknownOrder, moved, None),
+                None => (Class::TheirsOnly, moved, None),
+            }
+        };
+        let mut key = (entry.kind.clone(), entry.status.clone(), entry.our_id.clone(), entry.their_id.clone(), 0_u32);
+        while !keys.insert(key.clone()) {
+            key.4 += 1;
+        }
+        findings.add(&key, Found { key: 0, class, ours, theirs: Some(entry), fen, about: None });
+    }
+    judge_ours(state, run, &met, findings);
+    findings.all.extend(met.into_iter().map(Finding::Met));
+}
+
+/// Counts what waits; what an earlier version of this statement had and this one has not is a difference.
+fn judge_ours(state: &State, run: &Run, met: &BTreeSet<Met>, findings: &mut Findings) {
+    let mut judge = |event: Met, by: Option<RunId>, waits: bool, side: &dyn Fn() -> Side, moved: Money| match by {
+        _ if met.contains(&event) => {}
+        Some(by) if by == run.id => {
+            findings.add(&event, Found { fen: -moved, ..Found::ours(LineKind::Payout, side(), None) })
+        }
+        None if waits => findings.count(Class::Waiting, moved.abs()),
+        _ => {}
+    };
+    for payout in state.payouts() {
+        let side = || payout_side(payout.reference, payout.amount);
+        let waits = !payout.is_paid && !payout.is_returned && payout.day <= run.day;
+        judge(Met::Paid(payout.reference), payout.paid_in, waits, &side, -payout.amount);
+        judge(
+            Met::Returned(payout.reference),
+            payout.returned_in.filter(|_| payout.is_paid),
+            false,
+            &side,
+            payout.amount,
+        );
+    }
+    for row in state.awaited() {
+        let kind = if row.amount.is_negative() { LineKind::Payout } else { LineKind::ExpectedIn };
+        let side = || Side {
+            line: row.line,
+            kind: kind.name().to_owned(),
+            note: row.payer.to_string(),
+            ..payout_side(0, row.amount.abs())
+        };
+        judge(Met::Moved(row.line), row.met_in, row.day <= run.day, &side, row.amount);
+    }
+}
+
+fn payout_side(reference: u64, amount: Money) -> Side {
+    let our_id = if reference == 0 { String::new() } else { format!("{reference:016}") };
+    Side { kind: LineKind::Payout.name().to_owned(), our_id, amount, status: "done".to_owned(), ..Side::default() }
+}

@@ -1,0 +1,172 @@
+//! Our side of a run, packed for a million lines, with an index by every key that a file may name a line by.
+
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use crate::accounting::balancing::Side;
+use crate::accounting::lines::{ClearingLine, Detail, LineKind};
+use crate::accounting::reconciliation::their_line::{TheirLine, bare};
+use crate::accounting::terms::Agreement;
+use crate::base::ids::AnyId;
+use crate::base::money::Money;
+use crate::base::time::{BusinessDay, LogTime};
+
+/// One line of ours.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Ours {
+    pub(super) number: u64,
+    pub(super) amount: Money,
+    id_bits: u64,
+    fee_fen: u32,
+    at_s: u32,
+    day: u16,
+    their_day: u16,
+    /// 0 without an id.
+    id_letter: u8,
+    pub(super) kind: LineKind,
+    /// True once a line of the file stands for it.
+    pub(super) seen: bool,
+}
+
+impl Ours {
+    pub(super) fn id(&self) -> Option<AnyId> {
+        (self.id_letter != 0).then(|| AnyId::from_parts(self.id_letter, self.id_bits))
+    }
+
+    pub(super) fn fee(&self) -> Money {
+        Money::fen(self.fee_fen.into())
+    }
+
+    pub(super) fn day(&self) -> BusinessDay {
+        BusinessDay(self.day.into())
+    }
+
+    /// True when their file of `day` is where it belongs: by our day, by their cut, or by what their answer said.
+    pub(super) fn belongs_to(&self, day: BusinessDay) -> bool {
+        day.0 == u32::from(self.day) || day.0 == u32::from(self.their_day)
+    }
+
+    /// False for what only our books know of: shares, and lines without an id.
+    pub(super) fn is_expected(&self) -> bool {
+        self.id_letter != 0 && !matches!(self.kind, LineKind::ShareIn | LineKind::ShareOut)
+    }
+
+    pub(super) fn side(&self) -> Side {
+        Side {
+            line: self.number,
+            kind: self.kind.name().to_owned(),
+            our_id: self.id().map(|id| id.to_string()).unwrap_or_default(),
+            time: Some(LogTime(u64::from(self.at_s) * 1_000)),
+            amount: self.amount,
+            fee: self.fee(),
+            status: "done".to_owned(),
+            day: Some(self.day()),
+            ..Side::default()
+        }
+    }
+}
+
+/// A way to name a line.
+#[derive(Clone, Copy)]
+enum Name<'a> {
+    Id(Option<AnyId>),
+    Serial(u64),
+    /// Some peers name a completion or a void by the call that it is about.
+    OriginalId(AnyId),
+    OriginalSerial(u64),
+    Theirs(&'a str),
+}
+
+impl Name<'_> {
+    fn key(self, kind: LineKind) -> u64 {
+        let of = |way: u64, bytes: &[u8]| xxh3_64_with_seed(bytes, way << 8 | kind as u64);
+        match self {
+            Self::Id(id) => of(id.map_or(0, |id| id.letter().into()), &id.map_or(0, AnyId::bits).to_le_bytes()),
+            Self::Serial(serial) => of(1, &serial.to_le_bytes()),
+            Self::OriginalId(id) => of(2, &id.bits().to_le_bytes()),
+            Self::OriginalSerial(serial) => of(3, &serial.to_le_bytes()),
+            Self::Theirs(id) => of(4, bare(id).as_bytes()),
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct OurLines {
+    /// Ascending by number.
+    pub(super) lines: Vec<Ours>,
+    index: Vec<(u64, u32)>,
+}
+
+impl OurLines {
+    /// Adds the next line; one that does not ascend is there already.
+    pub(super) fn add(&mut self, at: LogTime, line: &ClearingLine, terms: &Agreement) {
+        if self.lines.last().is_some_and(|last| last.number >= line.number) {
+            return;
+        }
+        let place = self.lines.len() as u32;
+        let mut name = |name: Name<'_>| self.index.push((name.key(line.kind), place));
+        name(Name::Id(line.ours));
+        if !line.theirs.is_empty() {
+            name(Name::Theirs(&line.theirs));
+        }
+        let mut their_day = terms.their_day(at);
+        if let Detail::Call { serial, original, their_day: named, .. } = line.detail {
+            their_day = named.unwrap_or(their_day);
+            name(Name::Serial(serial));
+            if let Some((id, serial)) = original {
+                name(Name::OriginalId(AnyId::of(id)));
+                name(Name::OriginalSerial(serial));
+            }
+        }
+        // Log time ends in 2089, and a fee is at most a request's amount.
+        self.lines.push(Ours {
+            number: line.number,
+            amount: line.amount,
+            id_bits: line.ours.map_or(0, AnyId::bits),
+            fee_fen: line.fee.as_fen() as u32,
+            at_s: (at.0 / 1_000) as u32,
+            day: line.day.0 as u16,
+            their_day: their_day.0 as u16,
+            id_letter: line.ours.map_or(0, AnyId::letter),
+            kind: line.kind,
+            seen: false,
+        });
+    }
+
+    /// No more lines come.
+    pub(super) fn seal(&mut self) {
+        self.index.sort_unstable();
+    }
+
+    fn named(&self, kind: LineKind, name: Name<'_>) -> &[(u64, u32)] {
+        let key = name.key(kind);
+        let from = &self.index[self.index.partition_point(|(known, _)| *known < key)..];
+        &from[..from.iter().take_while(|(known, _)| *known == key).count()]
+    }
+
+    /// The place of the line that theirs names: by kind and our id, without that by kind and their id; never by amount alone.
+    pub(super) fn find(&self, kind: LineKind, theirs: &TheirLine<'_>) -> Option<usize> {
+        let by_their_id =
+            || if theirs.their_id.is_empty() { &[] } else { self.named(kind, Name::Theirs(theirs.their_id)) };
+        let names = match (theirs.our_id.parse::<AnyId>(), theirs.our_id.parse::<u64>()) {
+            (Ok(id), _) => [Name::Id(Some(id)), Name::OriginalId(id)],
+            (_, Ok(serial)) if serial != 0 => [Name::Serial(serial), Name::OriginalSerial(serial)],
+            _ if theirs.our_id.is_empty() => [Name::Theirs(theirs.their_id), Name::Id(None)],
+            _ => return None,
+        };
+        let found = names.into_iter().map(|name| self.named(kind, name)).find(|found| !found.is_empty())?;
+        let places = found.iter().map(|(_, place)| *place as usize);
+        if found.len() == 1 {
+            return places.min();
+        }
+        // Refunds of one order of the UPP share its payment id.
+        let theirs_too = by_their_id();
+        places.min_by_key(|place| {
+            let ours = &self.lines[*place];
+            (
+                !theirs_too.iter().any(|(_, known)| *known as usize == *place),
+                ours.amount.as_fen().unsigned_abs() != theirs.amount_fen,
+                ours.seen,
+            )
+        })
+    }
+}

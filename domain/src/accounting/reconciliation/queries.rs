@@ -1,0 +1,93 @@
+//! Reads runs.
+
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::reconciliation::{Class, Count, Run, RunStatus};
+use crate::base::ids::RunId;
+use crate::base::money::Money;
+use crate::base::time::BusinessDay;
+use crate::state::State;
+
+impl State {
+    /// A run.
+    #[must_use]
+    pub fn run(&self, id: RunId) -> Option<&Run> {
+        self.accounting.runs.runs.get(&id)
+    }
+
+    /// All runs kept, the oldest first.
+    pub fn runs(&self) -> impl Iterator<Item = &Run> {
+        self.accounting.runs.runs.iter().map(|(_, run)| run)
+    }
+
+    /// A counterparty's runs, by day.
+    pub fn runs_of(&self, counterparty: &Counterparty) -> impl Iterator<Item = &Run> + use<'_> {
+        let key = counterparty.key();
+        let rows = self.accounting.runs.by_day.iter_from((key, BusinessDay(0)));
+        rows.take_while(move |((of, _), _)| *of == key).filter_map(|(_, id)| self.run(*id))
+    }
+
+    /// The run of a counterparty and a day.
+    #[must_use]
+    pub fn run_of(&self, counterparty: &Counterparty, day: BusinessDay) -> Option<&Run> {
+        let id = self.accounting.runs.by_day.get(&(counterparty.key(), day))?;
+        self.run(*id).filter(|run| run.counterparty == *counterparty)
+    }
+
+    /// True when a run has to be matched, for the first time or again.
+    #[must_use]
+    pub fn is_to_match(&self, run: &Run) -> bool {
+        let has_ended = |call: &_| self.call(*call).is_none_or(|call| call.phase.is_final());
+        run.stale
+            || run.result.as_ref().is_some_and(|result| {
+                result.day_was_open && run.day < self.open_day() || result.open_calls.iter().any(has_ended)
+            })
+    }
+
+    /// The run that the leader matches next: the one of the earliest day.
+    #[must_use]
+    pub fn next_to_match(&self) -> Option<&Run> {
+        let watched = self.accounting.runs.watched.iter().filter_map(|(id, ())| self.run(*id));
+        watched.filter(|run| self.is_to_match(run)).min_by_key(|run| run.day)
+    }
+
+    /// Where a run stands. [`RunStatus::Reading`] is known to the leader alone, and is `Matching` here.
+    #[must_use]
+    pub fn run_status(&self, run: &Run) -> RunStatus {
+        match &run.result {
+            _ if self.is_to_match(run) => RunStatus::Matching,
+            None => RunStatus::WaitingForFile,
+            Some(result) if result.flooded => RunStatus::Differs,
+            Some(_) if self.differences_of(run.id).any(|row| row.class != Class::WrongDay && !row.status.is_over()) => {
+                RunStatus::Differs
+            }
+            Some(result) if result.counts.iter().any(|(class, _)| class.differs()) => RunStatus::Closed,
+            Some(_) => RunStatus::Matched,
+        }
+    }
+
+    /// Lines and sums of a run for every class. Those that wait are its own day's, less what other files have named since.
+    #[must_use]
+    pub fn run_counts(&self, run: &Run) -> Vec<(Class, Count)> {
+        let counts = run.result.as_ref().map_or(&[][..], |result| &result.counts);
+        let of = |class| counts.iter().find(|(known, _)| *known == class).map_or(Count::default(), |(_, count)| *count);
+        let mut waiting = of(Class::Waiting);
+        for result in self.runs_of(&run.counterparty).filter_map(Run::trusted) {
+            let taken = result.took.iter().filter(|(day, _)| *day == run.day).map(|(_, count)| *count);
+            for taken in taken.chain(result.expires.contains(&run.day).then_some(waiting)) {
+                waiting = Count {
+                    lines: waiting.lines.saturating_sub(taken.lines),
+                    sum: (waiting.sum - taken.sum).max(Money::ZERO),
+                };
+            }
+        }
+        let classes = Class::ALL.iter().copied().filter(|class| *class != Class::BillingRejected);
+        classes.map(|class| (class, if class == Class::Waiting { waiting } else { of(class) })).collect()
+    }
+
+    /// The closing balance of the last custody statement before `day`, in fen: the opening balance of that day's.
+    #[must_use]
+    pub fn custody_balance_before(&self, day: BusinessDay) -> Option<Money> {
+        let earlier = self.runs_of(&Counterparty::Custody).take_while(|run| run.day < day);
+        earlier.filter_map(|run| run.file()?.balances).last().map(|(_, closing)| closing)
+    }
+}

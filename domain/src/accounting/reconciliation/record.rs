@@ -1,0 +1,198 @@
+//! Takes the result of matching into the state: differences are kept, parked (accounting 4.2) and, where the agreement says
+//! so, decided.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, Side, Verdict, adjust, suspense};
+use crate::accounting::reconciliation::their_line::{Finding, Found};
+use crate::accounting::reconciliation::{MatchResult, Run, take};
+use crate::accounting::settlement::statement;
+use crate::accounting::{AlarmCode, Counterparty, alarms};
+use crate::base::ids::{AnyId, CallId, DifferenceId, OrderId, RunId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::ledger::LedgerAccount;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// One part of a run's result.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RecordMatch {
+    /// The run.
+    pub run: RunId,
+    /// The run's pass that was matched.
+    pub pass: u32,
+    /// Of the whole result.
+    pub digest: u128,
+    /// From 0 on.
+    pub part: u32,
+    /// True when nothing of it is to be posted.
+    pub flooded: bool,
+    /// This part's findings.
+    pub findings: Vec<Finding>,
+    /// In the last part.
+    pub result: Option<MatchResult>,
+}
+
+/// Takes the next part. One that was taken before, or is of an earlier pass, changes nothing; one of another result raises an
+/// alarm, and the run is matched anew.
+///
+/// # Errors
+/// [`Refusal::RunNotFound`].
+pub(crate) fn record_match(state: &mut State, told: &RecordMatch) -> Result<Outcome, Refusal> {
+    let run = state.run(told.run).ok_or(Refusal::RunNotFound)?.clone();
+    let (digest, next) = run.receiving.unwrap_or((told.digest, 0));
+    if told.pass != run.pass || !state.is_to_match(&run) {
+        return Ok(Outcome::Done);
+    }
+    if digest != told.digest {
+        alarms::raised::raise(state, AlarmCode::ResultDiffers, run.id.to_string());
+        take::match_anew(state, run.id);
+        return Ok(Outcome::Done);
+    }
+    if told.part != next {
+        return Ok(Outcome::Done);
+    }
+    let parks = !told.flooded && state.agreement_on(&run.counterparty, run.day).is_some_and(|terms| terms.parks());
+    for finding in &told.findings {
+        let changed = match finding {
+            Finding::Differs(found) => Some(differs(state, &run, found, parks)),
+            Finding::Doubt(id, verdict, theirs) => doubt_judged(state, &run, *id, *verdict, theirs.clone()),
+            Finding::Gone(id) => {
+                gone(state, *id);
+                None
+            }
+            Finding::Met(met) => {
+                statement::met(state, run.id, *met);
+                None
+            }
+        };
+        if let Some(id) = changed.filter(|_| parks) {
+            adjust::by_agreement(state, id, run.day);
+        }
+    }
+    state.entry.digest.feed(&(told.digest, told.part));
+    let row = state.accounting.runs.runs.get_mut(&run.id).expect("just found");
+    row.receiving = Some((digest, next + 1));
+    if let Some(result) = &told.result {
+        finish(state, &run, result);
+    }
+    Ok(Outcome::Done)
+}
+
+fn differs(state: &mut State, run: &Run, found: &Found, parks: bool) -> DifferenceId {
+    let known = state.accounting.balancing.by_run.get(&(run.id, found.key)).copied();
+    let id = known.unwrap_or_else(|| {
+        let new = suspense::new_difference(state, run.counterparty.clone(), run.day, found.class);
+        let row = about(state, Difference { run: Some(run.id), key: found.key, fen: found.fen, ..new }, found.about);
+        suspense::keep(state, row)
+    });
+    suspense::change(state, id, |row| {
+        row.status = match row.status {
+            DifferenceStatus::Gone => DifferenceStatus::Open,
+            DifferenceStatus::Decided if row.fen != found.fen => DifferenceStatus::ToLookAt,
+            status => status,
+        };
+        (row.class, row.fen) = (found.class, found.fen);
+        (row.ours, row.theirs) = (found.ours.clone().map(Box::new), found.theirs.clone().map(Box::new));
+        if let Some((ours, case)) = row.ours.as_mut().zip(row.case.as_ref()) {
+            ours.their_id.clone_from(&case.call.reference);
+        }
+    });
+    // What a seller has more is more that we owe.
+    let credit = if run.counterparty.is_seller() { -found.fen } else { found.fen };
+    suspense::park(state, id, if parks { credit } else { Money::ZERO });
+    id
+}
+
+/// Adds what the state knows of the order or call that a difference is about.
+fn about(state: &State, mut row: Difference, id: Option<AnyId>) -> Difference {
+    if let Some(call) = id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)) {
+        let subject = state.purpose_of(call).0;
+        row.account = Some(LedgerAccount::RailClearing(call.rail));
+        return suspense::about_call(
+            state,
+            row,
+            CallCase { call: call.clone(), subject, is_correction: true, booked: false },
+        );
+    }
+    if let Some(order) = id.and_then(AnyId::as_id::<OrderId>).and_then(|id| state.order(id)) {
+        (row.order, row.msisdn, row.sp) = (Some(order.id), Some(order.msisdn), Some(order.sp));
+    }
+    if let Counterparty::Sp(sp) = row.counterparty {
+        row.sp = Some(sp);
+    }
+    row
+}
+
+/// Undecided, it is over by itself; a decision stands, and the item holds what is left over.
+fn gone(state: &mut State, id: DifferenceId) {
+    if state.difference(id).is_none_or(|row| row.status == DifferenceStatus::Gone) {
+        return;
+    }
+    suspense::park(state, id, Money::ZERO);
+    suspense::change(state, id, |row| {
+        row.fen = Money::ZERO;
+        if matches!(row.status, DifferenceStatus::Open | DifferenceStatus::Proposed) {
+            row.status = if row.item == Money::ZERO { DifferenceStatus::Gone } else { DifferenceStatus::ToLookAt };
+        }
+    });
+}
+
+fn doubt_judged(
+    state: &mut State,
+    run: &Run,
+    id: DifferenceId,
+    verdict: Verdict,
+    theirs: Option<Box<Side>>,
+) -> Option<DifferenceId> {
+    let row = state.difference(id)?;
+    let (before, key, is_booked, fen) = (row.run, row.key, row.is_booked(), row.fen);
+    let by_run = &mut state.accounting.balancing.by_run;
+    before.map(|before| by_run.remove(&(before, key)));
+    by_run.insert((run.id, key), id);
+    suspense::change(state, id, |row| {
+        if let Some((case, theirs)) = row.case.as_mut().zip(theirs.as_ref()) {
+            case.call.reference.clone_from(&theirs.their_id);
+        }
+        (row.run, row.verdict, row.theirs) = (Some(run.id), verdict, theirs);
+    });
+    if is_booked {
+        // Booked on their word, which they may have taken back since.
+        suspense::park(state, id, if verdict == Verdict::Done { Money::ZERO } else { fen });
+    }
+    Some(id)
+}
+
+/// Keeps the result, and has the runs matched again that rest on what has changed.
+fn finish(state: &mut State, run: &Run, result: &MatchResult) {
+    let nothing = MatchResult::default();
+    let before = run.trusted().unwrap_or(&nothing);
+    let came_or_went = run.trusted().is_some() == result.flooded;
+    let later = run.day.next()
+        ..=crate::base::time::BusinessDay(run.day.0 + 1 + state.terms_on(&run.counterparty, run.day).files_to_wait());
+    let has_moved = |(call, half): &(CallId, bool)| {
+        before.halves.contains(&(*call, !half)) != result.halves.contains(&(*call, !half))
+    };
+    let rests_on_it = |other: &&Run| {
+        // One that is being matched has seen the result that is replaced here.
+        state.is_to_match(other)
+            || came_or_went && later.contains(&other.day)
+            || other.trusted().is_some_and(|theirs| {
+                theirs.depends.without(&before.named) != theirs.depends.without(&result.named)
+                    || theirs.halves.iter().any(has_moved)
+            })
+    };
+    let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id);
+    for id in others.filter(rests_on_it).map(|other| other.id).collect::<Vec<_>>() {
+        take::match_anew(state, id);
+    }
+    let rows = &mut state.accounting.runs;
+    if !result.day_was_open && result.open_calls.is_empty() {
+        rows.watched.remove(&run.id);
+    }
+    let row = rows.runs.get_mut(&run.id).expect("the caller has found it");
+    (row.result, row.stale, row.receiving, row.pass) = (Some(Arc::new(result.clone())), false, None, row.pass + 1);
+}

@@ -1,0 +1,164 @@
+//! Lines of theirs for which we have no line: what the state knows of the order or the call that they name.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::accounting::balancing::{Difference, DifferenceStatus, Side, Verdict};
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::events::kind_of;
+use crate::accounting::lines::LineKind;
+use crate::accounting::reconciliation::their_line::{Finding, Findings, Found};
+use crate::accounting::reconciliation::{Class, Run};
+use crate::base::ids::{AnyId, AwardId, CallId, DifferenceId, OrderId, PaymentId};
+use crate::orders::{OrderEvent, ReversalReason};
+use crate::rails::call::{Call, CallStep, Phase};
+use crate::state::State;
+
+/// What a line without one of ours is.
+pub(super) enum Stranger<'a> {
+    /// A difference of this class, or none when it is `matched`.
+    Plain(Class, Option<AnyId>),
+    /// It names a call that has no answer yet.
+    Open(CallId),
+    /// It is the debit (`false`) or the undoing (`true`) of a call that was given up.
+    Half(CallId, bool),
+    /// It names a call in doubt.
+    Doubt(&'a Difference),
+}
+
+/// Judges a line by its id.
+pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Side) -> Stranger<'a> {
+    let id = theirs.our_id.parse::<AnyId>().ok();
+    let serial = theirs.our_id.parse::<u64>().ok();
+    let call =
+        id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)).or_else(|| state.call_with_serial(serial?));
+    let class = match (call, id) {
+        (Some(call), _) if Counterparty::of_rail(call.rail) != run.counterparty => Class::UnknownOrder,
+        (Some(call), _) if theirs.is_done() => return judge_call(state, run, kind, call),
+        (None, Some(id)) => judge_id(state, &run.counterparty, kind, id),
+        (None, None)
+            if !theirs.our_id.is_empty()
+                && !serial.is_some_and(|serial| (1..=state.outside.last_serial).contains(&serial)) =>
+        {
+            Class::UnknownOrder
+        }
+        _ => Class::TheirsOnly,
+    };
+    // What they have not done and we have no line of, both agree on.
+    let agreed = !theirs.is_done() && class != Class::UnknownOrder;
+    Stranger::Plain(if agreed { Class::Matched } else { class }, id.filter(|_| class != Class::UnknownOrder))
+}
+
+fn judge_id(state: &State, party: &Counterparty, kind: LineKind, id: AnyId) -> Class {
+    let is_theirs = if let Some(order) = id.as_id::<OrderId>() {
+        let order = state.order(order).filter(|order| *party == Counterparty::Sp(order.sp));
+        let is_late = order.is_some_and(|order| {
+            order.reversal().is_some_and(|(_, reason)| reason == ReversalReason::DeliveryTimedOut)
+                || order.timeline.iter().any(|entry| entry.event == OrderEvent::LateAcceptance)
+        });
+        if is_late && kind == LineKind::Sale {
+            return Class::LateAcceptance;
+        }
+        order.is_some() || state.now.ms_since(id.issued_at()) > state.policy.retention_ms
+    } else if let Some(award) = id.as_id::<AwardId>() {
+        state.award(award).is_some_and(|award| *party == Counterparty::Sp(award.sp))
+    } else if let Some(payment) = id.as_id::<PaymentId>() {
+        *party == Counterparty::Upp && state.outside.upp.numbers.get(&payment).is_some()
+    } else {
+        // Refunds and cash top-ups have no row under their id: they are ours when we can have issued them.
+        id.as_id::<CallId>().is_none() && id.issued_at() <= state.now
+    };
+    let is_ours = id.province() == Some(state.province) && (is_theirs || state.can_be_forgotten(id.issued_at()));
+    if is_ours { Class::TheirsOnly } else { Class::UnknownOrder }
+}
+
+fn judge_call<'a>(state: &'a State, run: &Run, kind: LineKind, named: &'a Call) -> Stranger<'a> {
+    let given_up = match (named.step, &named.original) {
+        (CallStep::Undo, Some(original)) => Some(original.call),
+        _ => (named.phase == Phase::Superseded).then_some(named.id),
+    };
+    if let Some(id) = given_up.filter(|_| matches!(kind, LineKind::Take | LineKind::Capture | LineKind::Void)) {
+        return Stranger::Half(id, kind == LineKind::Void);
+    }
+    let follows = |call: &&Call| {
+        call.original.as_ref().is_some_and(|original| original.call == named.id) && call.phase != Phase::Approved
+    };
+    let mut calls = [named].into_iter().chain(state.calls_about(named.subject).filter(follows));
+    let Some(call) = calls.find(|call| kind_of(call.step) == Some(kind)) else {
+        return Stranger::Plain(Class::TheirsOnly, Some(AnyId::of(named.id)));
+    };
+    let class = match (call.phase, state.doubt_of(call.id)) {
+        (phase, _) if !phase.is_final() => return Stranger::Open(call.id),
+        (Phase::Abandoned, Some(row)) if row.verdict == Verdict::Done && row.run != Some(run.id) => Class::RepeatedLine,
+        // Decided another way meanwhile, the money is on none of their accounts with us.
+        (Phase::Abandoned, Some(row)) if !row.status.is_over() || row.is_booked() => return Stranger::Doubt(row),
+        (Phase::Declined(_) | Phase::RequestError, _) => Class::StatusDiffers,
+        _ => Class::TheirsOnly,
+    };
+    Stranger::Plain(class, Some(AnyId::of(call.id)))
+}
+
+/// The lines of a file about calls that were given up: by call, its debit and its undoing.
+pub(super) type Halves = BTreeMap<CallId, [Option<Side>; 2]>;
+
+/// A debit with its undoing is matched, in this file or across two; a debit alone is the subscriber's money (accounting 4.5).
+pub(super) fn pair_halves(state: &State, run: &Run, halves: Halves, findings: &mut Findings) {
+    let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id).filter_map(Run::trusted);
+    let elsewhere: BTreeSet<_> = others.flat_map(|result| result.halves.iter().copied()).collect();
+    for (call, sides) in halves {
+        let is_whole = sides.iter().all(Option::is_some);
+        for (is_undoing, side) in [false, true].into_iter().zip(sides) {
+            let Some(side) = side else { continue };
+            let class = match is_undoing {
+                _ if is_whole || elsewhere.contains(&(call, !is_undoing)) => Class::Matched,
+                true => Class::TheirsOnly,
+                false => Class::UndoneHere,
+            };
+            if !is_whole {
+                findings.halves.push((call, is_undoing));
+            }
+            if class == Class::UndoneHere {
+                findings
+                    .open_calls
+                    .extend(state.undoing_of(call).filter(|undo| !undo.phase.is_final()).map(|undo| undo.id));
+            }
+            let kind = if is_undoing { LineKind::Void } else { LineKind::Take };
+            findings.add(&(call, is_undoing), Found::theirs(class, kind, side, Some(AnyId::of(call))));
+        }
+    }
+}
+
+/// What a file says of the doubts that it does not name: not done, once every file that could have had them is in.
+pub(super) fn judge_unnamed_doubts(
+    state: &State,
+    run: &Run,
+    wait_files: u32,
+    named: &BTreeSet<DifferenceId>,
+    findings: &mut Findings,
+) {
+    let open = state.open_differences().filter(|row| row.run != Some(run.id) && row.verdict == Verdict::Unknown);
+    let mut doubts: Vec<_> = open
+        .chain(state.differences_of(run.id))
+        .filter(|row| row.class == Class::InDoubt && row.counterparty == run.counterparty && !named.contains(&row.id))
+        .collect();
+    doubts.sort_by_key(|row| row.id);
+    for row in doubts {
+        let Some(call) = row.case.as_ref().map(|case| &case.call) else { continue };
+        let (first, last) = call.days_at_peer(wait_files);
+        let is_in = |day| {
+            state
+                .run_of(&run.counterparty, crate::base::time::BusinessDay(day))
+                .is_some_and(|other| other.trusted().is_some() && !state.is_to_match(other))
+        };
+        let is_over = last <= run.day
+            && run.day < state.open_day()
+            && (first.0..=last.0).all(|day| day == run.day.0 || is_in(day));
+        // A decision that rests on this file's line is looked at again when a correction takes the line away.
+        let verdict = if is_over && !row.is_booked() { Verdict::NotDone } else { Verdict::Unknown };
+        if run.day >= first && (row.status != DifferenceStatus::Gone) {
+            findings.count(Class::InDoubt, call.amount);
+        }
+        if verdict != Verdict::Unknown || row.run == Some(run.id) {
+            findings.all.push(Finding::Doubt(row.id, verdict, None));
+        }
+    }
+}

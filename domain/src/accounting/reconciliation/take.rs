@@ -1,0 +1,128 @@
+//! Taking a counterparty's file (accounting 3.4), and saying that a run has to be matched.
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::reconciliation::{Run, TakenFile};
+use crate::accounting::terms::Agreement;
+use crate::base::ids::RunId;
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// A counterparty's file of a day is on the disks of a quorum. Whoever proposes has read it whole.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TakeFile {
+    /// Whose it is.
+    pub counterparty: Counterparty,
+    /// Its day.
+    pub day: BusinessDay,
+    /// The file.
+    pub file: TakenFile,
+}
+
+/// Takes a file as the next version of its run. Bytes that were taken before change nothing.
+///
+/// # Errors
+/// In this order: [`Refusal::SpNotFound`]; [`Refusal::FileIncomplete`] for a custody statement whose opening balance is not
+/// the last closing one; [`Refusal::FileNotThisOne`] for a counterparty that has no files; [`Refusal::LayoutUnknown`];
+/// [`Refusal::DayOpen`] for a day that has not begun.
+pub(crate) fn take_file(
+    state: &mut State,
+    TakeFile { counterparty, day, file }: &TakeFile,
+) -> Result<Outcome, Refusal> {
+    state.check_counterparty(counterparty)?;
+    if let Some(run) = state.run_of(counterparty, *day)
+        && let Some(place) = run.files.iter().position(|(known, _)| {
+            (known.sha256, known.layout, known.layout_version) == (file.sha256, file.layout, file.layout_version)
+        })
+    {
+        return Ok(Outcome::FileTaken { run: run.id, version: place as u32 + 1, repeated: true });
+    }
+    let last_closing = state.custody_balance_before(*day).filter(|_| *counterparty == Counterparty::Custody);
+    if file.balances.zip(last_closing).is_some_and(|((opening, _), closing)| opening != closing) {
+        return Err(Refusal::FileIncomplete);
+    }
+    if counterparty.account().is_none() {
+        return Err(Refusal::FileNotThisOne);
+    }
+    if file.layout_version as usize > state.layout_versions(file.layout).len() {
+        return Err(Refusal::LayoutUnknown);
+    }
+    if *day > state.open_day() {
+        return Err(Refusal::DayOpen);
+    }
+    // From here it must succeed.
+    let id = expect_file(state, counterparty, *day);
+    state.entry.digest.feed(file);
+    let files = &mut state.accounting.runs.runs.get_mut(&id).expect("just made").files;
+    files.push((file.clone(), state.now));
+    let version = files.len() as u32;
+    match_anew(state, id);
+    Ok(Outcome::FileTaken { run: id, version, repeated: false })
+}
+
+/// The run of a counterparty and a day; made when there is none.
+fn expect_file(state: &mut State, counterparty: &Counterparty, day: BusinessDay) -> RunId {
+    if let Some(run) = state.run_of(counterparty, day) {
+        return run.id;
+    }
+    let id = state.ids.issue(state.now, state.province);
+    let counterparty = counterparty.clone();
+    state.accounting.runs.by_day.insert((counterparty.key(), day), id);
+    let run = Run {
+        id,
+        counterparty,
+        day,
+        files: Vec::new(),
+        pass: 0,
+        result: None,
+        stale: false,
+        receiving: None,
+        fees_settled: Money::ZERO,
+    };
+    state.entry.digest.feed(&run);
+    state.accounting.runs.runs.insert(id, run);
+    id
+}
+
+/// Makes the runs of a day that was cut, for everybody who owes a file: no file is not no activity. Under the agreement of a
+/// class those owe one that had a line since.
+pub(crate) fn expect_files(state: &mut State, day: BusinessDay) {
+    let agreed = state.agreements().map(|terms| &terms.counterparty);
+    let active = state.parties().filter(|party| party.newest_day.0 >= day).map(|party| &party.counterparty);
+    let owes = |party: &&Counterparty| {
+        party.account().is_some() && state.agreement_on(party, day).is_some_and(|terms| terms.file_due.is_some())
+    };
+    for counterparty in agreed.chain(active).filter(owes).cloned().collect::<Vec<_>>() {
+        expect_file(state, &counterparty, day);
+    }
+}
+
+/// Has a run matched again, when it has a file.
+pub(crate) fn match_anew(state: &mut State, id: RunId) {
+    let rows = &mut state.accounting.runs;
+    if let Some(run) = rows.runs.get_mut(&id).filter(|run| !run.files.is_empty()) {
+        (run.pass, run.stale, run.receiving) = (run.pass + 1, true, None);
+        state.entry.digest.feed(&(id, run.pass));
+        rows.watched.insert(id, ());
+    }
+}
+
+/// An agreement was approved: files that it covers and that were matched without one are matched again.
+pub(crate) fn agreement_changed(state: &mut State, new: &Agreement) {
+    let covered = |run: &&Run| {
+        (run.counterparty == new.counterparty || run.counterparty.class().as_ref() == Some(&new.counterparty))
+            && run.day >= new.valid_from
+            && (run.stale || run.result.as_ref().is_some_and(|result| result.no_agreement || result.flooded))
+    };
+    for id in state.runs().filter(covered).map(|run| run.id).collect::<Vec<_>>() {
+        match_anew(state, id);
+    }
+    let yesterday = BusinessDay(state.open_day().0.saturating_sub(1));
+    if state.day(yesterday).is_some() {
+        expect_files(state, yesterday);
+    }
+}

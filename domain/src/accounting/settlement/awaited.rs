@@ -1,0 +1,34 @@
+//! The rows of settlements, and of money that the custody statement is to show.
+
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::lines::{LineKind, write};
+use crate::accounting::reconciliation::take;
+use crate::accounting::settlement::{Awaited, Settlement};
+use crate::base::ids::{AnyId, SettlementId};
+use crate::base::money::Money;
+use crate::state::State;
+use crate::state::journal::JournalBody;
+
+/// Writes the line of `custody` for money that is to arrive, or by a negative amount to leave.
+pub(crate) fn expect(state: &mut State, payer: Counterparty, amount: Money, settlement: Option<SettlementId>) {
+    if amount == Money::ZERO {
+        return;
+    }
+    let kind = if amount.is_positive() { LineKind::ExpectedIn } else { LineKind::Payout };
+    let line = write::plain(state, Counterparty::Custody, kind, settlement.map(AnyId::of), amount.abs());
+    let (day, line) = (line.day, write::write(state, line));
+    state.accounting.settlements.awaited.insert(line, Awaited { line, payer, amount, settlement, day, met_in: None });
+    // It may have come before anybody expected it.
+    let early = state.open_differences().filter(|row| row.counterparty == Counterparty::Custody && row.fen == amount);
+    for run in early.filter_map(|row| row.run).collect::<Vec<_>>() {
+        take::match_anew(state, run);
+    }
+}
+
+/// Keeps a settlement as it stands now, in the state and in the journal.
+pub(super) fn keep(state: &mut State, row: Settlement) {
+    let row = Settlement { at: state.now, ..row };
+    state.entry.record(None, JournalBody::SettledFor(Box::new(row.clone())));
+    state.accounting.settlements.by_party.insert((row.counterparty.key(), row.id), ());
+    state.accounting.settlements.rows.insert(row.id, row);
+}

@@ -1,0 +1,60 @@
+//! The ends of a payout: a subject of the rail engine.
+
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::lines::write;
+use crate::accounting::posting;
+use crate::accounting::settlement::{Payout, Settlement, SettlementStatus, awaited};
+use crate::base::ids::SettlementId;
+use crate::ledger::LedgerAccount;
+use crate::rails::call::Call;
+use crate::sps::events::{SpEvent, notify};
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// The bank has paid.
+pub(crate) fn approved(state: &mut State, id: SettlementId, call: &Call) {
+    posting::post(
+        state,
+        PostingReason::Settlement(id),
+        LedgerAccount::PayoutsUnderWay,
+        LedgerAccount::SettlementAccount,
+        call.amount,
+    );
+    state.accounting.settlements.under_way -= call.amount;
+    let (row, payout) = newest_payout(state, id);
+    payout.is_paid = true;
+    awaited::keep(state, Settlement { status: SettlementStatus::Paid, paid_on: Some(state.open_day()), ..row });
+}
+
+/// The bank has refused to pay.
+pub(crate) fn failed(state: &mut State, id: SettlementId, call: &Call) {
+    state.accounting.settlements.under_way -= call.amount;
+    came_back(state, id, LedgerAccount::PayoutsUnderWay);
+}
+
+/// The money of a payout is the counterparty's claim again, until its account is changed; it stood on `from`.
+pub(super) fn came_back(state: &mut State, id: SettlementId, from: LedgerAccount) {
+    let (row, payout) = newest_payout(state, id);
+    payout.is_returned = true;
+    let account = payout.account;
+    posting::post(
+        state,
+        PostingReason::Settlement(id),
+        from,
+        row.counterparty.account().expect("who is settled has an account"),
+        row.payout,
+    );
+    write::party_mut(state, &row.counterparty).returned += row.payout;
+    let failed = state.accounting.settlements.failed_accounts.get_or_insert_with(row.counterparty.key(), || account);
+    *failed = account.max(*failed);
+    if let Counterparty::Sp(sp) = row.counterparty {
+        notify::tell_sp(state, sp, SpEvent::PayoutReturned { settlement: id, amount: row.payout });
+    }
+    awaited::keep(state, Settlement { status: SettlementStatus::Returned, paid_on: None, ..row });
+}
+
+fn newest_payout(state: &mut State, id: SettlementId) -> (Settlement, &mut Payout) {
+    let row = state.settlement(id).expect("a settlement is kept with its payouts").clone();
+    let payout = row.payout_reference.and_then(|reference| state.accounting.settlements.payouts.get_mut(&reference));
+    (row, payout.expect("what was instructed has a payout"))
+}

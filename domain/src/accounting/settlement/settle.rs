@@ -1,0 +1,258 @@
+//! Drawing and approving a settlement (accounting 5.2 to 5.5, 5.8). It is computed from the sums of days, never from orders.
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::counterparty::{Counterparty, PartyKey};
+use crate::accounting::fees::part_of;
+use crate::accounting::lines::{Party, Sums, write};
+use crate::accounting::posting;
+use crate::accounting::settlement::{Settlement, SettlementKind, SettlementStatus, awaited};
+use crate::accounting::terms::SettleTerms;
+use crate::base::ids::{IssuedId, RailName, SettlementId};
+use crate::base::money::Money;
+use crate::base::person::is_same_person;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+use crate::state::outcome::Outcome;
+use crate::state::timer::{Timer, TimerKind};
+
+/// A reserve whose day has come while a settlement waits for approval is looked at again after so long, in ms.
+const LOOK_AGAIN_MS: u64 = 3_600_000;
+
+/// Settle everything that is not settled yet with a counterparty, up to a day.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Settle {
+    /// With whom.
+    pub counterparty: Counterparty,
+    /// The last day; it must be cut.
+    pub upto_day: BusinessDay,
+    /// The maker.
+    pub by: String,
+}
+
+/// The second person's word on a settlement.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DecideSettlement {
+    /// The settlement that was drawn.
+    pub settlement: SettlementId,
+    /// False rejects it, which its maker may do too.
+    pub approved: bool,
+    /// The checker.
+    pub by: String,
+}
+
+impl State {
+    /// What a settlement up to `upto_day` would be, open days included; without id and maker. `None` for a counterparty
+    /// that has no standing or is not settled.
+    #[must_use]
+    pub fn settlement_preview(&self, counterparty: &Counterparty, upto_day: BusinessDay) -> Option<Settlement> {
+        let party = self.party(counterparty).filter(|_| counterparty.is_settled())?;
+        let terms = self.terms_on(counterparty, self.open_day()).settle;
+        let mut row = blank(self, party, SettlementKind::Period, upto_day);
+        let mut days = self.unsettled(counterparty).take_while(|(day, _)| *day <= upto_day).peekable();
+        row.from_day =
+            party.settled_upto.map(BusinessDay::next).or(days.peek().map(|(day, _)| *day)).unwrap_or(upto_day);
+        days.for_each(|(_, sums)| row.sums.add(sums));
+        row.sums.pre_freeze += party.carried_pre_freeze;
+        row.due_on = self.accounting_policy().pay_day(&terms, upto_day);
+        let mut net = row.sums.owed_to(counterparty) + party.carried;
+        if let Counterparty::Sp(_) = counterparty {
+            net -= row.sums.fees;
+            // Order of covering: this period's sales, then the reserve, then debt.
+            let wanted =
+                part_of((row.sums.sales - row.sums.back).max(Money::ZERO), terms.reserve_ppm.into(), 1_000_000);
+            row.reserve = wanted.min(net).max(-party.reserve());
+            return Some(paying(row, net, &terms));
+        }
+        let runs = self.runs_of(counterparty).take_while(|run| run.day <= upto_day);
+        let fees = runs.filter_map(|run| Some((run.id, run.trusted()?.fees - run.fees_settled)));
+        row.run_fees = fees.filter(|(_, fees)| *fees != Money::ZERO).collect();
+        row.sums.fees = row.run_fees.iter().map(|(_, fees)| *fees).sum();
+        net += row.sums.fees;
+        row.expected = (-net).max(Money::ZERO);
+        Some(paying(row, net.max(Money::ZERO), &terms))
+    }
+}
+
+fn blank(state: &State, party: &Party, kind: SettlementKind, day: BusinessDay) -> Settlement {
+    Settlement {
+        id: SettlementId::from_bits(0),
+        counterparty: party.counterparty.clone(),
+        kind,
+        from_day: day,
+        upto_day: day,
+        status: SettlementStatus::Drawn,
+        sums: Sums::default(),
+        carried_in: party.carried,
+        reserve: Money::ZERO,
+        carried: Money::ZERO,
+        payout: Money::ZERO,
+        expected: Money::ZERO,
+        due_on: day,
+        paid_on: None,
+        payout_reference: None,
+        by: String::new(),
+        decided_by: String::new(),
+        at: state.now,
+        calls: Vec::new(),
+        run_fees: Vec::new(),
+    }
+}
+
+/// What is left of `net` after the reserve is paid, or carried when it is a debt or too little.
+fn paying(row: Settlement, net: Money, terms: &SettleTerms) -> Settlement {
+    let left = net - row.reserve;
+    if left >= terms.payout_min { Settlement { payout: left, ..row } } else { Settlement { carried: left, ..row } }
+}
+
+fn drawn<'a>(state: &'a State, party: &Party) -> Option<&'a Settlement> {
+    state.settlement(party.last_settlement?).filter(|row| row.status == SettlementStatus::Drawn)
+}
+
+/// Draws a settlement, and approves it when its amount needs no second person.
+///
+/// # Errors
+/// In this order: [`Refusal::SpNotFound`], [`Refusal::NoAgreement`], [`Refusal::DayOpen`], [`Refusal::PeriodSettled`] (also
+/// while another settlement, which has the first of its days, waits for approval), [`Refusal::NothingToSettle`].
+pub(crate) fn settle(state: &mut State, ask: &Settle) -> Result<Outcome, Refusal> {
+    state.check_counterparty(&ask.counterparty)?;
+    let approval_from =
+        state.agreement_on(&ask.counterparty, state.open_day()).ok_or(Refusal::NoAgreement)?.approval_from;
+    if ask.upto_day >= state.open_day() {
+        return Err(Refusal::DayOpen);
+    }
+    if state
+        .party(&ask.counterparty)
+        .is_some_and(|party| party.settled_upto >= Some(ask.upto_day) || drawn(state, party).is_some())
+    {
+        return Err(Refusal::PeriodSettled);
+    }
+    let moves = |row: &Settlement| {
+        row.sums.lines.0 != 0 || [row.payout, row.expected, row.reserve, row.sums.fees] != [Money::ZERO; 4]
+    };
+    let row =
+        state.settlement_preview(&ask.counterparty, ask.upto_day).filter(moves).ok_or(Refusal::NothingToSettle)?;
+    // From here it must succeed.
+    let row = Settlement { id: state.ids.issue(state.now, state.province), by: ask.by.clone(), ..row };
+    let id = row.id;
+    write::party_mut(state, &ask.counterparty).last_settlement = Some(id);
+    if row.payout + row.expected >= approval_from {
+        awaited::keep(state, row);
+    } else {
+        approve(state, row);
+    }
+    Ok(Outcome::Settlement(id))
+}
+
+/// Approves or rejects a settlement.
+///
+/// # Errors
+/// In this order: [`Refusal::SettlementNotFound`], [`Refusal::DecidedByMaker`], [`Refusal::SettlementOver`].
+pub(crate) fn decide_settlement(state: &mut State, ask: &DecideSettlement) -> Result<Outcome, Refusal> {
+    let row = state.settlement(ask.settlement).ok_or(Refusal::SettlementNotFound)?;
+    if ask.approved && is_same_person(state.version, &row.by, &ask.by) {
+        return Err(Refusal::DecidedByMaker);
+    }
+    if row.status != SettlementStatus::Drawn {
+        return Err(Refusal::SettlementOver);
+    }
+    let row = Settlement { decided_by: ask.by.clone(), ..row.clone() };
+    if ask.approved {
+        approve(state, row);
+    } else {
+        let standing = state
+            .settlements_of(&row.counterparty)
+            .filter(|other| other.id != row.id && other.status != SettlementStatus::Rejected);
+        let last = standing.last().map(|other| other.id);
+        write::party_mut(state, &row.counterparty).last_settlement = last;
+        awaited::keep(state, Settlement { status: SettlementStatus::Rejected, ..row });
+    }
+    Ok(Outcome::Settlement(ask.settlement))
+}
+
+/// Posts a settlement as it was drawn. What was parked or adjusted since stays for the next one.
+fn approve(state: &mut State, row: Settlement) {
+    let (counterparty, today) = (&row.counterparty, state.open_day());
+    let account = counterparty.account().expect("who is settled has an account");
+    let mut post =
+        |debit, credit, amount| posting::post(state, PostingReason::Settlement(row.id), debit, credit, amount);
+    if let Counterparty::Sp(sp) = counterparty {
+        post(account, LedgerAccount::FeeIncome, row.sums.fees);
+        post(account, LedgerAccount::SpReserve(*sp), row.reserve);
+    } else {
+        post(LedgerAccount::ChannelFees, account, row.sums.fees);
+        // The bank pays one sum for both of its rails.
+        post(account, LedgerAccount::RailClearing(RailName::BankPreFreeze), row.sums.pre_freeze);
+    }
+    post(account, LedgerAccount::PayoutsUnderWay, row.payout);
+    state.accounting.settlements.under_way += row.payout;
+    for (run, fees) in &row.run_fees {
+        state.accounting.runs.runs.get_mut(run).into_iter().for_each(|run| run.fees_settled += *fees);
+    }
+    let is_period = row.kind == SettlementKind::Period;
+    let mut by_lines = Money::ZERO;
+    for day in state
+        .unsettled(counterparty)
+        .map(|(day, _)| day)
+        .take_while(|day| is_period && *day <= row.upto_day)
+        .collect::<Vec<_>>()
+    {
+        by_lines += state
+            .accounting
+            .lines
+            .unsettled
+            .remove(&(counterparty.key(), day))
+            .map_or(Money::ZERO, |sums| sums.pre_freeze);
+    }
+    let returns_on = BusinessDay(today.0 + u32::from(state.terms_on(counterparty, today).settle.reserve_days));
+    let party = write::party_mut(state, counterparty);
+    party.carried += row.carried - row.carried_in;
+    party.carried_pre_freeze -= row.sums.pre_freeze - by_lines;
+    party.awaited += row.expected;
+    party.debt_since = row.carried.is_negative().then(|| party.debt_since.unwrap_or(today));
+    party.last_settlement = Some(row.id);
+    if is_period {
+        party.settled_upto = Some(row.upto_day);
+    }
+    if row.reserve.is_positive() {
+        party.reserves.insert(party.reserves.partition_point(|(day, _)| *day <= returns_on), (returns_on, row.reserve));
+        state.timers.insert(Timer::new(returns_on.start(), TimerKind::ReserveReturns(counterparty.key().0)), ());
+    } else {
+        let mut wanted = -row.reserve;
+        party.reserves.retain_mut(|(_, part)| {
+            let taken = wanted.min(*part);
+            (wanted, *part) = (wanted - taken, *part - taken);
+            part.is_positive()
+        });
+    }
+    state.entry.digest.feed(state.accounting.lines.parties.get(&counterparty.key()).expect("just changed"));
+    awaited::expect(state, counterparty.clone(), row.expected, Some(row.id));
+    awaited::keep(state, Settlement { status: SettlementStatus::Approved, ..row });
+}
+
+/// The parts of a reserve whose day has come return, in a settlement of their own.
+pub(crate) fn reserve_returns(state: &mut State, timer: Timer, key: u64) {
+    state.timers.remove(&timer);
+    let (today, Some(party)) = (state.open_day(), state.accounting.lines.parties.get(&PartyKey(key))) else { return };
+    let due: Money = party.reserves.iter().filter(|(day, _)| *day <= today).map(|(_, part)| *part).sum();
+    if !due.is_positive() {
+        return;
+    }
+    if drawn(state, party).is_some() {
+        state.timers.insert(Timer::new(state.now.plus_ms(LOOK_AGAIN_MS), timer.what), ());
+        return;
+    }
+    let terms = state.terms_on(&party.counterparty, today).settle;
+    // Only a debt is set off here: whatever else is carried waits for a settlement that people draw.
+    let debt = party.carried.min(Money::ZERO);
+    let row = paying(
+        Settlement { reserve: -due, carried_in: debt, ..blank(state, party, SettlementKind::Reserve, today) },
+        debt,
+        &terms,
+    );
+    let id = state.ids.issue(state.now, state.province);
+    approve(state, Settlement { id, ..row });
+}

@@ -1,0 +1,83 @@
+//! Terms as people read them: the form of the API, of the approver's page and of the audit log.
+
+use serde_json::{Map, Value, json};
+
+use crate::accounting::fees::{FeePlan, FeeRule};
+use crate::accounting::terms::{AccountingPolicy, Agreement, Period};
+use crate::base::money::Money;
+use crate::base::time::BusinessDay;
+
+fn time_of_day(minute: u16) -> String {
+    format!("{:02}:{:02}", minute / 60, minute % 60)
+}
+
+fn without_nulls(mut object: Value) -> Value {
+    object.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
+    object
+}
+
+impl Agreement {
+    /// As JSON (accounting 4.1).
+    #[must_use]
+    pub fn to_json(&self) -> Value {
+        let auto: Map<_, _> =
+            self.auto.iter().map(|(class, way)| (class.name().to_owned(), way.name().into())).collect();
+        let (period, day) = match self.settle.period {
+            Period::Daily => ("daily", None),
+            Period::Weekly(day) => ("weekly", Some(day)),
+            Period::Monthly(day) => ("monthly", Some(day)),
+        };
+        let settle = without_nulls(json!({
+            "period": period, "day": day, "delay_days": self.settle.delay_days, "reserve_ppm": self.settle.reserve_ppm,
+            "reserve_days": self.settle.reserve_days, "payout_min_fen": self.settle.payout_min.as_fen(), "debt_days": self.settle.debt_days,
+        }));
+        json!({
+            "counterparty": self.counterparty.to_string(), "version": self.version, "valid_from": self.valid_from.to_string(),
+            "authority": self.authority.name(), "layout": self.layout.to_string(), "their_cut": time_of_day(self.their_cut),
+            "file_due": self.file_due.map(time_of_day), "wait_files": self.wait_files, "tolerance_fen": self.tolerance.as_fen(),
+            "differences_max_ppm": self.differences_max_ppm, "park": self.park, "auto": auto, "auto_max_fen": self.auto_max.as_fen(),
+            "approval_from_fen": self.approval_from.as_fen(), "write_off_auto_fen": self.write_off_auto.as_fen(),
+            "suspense_days": self.suspense_days, "pays_late_acceptance": self.pays_late_acceptance, "payer": self.payer, "settle": settle,
+        })
+    }
+}
+
+impl AccountingPolicy {
+    /// As JSON.
+    #[must_use]
+    pub fn to_json(&self) -> Value {
+        let days = |days: &[BusinessDay]| days.iter().map(ToString::to_string).collect::<Vec<_>>();
+        let account = &self.custody_account;
+        json!({
+            "version": self.version, "records_max": self.records_max, "bytes_max": self.bytes_max, "open_ms_max": self.open_ms_max,
+            "empty_every_open_ms": self.empty_every_open_ms, "holidays": days(&self.holidays), "working_days": days(&self.working_days),
+            "net_debit_cap_fen": self.net_debit_cap.map(Money::as_fen), "positions_due": time_of_day(self.positions_due),
+            "custody_account": { "name": account.name, "bank": account.bank, "number": account.number },
+        })
+    }
+}
+
+impl FeePlan {
+    /// As JSON (accounting 5.1).
+    #[must_use]
+    pub fn to_json(&self) -> Value {
+        let some = |amount: Money| amount.is_positive().then_some(amount.as_fen());
+        let rule = |rule: &FeeRule| {
+            let tiers = rule
+                .tiers
+                .iter()
+                .map(|tier| without_nulls(json!({ "upto_fen": tier.upto.map(Money::as_fen), "ppm": tier.ppm })));
+            without_nulls(json!({
+                "product_id": rule.product.map(|id| id.to_string()), "application": rule.application.map(|application| application.name()),
+                "ppm": (rule.ppm > 0).then_some(rule.ppm), "tiers": (!rule.tiers.is_empty()).then(|| tiers.collect::<Vec<_>>()),
+                "fixed_fen": some(rule.fixed), "min_fen": some(rule.min), "max_fen": rule.max.map(Money::as_fen),
+                "refund_fee": rule.refund_fee.map(|fee| fee.name()),
+            }))
+        };
+        json!({
+            "sp_id": self.sp.to_string(), "valid_from": self.valid_from.to_string(), "refund_fee": self.refund_fee.name(),
+            "rules": self.rules.iter().map(rule).collect::<Vec<_>>(),
+            "shares": self.shares.iter().map(|(sp, ppm)| json!({ "sp_id": sp.to_string(), "ppm": ppm })).collect::<Vec<_>>(),
+        })
+    }
+}

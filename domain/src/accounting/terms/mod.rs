@@ -1,0 +1,314 @@
+//! Terms: agreements with counterparties (accounting 4.1), the accounting policy (1.4), layouts of files (3.3). All are
+//! replicated and versioned, and changed with a second person.
+
+mod json;
+pub mod queries;
+pub mod set;
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::balancing::Way;
+use crate::accounting::counterparty::{Counterparty, PartyKey};
+use crate::accounting::reconciliation::Class;
+use crate::accounting::words::words;
+use crate::base::ids::LayoutName;
+use crate::base::money::Money;
+use crate::base::table::Table;
+use crate::base::time::{BusinessDay, LogTime, civil};
+
+/// Most further files that a line can wait for.
+pub const WAIT_FILES_MAX: u8 = 7;
+/// Most bytes of a layout's text.
+pub const LAYOUT_BYTES_MAX: usize = 32 << 10;
+const DAY_MINUTES: u16 = 24 * 60;
+
+words! {
+    /// Whose books count when two disagree (以谁为准, source §5.2).
+    Authority {
+        /// Our account is brought to their file, and the difference is parked.
+        Theirs "theirs",
+        /// Nothing is posted; they get the list of what to change.
+        Ours "ours",
+        /// Between provinces: the one that was asked.
+        Asked "asked",
+    }
+}
+
+/// The last day of a settlement period.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Period {
+    /// Every day.
+    Daily,
+    /// This day of the week: 1 is Monday, 7 Sunday.
+    Weekly(u8),
+    /// This day of the month, or the last of a shorter month.
+    Monthly(u8),
+}
+
+/// How a counterparty is settled (accounting 5.2, 5.4).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettleTerms {
+    /// When a period ends.
+    pub period: Period,
+    /// Working days from then to the payment.
+    pub delay_days: u16,
+    /// Part of an SP's net sales that is kept as a reserve, in parts per million.
+    pub reserve_ppm: u32,
+    /// Days after which a part of the reserve returns.
+    pub reserve_days: u16,
+    /// A smaller net is carried, in fen.
+    pub payout_min: Money,
+    /// Days after which a debt raises an alarm.
+    pub debt_days: u16,
+}
+
+/// The terms with a counterparty, or with a class of them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Agreement {
+    /// The other side.
+    pub counterparty: Counterparty,
+    /// Rises with each change.
+    pub version: u64,
+    /// First day that it counts for.
+    pub valid_from: BusinessDay,
+    /// Whose books count.
+    pub authority: Authority,
+    /// Layout of their files.
+    pub layout: LayoutName,
+    /// Minute of the day, China time, at which they cut; 0 is midnight.
+    pub their_cut: u16,
+    /// Minute of the next day by which their file is due; `None` when they need not send any.
+    pub file_due: Option<u16>,
+    /// Further files that a line of ours waits for.
+    pub wait_files: u8,
+    /// Amounts that differ by no more than this are matched, in fen.
+    pub tolerance: Money,
+    /// With more than 100 lines and more than this part differing nothing is posted; in parts per million.
+    pub differences_max_ppm: u32,
+    /// False leaves differences unposted even when the authority is theirs.
+    pub park: bool,
+    /// Ways that are taken without a person.
+    pub auto: Vec<(Class, Way)>,
+    /// Largest item that is decided without a person, in fen.
+    pub auto_max: Money,
+    /// From this amount on an adjustment or a settlement needs a second person, in fen.
+    pub approval_from: Money,
+    /// Largest item that is written off without a person, in fen.
+    pub write_off_auto: Money,
+    /// Days after which an item in suspense raises an alarm.
+    pub suspense_days: u16,
+    /// True when the contract pays an SP for a sale that it accepted too late; shown to whoever decides.
+    pub pays_late_acceptance: bool,
+    /// Their name as a payer in the custody statement; empty matches by amount alone.
+    pub payer: String,
+    /// Their settlement.
+    pub settle: SettleTerms,
+}
+
+impl Agreement {
+    /// The usual terms: what a new agreement says where it is silent.
+    ///
+    /// # Panics
+    /// Never: the name of the canonical layout is a name.
+    #[must_use]
+    pub fn usual(counterparty: Counterparty, valid_from: BusinessDay) -> Self {
+        let authority = match counterparty {
+            Counterparty::Sp(_) | Counterparty::Agent(_) | Counterparty::EverySp | Counterparty::EveryAgent => {
+                Authority::Ours
+            }
+            Counterparty::Province(_) => Authority::Asked,
+            _ => Authority::Theirs,
+        };
+        let sends_files = authority == Authority::Theirs && counterparty.account().is_some();
+        Self {
+            counterparty,
+            version: 1,
+            valid_from,
+            authority,
+            layout: "canonical".parse().expect("a name"),
+            their_cut: 0,
+            file_due: sends_files.then_some(10 * 60),
+            wait_files: 1,
+            tolerance: Money::ZERO,
+            differences_max_ppm: 10_000,
+            park: true,
+            auto: vec![(Class::UndoneHere, Way::GiveBack), (Class::InDoubt, Way::TheirWord)],
+            auto_max: Money::yuan(1_000),
+            approval_from: Money::yuan(1_000),
+            write_off_auto: Money::ZERO,
+            suspense_days: 7,
+            pays_late_acceptance: false,
+            payer: String::new(),
+            settle: SettleTerms {
+                period: Period::Daily,
+                delay_days: 1,
+                reserve_ppm: 0,
+                reserve_days: 30,
+                payout_min: Money::ZERO,
+                debt_days: 30,
+            },
+        }
+    }
+
+    /// The field that makes it unusable, as the API names it; `None` when it is sound.
+    #[must_use]
+    pub fn unsound_field(&self) -> Option<&'static str> {
+        let is_province = matches!(self.counterparty, Counterparty::Province(_));
+        let period = match self.settle.period {
+            Period::Daily => true,
+            Period::Weekly(day) => (1..=7).contains(&day),
+            Period::Monthly(day) => (1..=31).contains(&day),
+        };
+        let sound = [
+            ("counterparty", self.counterparty != Counterparty::CarriedOver),
+            ("authority", (self.authority == Authority::Asked) == is_province),
+            ("their_cut", self.their_cut < DAY_MINUTES),
+            ("file_due", self.file_due.is_none_or(|minute| minute < DAY_MINUTES)),
+            ("wait_files", self.wait_files <= WAIT_FILES_MAX),
+            ("tolerance_fen", !self.tolerance.is_negative()),
+            ("differences_max_ppm", self.differences_max_ppm <= 1_000_000),
+            ("auto", self.auto.iter().all(|(_, way)| !way.always_needs_two())),
+            ("auto_max_fen", !self.auto_max.is_negative()),
+            ("approval_from_fen", !self.approval_from.is_negative()),
+            ("write_off_auto_fen", !self.write_off_auto.is_negative()),
+            ("settle.period", period),
+            ("settle.delay_days", self.settle.delay_days <= 366),
+            ("settle.reserve_ppm", self.settle.reserve_ppm <= 1_000_000),
+            ("settle.payout_min_fen", !self.settle.payout_min.is_negative()),
+        ];
+        sound.into_iter().find(|(_, holds)| !holds).map(|(field, _)| field)
+    }
+
+    /// True when differences are posted to suspense.
+    #[must_use]
+    pub fn parks(&self) -> bool {
+        self.park && self.authority == Authority::Theirs
+    }
+
+    /// Further files that a line waits for: at least one when their day is not ours.
+    #[must_use]
+    pub fn files_to_wait(&self) -> u32 {
+        u32::from(self.wait_files.max(u8::from(self.their_cut != 0)))
+    }
+
+    /// The day of theirs that a moment belongs to. A cut after noon ends their day early, one before noon late.
+    #[must_use]
+    pub fn their_day(&self, at: LogTime) -> BusinessDay {
+        let cut_ms = u64::from(self.their_cut) * 60_000;
+        let shifted =
+            if self.their_cut > DAY_MINUTES / 2 { at.0 + 86_400_000 - cut_ms } else { at.0.saturating_sub(cut_ms) };
+        LogTime(shifted).business_day()
+    }
+
+    /// Log time by which their file of `day` is due.
+    #[must_use]
+    pub fn file_due_at(&self, day: BusinessDay) -> Option<LogTime> {
+        self.file_due.map(|minute| day.next().start().plus_ms(u64::from(minute) * 60_000))
+    }
+}
+
+impl Period {
+    /// The last day of the period that `day` is in.
+    #[must_use]
+    pub fn end_of(self, day: BusinessDay) -> BusinessDay {
+        let of_month = |day: BusinessDay| civil(u64::from(day.0) * 86_400_000).2;
+        let ends = |day: &BusinessDay| match self {
+            Self::Daily => true,
+            Self::Weekly(last) => day.weekday() == last,
+            Self::Monthly(last) => {
+                of_month(*day) == u64::from(last) || of_month(*day) < u64::from(last) && of_month(day.next()) == 1
+            }
+        };
+        (day.0..day.0 + 32).map(BusinessDay).find(ends).unwrap_or(day)
+    }
+}
+
+/// The custody account, as instructions to its bank name it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CustodyAccount {
+    /// Its holder.
+    pub name: String,
+    /// Its bank.
+    pub bank: String,
+    /// Its number.
+    pub number: String,
+}
+
+/// When CDR files end, which days banks work, and the bounds of clearing.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountingPolicy {
+    /// Rises with each policy; 0 is what comes with the program.
+    pub version: u64,
+    /// Most records in a CDR file.
+    pub records_max: u32,
+    /// Most bytes in a CDR file, counting 512 for each record.
+    pub bytes_max: u64,
+    /// Time from its first record after which a CDR file ends, in ms.
+    pub open_ms_max: u64,
+    /// Time without a record after which an empty file is made, in ms; `None` makes one only for a day without any.
+    pub empty_every_open_ms: Option<u64>,
+    /// Days from Monday to Friday on which banks do not work.
+    pub holidays: Vec<BusinessDay>,
+    /// Saturdays and Sundays on which they do (调休).
+    pub working_days: Vec<BusinessDay>,
+    /// Unsettled net debt to other provinces above which an alarm is raised, in fen.
+    pub net_debit_cap: Option<Money>,
+    /// Minute of the next day, China time, after which the national platform nets without those that have not reported.
+    pub positions_due: u16,
+    /// The account that payouts are made from.
+    pub custody_account: CustodyAccount,
+}
+
+impl Default for AccountingPolicy {
+    fn default() -> Self {
+        Self {
+            version: 0,
+            records_max: 20_000,
+            bytes_max: 10 << 20,
+            open_ms_max: 15 * 60_000,
+            empty_every_open_ms: None,
+            holidays: Vec::new(),
+            working_days: Vec::new(),
+            net_debit_cap: None,
+            positions_due: 6 * 60,
+            custody_account: CustodyAccount::default(),
+        }
+    }
+}
+
+impl AccountingPolicy {
+    /// The field that makes it unusable, as the API names it; `None` when it is sound.
+    #[must_use]
+    pub fn unsound_field(&self) -> Option<&'static str> {
+        let sound = [
+            // A receipt that rejects every record must fit into one command.
+            ("records_max", (1..=20_000).contains(&self.records_max)),
+            ("bytes_max", self.bytes_max >= 512),
+            ("open_ms_max", self.open_ms_max >= 1_000),
+            ("empty_every_open_ms", self.empty_every_open_ms.is_none_or(|ms| ms >= 1_000)),
+            ("holidays", self.holidays.len() <= 1_000),
+            ("working_days", self.working_days.len() <= 1_000),
+            ("net_debit_cap_fen", self.net_debit_cap.is_none_or(|cap| !cap.is_negative())),
+            ("positions_due", self.positions_due < DAY_MINUTES),
+        ];
+        sound.into_iter().find(|(_, holds)| !holds).map(|(field, _)| field)
+    }
+
+    /// The day on which the money of `day` is to be paid: so many working days after the end of its period.
+    #[must_use]
+    pub fn pay_day(&self, terms: &SettleTerms, day: BusinessDay) -> BusinessDay {
+        let end = terms.period.end_of(day);
+        let works =
+            |day: &BusinessDay| self.working_days.contains(day) || day.weekday() <= 5 && !self.holidays.contains(day);
+        (end.0 + 1..).map(BusinessDay).filter(works).take(usize::from(terms.delay_days)).last().unwrap_or(end)
+    }
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct TermsRows {
+    pub(crate) policy: std::sync::Arc<AccountingPolicy>,
+    /// Every version, the oldest first.
+    pub(crate) agreements: Table<PartyKey, Vec<Agreement>, 16>,
+    /// The text of every version, the oldest first: a run keeps the one that it began with.
+    pub(crate) layouts: Table<LayoutName, Vec<String>, 4>,
+}

@@ -1,0 +1,72 @@
+//! Changes of terms. The second person is the table of acts': each of these waits as an act.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::reconciliation::take;
+use crate::accounting::terms::{AccountingPolicy, Agreement, LAYOUT_BYTES_MAX};
+use crate::base::ids::LayoutName;
+use crate::base::refusal::Refusal;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// Puts a new version of an agreement in force from its date on. Files that were matched without one are matched again.
+///
+/// # Errors
+/// In this order: [`Refusal::SpNotFound`], [`Refusal::AgreementNotNewer`], [`Refusal::TermsUnsound`].
+pub(crate) fn set_agreement(state: &mut State, new: &Agreement) -> Result<Outcome, Refusal> {
+    state.check_counterparty(&new.counterparty)?;
+    let mut versions = state.agreement_versions(&new.counterparty).to_vec();
+    if new.version <= versions.last().map_or(0, |last| last.version) {
+        return Err(Refusal::AgreementNotNewer);
+    }
+    if new.unsound_field().is_some() {
+        return Err(Refusal::TermsUnsound);
+    }
+    versions.push(new.clone());
+    state.entry.digest.feed(new);
+    state.accounting.terms.agreements.insert(new.counterparty.key(), versions);
+    take::agreement_changed(state, new);
+    Ok(Outcome::Done)
+}
+
+/// Puts a new accounting policy in force.
+///
+/// # Errors
+/// In this order: [`Refusal::PolicyNotNewer`], [`Refusal::TermsUnsound`].
+pub(crate) fn set_policy(state: &mut State, new: &AccountingPolicy) -> Result<Outcome, Refusal> {
+    if new.version <= state.accounting_policy().version {
+        return Err(Refusal::PolicyNotNewer);
+    }
+    if new.unsound_field().is_some() {
+        return Err(Refusal::TermsUnsound);
+    }
+    state.entry.digest.feed(new);
+    state.accounting.terms.policy = Arc::new(new.clone());
+    Ok(Outcome::Done)
+}
+
+/// The next version of a layout (accounting 3.3). Whoever proposes has parsed it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SetLayout {
+    /// Its name; one that comes with the program is replaced for files that are taken from now on.
+    pub name: LayoutName,
+    /// Its text, TOML.
+    pub text: String,
+}
+
+/// See [`SetLayout`].
+///
+/// # Errors
+/// [`Refusal::TermsUnsound`] for a text that is too long.
+pub(crate) fn set_layout(state: &mut State, new: &SetLayout) -> Result<Outcome, Refusal> {
+    if new.text.len() > LAYOUT_BYTES_MAX {
+        return Err(Refusal::TermsUnsound);
+    }
+    let mut versions = state.layout_versions(new.name).to_vec();
+    versions.push(new.text.clone());
+    state.entry.digest.feed(new);
+    state.accounting.terms.layouts.insert(new.name, versions);
+    Ok(Outcome::Done)
+}
