@@ -16,10 +16,11 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("mpss-routing", &["mpss-domain", "mpss-runtime"]),
     ("mpss-cluster", &["mpss-domain", "mpss-runtime"]),
     // The node, from the ground.
+    ("mpss-formats", &["mpss-domain"]),
     ("mpss-secrets", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-routing"]),
     ("mpss-tls", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-routing"]),
     ("mpss-gateways", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-secrets"]),
-    ("mpss-simulators", &["mpss-domain", "mpss-runtime", "mpss-secrets", "mpss-gateways"]),
+    ("mpss-simulators", &["mpss-domain", "mpss-runtime", "mpss-secrets", "mpss-gateways", "mpss-formats"]),
     (
         "mpss-core",
         &[
@@ -30,6 +31,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-cluster",
             "mpss-secrets",
             "mpss-gateways",
+            "mpss-formats",
         ],
     ),
     (
@@ -55,12 +57,22 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-cluster",
             "mpss-secrets",
             "mpss-gateways",
+            "mpss-formats",
             "mpss-core",
         ],
     ),
     (
         "mpss-portal",
-        &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-secrets", "mpss-gateways", "mpss-core", "mpss-channels"],
+        &[
+            "mpss-domain",
+            "mpss-runtime",
+            "mpss-config",
+            "mpss-secrets",
+            "mpss-gateways",
+            "mpss-formats",
+            "mpss-core",
+            "mpss-channels",
+        ],
     ),
     (
         "mpss-node",
@@ -72,6 +84,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-cluster",
             "mpss-secrets",
             "mpss-gateways",
+            "mpss-formats",
             "mpss-simulators",
             "mpss-core",
             "mpss-channels",
@@ -90,6 +103,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-cluster",
             "mpss-secrets",
             "mpss-gateways",
+            "mpss-formats",
             "mpss-simulators",
             "mpss-core",
             "mpss-channels",
@@ -106,6 +120,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-cluster",
             "mpss-secrets",
             "mpss-gateways",
+            "mpss-formats",
             "mpss-core",
             "mpss-channels",
             "mpss-simulations",
@@ -133,6 +148,7 @@ const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
     ("mpss-core", &["openraft", "sled", "bincode", "axum"], "logs are the cluster's, sockets are the channels'"),
     ("mpss-channels", &["openraft", "sled", "bincode", "ractor"], "they bring requests and keep nothing"),
     ("mpss-node", &["openraft", "sled", "bincode"], "only through the cluster's types"),
+    ("mpss-formats", &["tokio", "rand", "tracing"], "the same bytes must give the same lines on every replica"),
     ("mpss-config", &["tokio", "openraft", "ractor", "axum"], "settings are plain data"),
 ];
 
@@ -176,6 +192,7 @@ const SOURCES: &[&str] = &[
     "cluster/src",
     "node/secrets/src",
     "node/tls/src",
+    "node/formats/src",
     "node/gateways/src",
     "node/core/src",
     "node/channels/src",

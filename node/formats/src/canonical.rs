@@ -1,0 +1,245 @@
+//! The canonical reconciliation file, written and read (accounting 3.2).
+
+use std::io::{self, Read, Write};
+
+use mpss_domain::{BusinessDay, LogTime};
+
+use crate::amount::digits;
+use crate::csv::fields::{Fields, unguarded};
+use crate::csv::{Cell, Writer};
+use crate::intake::Intake;
+use crate::text_lines::{Ending, TextLine, TextLines};
+use crate::{Fault, KINDS, Line, ReadError, Status, statement, time};
+
+const COLUMNS: [&str; 9] = ["line", "kind", "our_id", "their_id", "time", "amount_fen", "fee_fen", "status", "day"];
+
+/// Writes a canonical file: numbers its lines and ends it with their total.
+#[derive(Debug)]
+pub struct CanonicalWriter<W> {
+    csv: Writer<W>,
+    lines: u64,
+    sums: Sums,
+}
+
+impl<W: Write> CanonicalWriter<W> {
+    /// Writes the header.
+    ///
+    /// # Errors
+    /// Those of `out`.
+    pub fn new(out: W) -> io::Result<Self> {
+        Ok(Self { csv: Writer::new(out, &COLUMNS)?, lines: 0, sums: Sums::default() })
+    }
+
+    /// Writes a line under the next number. One without a time gets the start of its day.
+    ///
+    /// # Errors
+    /// Those of `out`.
+    pub fn line(&mut self, line: &Line<'_>) -> io::Result<()> {
+        self.lines += 1;
+        self.sums.add(line);
+        self.csv.row(&[
+            Cell::Count(self.lines),
+            Cell::Plain(line.kind),
+            Cell::Named(line.our_id),
+            Cell::Named(line.their_id),
+            Cell::Time(line.time.unwrap_or(line.day.start())),
+            Cell::Count(line.amount_fen),
+            Cell::Count(line.fee_fen),
+            Cell::Plain(line.status.word()),
+            Cell::Day(line.day),
+        ])
+    }
+
+    /// What is written to, for whoever sends it on in pieces.
+    pub const fn get_mut(&mut self) -> &mut W {
+        self.csv.get_mut()
+    }
+
+    /// Writes the total line and gives back what was written to, not flushed.
+    ///
+    /// # Errors
+    /// Those of `out`.
+    pub fn finish(mut self, counterparty: &str, day: BusinessDay, made_at: LogTime) -> io::Result<W> {
+        let Sums { amount_fen, fee_fen } = self.sums;
+        let time = Some(made_at);
+        self.line(&Line { kind: "total", our_id: counterparty, time, amount_fen, fee_fen, day, ..Line::default() })?;
+        Ok(self.csv.into_inner())
+    }
+}
+
+/// The plain sums over `done` lines.
+#[derive(Debug, Clone, Copy, Default)]
+struct Sums {
+    amount_fen: u64,
+    fee_fen: u64,
+}
+
+impl Sums {
+    fn add(&mut self, line: &Line<'_>) {
+        if line.status == Status::Done {
+            // No total that can be read is as large as a saturated sum.
+            self.amount_fen = self.amount_fen.saturating_add(line.amount_fen);
+            self.fee_fen = self.fee_fen.saturating_add(line.fee_fen);
+        }
+    }
+}
+
+pub(crate) fn read(file: &mut dyn Read, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    let mut lines = TextLines::new(file, intake.bounds);
+    let mut fields = Fields::default();
+    let first = lines.next()?.ok_or_else(|| Fault::new(1, "", "the header is missing"))?;
+    let ending = first.ending;
+    if let Err(fault) = header(&first, &mut fields) {
+        intake.fault(fault)?;
+    }
+    let (mut sums, mut balances) = (Sums::default(), Balances::default());
+    let mut numbering = Numbering::default();
+    let custody = intake.expected.counterparty == "custody";
+    let (total_at, counterparty, day) = loop {
+        let Some(text) = lines.next()? else {
+            return Err(Fault::new(lines.count + 1, "kind", "the file ends without its total line").into());
+        };
+        let at = text.number;
+        let line = match parse(&text, &mut fields, &mut numbering) {
+            Ok(line) => line,
+            Err(fault) => {
+                intake.fault(fault)?;
+                continue;
+            }
+        };
+        if text.ending != ending && text.ending != Ending::Missing {
+            intake.fault(Fault::new(at, "", "LF and CRLF are mixed: this line ends otherwise than the header"))?;
+        }
+        if line.kind == "total" {
+            if intake.is_sound() {
+                total(at, &line, sums).or_else(|fault| intake.fault(fault))?;
+            }
+            break (at, line.our_id.to_owned(), line.day);
+        }
+        sums.add(&line);
+        if custody && matches!(line.kind, "opening" | "closing") {
+            balances.note(at, &line).or_else(|fault| intake.fault(fault))?;
+            continue;
+        }
+        let nameless = custody && line.our_id.is_empty() && line.their_id.is_empty();
+        let place = nameless.then(|| statement::place(intake));
+        let line = Line { their_id: place.as_deref().unwrap_or(line.their_id), ..line };
+        let unreadable = meaningless(at, &line);
+        balances.moved_fen += i128::from(statement::movement_fen(&line));
+        intake.line(at, &Line { unreadable: unreadable.as_ref(), ..line })?;
+    };
+    if let Some(text) = lines.next()? {
+        return Err(Fault::new(text.number, "", "nothing may stand behind the total line").into());
+    }
+    if intake.is_sound() {
+        balances.add_up()?;
+    }
+    intake.summary.opening_fen = balances.opening.map(|(_, fen)| fen);
+    intake.summary.closing_fen = balances.closing.map(|(_, fen)| fen);
+    if counterparty != intake.expected.counterparty {
+        return Err(ReadError::NotThisOne(Fault::not(total_at, "our_id", &counterparty, intake.expected.counterparty)));
+    }
+    intake.of_day(day, total_at, "day")
+}
+
+fn header(line: &TextLine<'_>, fields: &mut Fields) -> Result<(), Fault> {
+    fields.split_ours(line, &COLUMNS)?;
+    match COLUMNS.iter().enumerate().find(|(at, name)| fields.get(*at) != **name) {
+        Some((at, name)) => Err(Fault::not(1, *name, fields.get(at), format_args!("the header's {name:?}"))),
+        None => fields.one_for_each(1, &COLUMNS),
+    }
+}
+
+/// The column `line`. After a gap it counts on from what it found, so that a check reports the gap once.
+#[derive(Default)]
+struct Numbering {
+    last: u64,
+}
+
+/// The form of a line, column by column.
+fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Numbering) -> Result<Line<'a>, Fault> {
+    let at = text.number;
+    if text.bytes.is_empty() {
+        return Err(Fault::new(at, "", "an empty line"));
+    }
+    numbering.last += 1;
+    fields.split_ours(text, &COLUMNS)?;
+    fields.one_for_each(at, &COLUMNS)?;
+    let fields = &*fields;
+    let not = |column: usize, wanted: &str| Fault::not(at, COLUMNS[column], fields.get(column), wanted);
+    let word =
+        |column: usize| Some(fields.get(column)).filter(|word| !word.is_empty()).ok_or_else(|| not(column, "a word"));
+    let fen =
+        |column: usize| digits(fields.get(column)).ok_or_else(|| not(column, "fen in up to eighteen digits alone"));
+    let (number, due) = (digits(fields.get(0)), numbering.last);
+    if number != Some(due) {
+        numbering.last = number.unwrap_or(due);
+        return Err(not(0, &format!("{due}: a line is missing or out of order")));
+    }
+    Ok(Line {
+        number: due,
+        kind: word(1)?,
+        our_id: unguarded(fields.get(2)),
+        their_id: unguarded(fields.get(3)),
+        time: Some(time::rfc3339(fields.get(4), None).ok_or_else(|| not(4, "a time like 2026-11-23T15:42:10+08:00"))?),
+        amount_fen: fen(5)?,
+        fee_fen: fen(6)?,
+        status: Status::from_word(word(7)?).unwrap_or(Status::Unknown),
+        day: fields.get(8).parse().map_err(|_| not(8, "a date like 2026-11-23"))?,
+        party: "",
+        unreadable: None,
+    })
+}
+
+/// What makes a well-formed line unreadable; that refuses nothing (accounting 3.4.2).
+fn meaningless(at: u64, line: &Line<'_>) -> Option<Fault> {
+    if !KINDS.contains(&line.kind) {
+        Some(Fault::not(at, "kind", line.kind, "a kind of line"))
+    } else if line.status == Status::Unknown {
+        Some(Fault::new(at, "status", "the status is none of done, failed and open"))
+    } else if line.our_id.is_empty() && line.their_id.is_empty() && line.kind != "opening" {
+        Some(Fault::new(at, "our_id", "the line has neither our id nor theirs"))
+    } else {
+        None
+    }
+}
+
+fn total(at: u64, line: &Line<'_>, sums: Sums) -> Result<(), Fault> {
+    for (column, said, sum) in
+        [("amount_fen", line.amount_fen, sums.amount_fen), ("fee_fen", line.fee_fen, sums.fee_fen)]
+    {
+        if said != sum {
+            return Err(Fault::new(at, column, format!("the total says {said}, the done lines add up to {sum}")));
+        }
+    }
+    if line.status != Status::Done {
+        return Err(Fault::new(at, "status", "the total line must be done"));
+    }
+    Ok(())
+}
+
+/// The balances of the custody account, each with its line (accounting 5.7.1).
+#[derive(Default)]
+struct Balances {
+    opening: Option<(u64, i64)>,
+    closing: Option<(u64, i64)>,
+    moved_fen: i128,
+}
+
+impl Balances {
+    fn note(&mut self, at: u64, line: &Line<'_>) -> Result<(), Fault> {
+        if line.status != Status::Done {
+            return Err(Fault::new(at, "status", "a balance must be done"));
+        }
+        let balance = if line.kind == "opening" { &mut self.opening } else { &mut self.closing };
+        match balance.replace((at, line.amount_fen.cast_signed())) {
+            Some(_) => Err(Fault::new(at, "kind", format!("a second {} balance", line.kind))),
+            None => Ok(()),
+        }
+    }
+
+    fn add_up(&self) -> Result<(), Fault> {
+        let (Some((_, opening_fen)), Some((at, closing_fen))) = (self.opening, self.closing) else { return Ok(()) };
+        statement::closes(i128::from(opening_fen) + self.moved_fen, closing_fen, at, "amount_fen")
+    }
+}

@@ -1,0 +1,57 @@
+//! Reading a CSV that a person has filled in, such as decisions on differences (accounting 4.3.3).
+
+use std::io::Read;
+
+use super::fields::{Fields, unguarded};
+use crate::text_lines::TextLines;
+use crate::{Bounds, Fault, ReadError};
+
+/// One line below the header.
+#[derive(Clone, Copy)]
+pub struct Row<'a> {
+    line: u64,
+    header: &'a [String],
+    fields: &'a Fields,
+}
+
+impl<'a> Row<'a> {
+    /// Its line in the file; the header is line 1.
+    #[must_use]
+    pub const fn line(&self) -> u64 {
+        self.line
+    }
+
+    /// The field in this column without a leading `'`; empty when the file has no such column.
+    #[must_use]
+    pub fn get(&self, column: &str) -> &'a str {
+        self.header.iter().position(|name| name == column).map_or("", |at| unguarded(self.fields.get(at)))
+    }
+}
+
+/// Calls `each` with every row, or with what is wrong with it. Columns may stand in any order, with others between them.
+/// Empty lines are passed over, as spreadsheets leave them.
+///
+/// # Errors
+/// [`ReadError::Incomplete`] when the header does not have each `required` column once, or a bound is passed.
+pub fn read(
+    mut file: impl Read,
+    required: &[&str],
+    bounds: Bounds,
+    mut each: impl FnMut(Result<Row<'_>, Fault>),
+) -> Result<(), ReadError> {
+    let mut lines = TextLines::new(&mut file, bounds);
+    let mut fields = Fields::default();
+    let first = lines.next()?.ok_or_else(|| Fault::new(1, "", "the header is missing"))?;
+    fields.split_ours(&first, &[""])?;
+    let header: Vec<String> = (0..fields.len()).map(|at| fields.get(at).to_owned()).collect();
+    if let Some(column) = required.iter().find(|column| header.iter().filter(|name| name == column).count() != 1) {
+        return Err(Fault::new(1, *column, "the header must have this column once").into());
+    }
+    while let Some(line) = lines.next()? {
+        if line.bytes.iter().any(|byte| *byte != b',') {
+            let split = fields.split_ours(&line, &header).and_then(|()| fields.one_for_each(line.number, &header));
+            each(split.map(|()| Row { line: line.number, header: &header, fields: &fields }));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,104 @@
+//! Layouts: a counterparty's file format as data (accounting 3.3).
+
+use serde::Deserialize;
+
+use crate::LayoutError;
+use crate::table::Table;
+use crate::text_lines::Encoding;
+
+/// How a counterparty's file is read. `docs/LAYOUTS.md` explains the keys.
+#[derive(Debug, Clone)]
+pub struct Layout {
+    pub(crate) format: Format,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Format {
+    Canonical,
+    Table(Box<Table>),
+    Camt053 { currency: String },
+    Mt940 { currency: String, encoding: Encoding },
+}
+
+macro_rules! built_in {
+    ($($name:literal),*) => { &[$(($name, include_str!(concat!("../../../config/layouts/", $name, ".toml")))),*] };
+}
+
+impl Layout {
+    /// Name and text of the layouts that come with the program.
+    pub const BUILT_IN: &[(&str, &str)] = built_in![
+        "canonical",
+        "unionpay_com",
+        "unionpay_merchant",
+        "unionpay_merchant_disputes",
+        "wechat_trade",
+        "alipay_trade",
+        "camt053",
+        "mt940"
+    ];
+
+    /// The canonical CSV (accounting 3.2), for a counterparty without a format of its own.
+    #[must_use]
+    pub const fn canonical() -> Self {
+        Self { format: Format::Canonical }
+    }
+
+    /// The built-in layout of this name.
+    #[must_use]
+    pub fn built_in(name: &str) -> Option<Self> {
+        let (_, text) = Self::BUILT_IN.iter().find(|(known, _)| *known == name)?;
+        Some(Self::parse(text).expect("a test reads a golden file with each built-in layout"))
+    }
+
+    /// Reads a layout from TOML.
+    ///
+    /// # Errors
+    /// The first key that is unknown, missing, or does not fit the others.
+    pub fn parse(toml: &str) -> Result<Self, LayoutError> {
+        let document = toml::Deserializer::parse(toml).map_err(|error| LayoutError::new(".", error.to_string()))?;
+        let Written { format, currency, encoding, table } = serde_path_to_error::deserialize(document)
+            .map_err(|error| LayoutError::new(error.path().to_string(), error.inner().message()))?;
+        let idle = [
+            ("table", table.is_some() && format != Name::Table),
+            ("currency", currency.is_some() && !matches!(format, Name::Camt053 | Name::Mt940)),
+            ("encoding", encoding.is_some() && !matches!(format, Name::Table | Name::Mt940)),
+        ];
+        if let Some((key, _)) = idle.into_iter().find(|(_, idle)| *idle) {
+            return Err(LayoutError::new(key, "has no meaning in this format"));
+        }
+        let (currency, encoding) = (currency.unwrap_or_else(|| "CNY".to_owned()), encoding.unwrap_or_default());
+        if currency.len() != 3 || !currency.bytes().all(|byte| byte.is_ascii_uppercase()) {
+            return Err(LayoutError::new("currency", "must be three capitals, such as CNY"));
+        }
+        let format = match format {
+            Name::Canonical => Format::Canonical,
+            Name::Camt053 => Format::Camt053 { currency },
+            Name::Mt940 => Format::Mt940 { currency, encoding },
+            Name::Table => {
+                let mut table = table.ok_or_else(|| LayoutError::new("table", "is missing"))?;
+                table.encoding = encoding;
+                table.validate()?;
+                Format::Table(table)
+            }
+        };
+        Ok(Self { format })
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    format: Name,
+    currency: Option<String>,
+    encoding: Option<Encoding>,
+    table: Option<Box<Table>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Name {
+    Canonical,
+    Table,
+    Camt053,
+    Mt940,
+}

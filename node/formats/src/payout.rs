@@ -1,0 +1,125 @@
+//! Payout instructions 出款指令 to the custody bank: ISO 20022 `pain.001.001.09`, or plain CSV (accounting 5.6).
+//!
+//! The same batch gives the same bytes for ever, since their SHA-256 stands in the log. Nothing here is `Debug`: account
+//! numbers must not reach a log.
+
+use mpss_domain::{BusinessDay, LogTime};
+
+use crate::amount::{FEN_MAX, yuan};
+use crate::csv::{Cell, Writer};
+use crate::xml::Xml;
+use crate::{Unwritable, china_time};
+
+/// A bank account.
+#[derive(Clone, Copy)]
+pub struct Account<'a> {
+    /// Its holder; up to 140 characters.
+    pub name: &'a str,
+    /// The bank's name or code; up to 140 characters.
+    pub bank: &'a str,
+    /// Its number; up to 34 characters.
+    pub number: &'a str,
+}
+
+/// One credit transfer.
+#[derive(Clone, Copy)]
+pub struct Payout<'a> {
+    /// Who is paid.
+    pub to: Account<'a>,
+    /// How much.
+    pub amount_fen: u64,
+    /// The payout reference, which comes back on the statement (accounting 5.6.2).
+    pub reference: &'a str,
+    /// What the payee reads.
+    pub note: &'a str,
+}
+
+/// The payouts of one file.
+#[derive(Clone, Copy)]
+pub struct Batch<'a> {
+    /// `I…`; the bank tells a repeated file by it.
+    pub id: &'a str,
+    /// When it was instructed.
+    pub made_at: LogTime,
+    /// When the bank is to pay.
+    pub pay_on: BusinessDay,
+    /// The custody account.
+    pub from: Account<'a>,
+    /// At least one.
+    pub payouts: &'a [Payout<'a>],
+}
+
+/// The batch as `pain.001.001.09`.
+///
+/// # Errors
+/// What the schema would refuse: no payout, or a name, number, id or reference that is empty or too long.
+pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
+    Unwritable::unless_fits("id", batch.id, 35)?;
+    fits(&batch.from)?;
+    let mut sum_fen = 0_u64;
+    for payout in batch.payouts {
+        fits(&payout.to)?;
+        Unwritable::unless_fits("reference", payout.reference, 35)?;
+        sum_fen = sum_fen.saturating_add(payout.amount_fen);
+    }
+    if batch.payouts.is_empty() || sum_fen > FEN_MAX {
+        return Err(Unwritable { field: "payouts", reason: "must be at least one, of up to 18 digits in all".into() });
+    }
+    let totals = |xml: &mut Xml| {
+        xml.leaf("NbOfTxs", &batch.payouts.len().to_string());
+        xml.leaf("CtrlSum", &yuan(sum_fen, '.'));
+    };
+    Ok(Xml::document("pain.001.001.09", "CstmrCdtTrfInitn", |xml| {
+        xml.element("GrpHdr", |xml| {
+            xml.leaf("MsgId", batch.id);
+            xml.leaf("CreDtTm", &china_time(batch.made_at).to_string());
+            totals(xml);
+            xml.leaf("InitgPty/Nm", batch.from.name);
+        });
+        xml.element("PmtInf", |xml| {
+            xml.leaf("PmtInfId", batch.id);
+            xml.leaf("PmtMtd", "TRF");
+            // Each payout is to have an entry of its own on the statement.
+            xml.leaf("BtchBookg", "false");
+            totals(xml);
+            xml.leaf("ReqdExctnDt/Dt", &batch.pay_on.to_string());
+            xml.leaf("Dbtr/Nm", batch.from.name);
+            xml.leaf("DbtrAcct/Id/Othr/Id", batch.from.number);
+            xml.leaf("DbtrAgt/FinInstnId/Nm", batch.from.bank);
+            for payout in batch.payouts {
+                xml.element("CdtTrfTxInf", |xml| transfer(xml, payout));
+            }
+        });
+    }))
+}
+
+/// The batch as CSV with the columns `name`, `bank`, `account`, `amount_fen`, `reference` and `note`.
+#[must_use]
+pub fn csv(batch: &Batch<'_>) -> Vec<u8> {
+    let written = || {
+        let mut csv = Writer::new(Vec::new(), &["name", "bank", "account", "amount_fen", "reference", "note"])?;
+        for Payout { to, amount_fen, reference, note } in batch.payouts {
+            let [name, bank, account, reference, note] =
+                [to.name, to.bank, to.number, reference, note].map(Cell::Named);
+            csv.row(&[name, bank, account, Cell::Count(*amount_fen), reference, note])?;
+        }
+        std::io::Result::Ok(csv.into_inner())
+    };
+    written().expect("writing to memory does not fail")
+}
+
+fn fits(account: &Account<'_>) -> Result<(), Unwritable> {
+    Unwritable::unless_fits("name", account.name, 140)?;
+    Unwritable::unless_fits("bank", account.bank, 140)?;
+    Unwritable::unless_fits("number", account.number, 34)
+}
+
+fn transfer(xml: &mut Xml, payout: &Payout<'_>) {
+    xml.leaf("PmtId/EndToEndId", payout.reference);
+    xml.element("Amt", |xml| xml.amount("InstdAmt", payout.amount_fen));
+    xml.leaf("CdtrAgt/FinInstnId/Nm", payout.to.bank);
+    xml.leaf("Cdtr/Nm", payout.to.name);
+    xml.leaf("CdtrAcct/Id/Othr/Id", payout.to.number);
+    // Some banks give back the remittance text only, so the reference stands there too.
+    xml.free_text("RmtInf/Ustrd", format!("{} {}", payout.reference, payout.note).trim_end());
+}

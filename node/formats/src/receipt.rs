@@ -1,0 +1,117 @@
+//! Billing's receipt 回执 for a CDR file (accounting 1.6.1).
+//!
+//! ```text
+//! H|MPSS-CDR-RECEIPT|1|44|57|<SHA-256 of the whole file>|<accepted>|<rejected>
+//! R|<cdr number>|<code>|<text>
+//! T|<rejected>
+//! ```
+
+use std::collections::BTreeSet;
+
+use crate::Fault;
+use crate::amount::digits;
+use crate::text_lines::Encoding;
+
+/// What billing says of one file. Whether it fits that file is for the caller to see.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Receipt {
+    /// The province's two digits.
+    pub province: u8,
+    /// The number of the CDR file.
+    pub file_number: u64,
+    /// SHA-256 of the whole CDR file.
+    pub sha256: [u8; 32],
+    /// How many records were accepted.
+    pub accepted: u64,
+    /// The others, in the receipt's order.
+    pub rejected: Vec<Rejected>,
+}
+
+/// A record that billing did not take.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rejected {
+    /// The record's number.
+    pub cdr_number: u64,
+    /// Billing's code for the reason.
+    pub code: String,
+    /// Its words for it. They may hold `|`.
+    pub text: String,
+}
+
+impl Receipt {
+    /// Reads a receipt in UTF-8, with LF or CRLF.
+    ///
+    /// # Errors
+    /// The first place that is out of form, a count that is not that of the `R` lines, or a record named twice.
+    pub fn parse(bytes: &[u8]) -> Result<Self, Fault> {
+        let text = std::str::from_utf8(bytes).map_err(|error| {
+            let before = bytes[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count();
+            Encoding::Utf8.fault(before as u64 + 1, "")
+        })?;
+        let mut lines = (1_u64..).zip(text.strip_prefix('\u{feff}').unwrap_or(text).lines());
+        let (mut receipt, announced) = header(lines.next().map_or("", |(_, line)| line))?;
+        let mut named = BTreeSet::new();
+        while let Some((at, line)) = lines.next() {
+            match line.splitn(4, '|').collect::<Vec<_>>()[..] {
+                ["R", cdr_number, code, text] => {
+                    let cdr_number = number(at, "cdr_number", cdr_number)?;
+                    if !named.insert(cdr_number) {
+                        return Err(Fault::new(at, "cdr_number", format!("record {cdr_number} is rejected twice")));
+                    }
+                    receipt.rejected.push(Rejected { cdr_number, code: code.to_owned(), text: text.to_owned() });
+                }
+                ["T", count] => {
+                    let found = named.len() as u64;
+                    for (at, said) in [(1, announced), (at, number(at, "rejected", count)?)] {
+                        if said != found {
+                            return Err(Fault::new(at, "rejected", format!("it says {said}, but {found} are listed")));
+                        }
+                    }
+                    return match lines.next() {
+                        Some((at, _)) => Err(Fault::new(at, "", "nothing may stand behind the trailer")),
+                        None => Ok(receipt),
+                    };
+                }
+                _ => return Err(Fault::not(at, "", line, "R|number|code|text or T|count")),
+            }
+        }
+        Err(Fault::new(named.len() as u64 + 2, "", "the receipt ends without its trailer"))
+    }
+
+    /// The receipt as a file. A control character, and `|` in a code, is written as a space.
+    #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let Self { province, file_number, sha256, accepted, rejected } = self;
+        let (sha256, count) = (hex::encode(sha256), rejected.len());
+        let mut file = format!("H|MPSS-CDR-RECEIPT|1|{province:02}|{file_number}|{sha256}|{accepted}|{count}\n");
+        for Rejected { cdr_number, code, text } in rejected {
+            let line = format!("R|{cdr_number}|{}|{text}", code.replace('|', " "));
+            file += &line.replace(char::is_control, " ");
+            file.push('\n');
+        }
+        (file + &format!("T|{count}\n")).into_bytes()
+    }
+}
+
+/// The receipt without its records, and how many of them it announces.
+fn header(line: &str) -> Result<(Receipt, u64), Fault> {
+    let ["H", "MPSS-CDR-RECEIPT", version, province, file_number, hash, accepted, rejected] =
+        line.splitn(9, '|').collect::<Vec<_>>()[..]
+    else {
+        return Err(Fault::not(1, "", line, "a header of eight fields that begins with H|MPSS-CDR-RECEIPT"));
+    };
+    if version != "1" {
+        return Err(Fault::not(1, "version", version, "1"));
+    }
+    let two_digits = digits(province).filter(|_| province.len() == 2).and_then(|code| u8::try_from(code).ok());
+    let province = two_digits.ok_or_else(|| Fault::not(1, "province", province, "two digits"))?;
+    let file_number = number(1, "file_number", file_number)?;
+    let mut sha256 = [0; 32];
+    hex::decode_to_slice(hash, &mut sha256).map_err(|_| Fault::not(1, "sha256", hash, "64 hexadecimal digits"))?;
+    let accepted = number(1, "accepted", accepted)?;
+    Ok((Receipt { province, file_number, sha256, accepted, rejected: Vec::new() }, number(1, "rejected", rejected)?))
+}
+
+fn number(at: u64, column: &str, text: &str) -> Result<u64, Fault> {
+    digits(text).ok_or_else(|| Fault::not(at, column, text, "a number"))
+}

@@ -1,0 +1,146 @@
+//! What a statement means in any format: entries become lines, and must lead from the opening to the closing balance.
+
+use mpss_domain::{BusinessDay, LogTime};
+
+use crate::intake::Intake;
+use crate::{Fault, Line, ReadError, Status};
+
+/// Digits of a payout reference (accounting 5.6.2).
+const REFERENCE_DIGITS: usize = 16;
+
+/// One movement, as the bank tells it.
+#[derive(Default)]
+pub(super) struct Booking<'a> {
+    /// Its line in the file.
+    pub(super) at: u64,
+    /// Money came in.
+    pub(super) credit: bool,
+    /// It takes an earlier entry back.
+    pub(super) reversal: bool,
+    pub(super) pending: bool,
+    pub(super) amount_fen: u64,
+    pub(super) time: Option<LogTime>,
+    pub(super) day: Option<BusinessDay>,
+    /// The end-to-end id, or the customer's reference.
+    pub(super) reference: &'a str,
+    pub(super) bank_reference: &'a str,
+    pub(super) name: &'a str,
+    pub(super) text: &'a str,
+}
+
+/// The account through the pages of a file.
+#[derive(Default)]
+pub(super) struct Account {
+    number: Option<String>,
+    /// The balance so far, while a page is open.
+    balance_fen: Option<i128>,
+    /// Line and date of the last closing balance.
+    closed: Option<(u64, BusinessDay)>,
+}
+
+impl Account {
+    pub(super) fn named(&mut self, at: u64, column: &str, number: &str) -> Result<(), Fault> {
+        if self.number.get_or_insert_with(|| number.to_owned()) != number {
+            return Err(Fault::new(at, column, "a second account in one file"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn open(&mut self, at: u64, column: &str, fen: i64, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+        if self.balance_fen.replace(fen.into()).is_some() {
+            return Err(Fault::new(at, column, "the page before has no closing balance").into());
+        }
+        intake.summary.opening_fen.get_or_insert(fen);
+        match intake.summary.closing_fen {
+            Some(last) if last != fen => intake.fault(Fault::new(
+                at,
+                column,
+                format!("it opens with {fen} fen, the page before closed with {last}"),
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn book(&mut self, booking: &Booking<'_>, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+        let no_opening = || Fault::new(booking.at, "", "an entry without an opening balance before it");
+        let balance_fen = self.balance_fen.as_mut().ok_or_else(no_opening)?;
+        let (number, payout) = (intake.summary.lines + 1, booking.credit == booking.reversal);
+        let place = place(intake);
+        let party = format!("{} {}", booking.name, booking.text);
+        let reference = payout_reference(booking.reference).or_else(|| payout_reference(booking.text));
+        let line = Line {
+            number,
+            kind: if payout { "payout" } else { "expected_in" },
+            our_id: reference.filter(|_| payout).unwrap_or(""),
+            their_id: if booking.bank_reference.is_empty() { &place } else { booking.bank_reference },
+            time: booking.time,
+            amount_fen: booking.amount_fen,
+            status: match booking {
+                Booking { pending: true, .. } => Status::Open,
+                Booking { reversal: true, .. } => Status::Failed,
+                _ => Status::Done,
+            },
+            day: booking.day.unwrap_or(intake.expected.day),
+            party: party.trim(),
+            ..Line::default()
+        };
+        *balance_fen += i128::from(movement_fen(&line));
+        intake.line(booking.at, &line)
+    }
+
+    pub(super) fn close(&mut self, column: &str, balance: Balance, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+        let Balance { at, fen, day } = balance;
+        let no_opening = || Fault::new(at, column, "a closing balance without an opening one");
+        let reached_fen = self.balance_fen.take().ok_or_else(no_opening)?;
+        (intake.summary.closing_fen, self.closed) = (Some(fen), Some((at, day)));
+        if intake.is_sound() {
+            closes(reached_fen, fen, at, column).or_else(|fault| intake.fault(fault))?;
+        }
+        Ok(())
+    }
+
+    /// The file has ended at line `end`. Its day is that of its last closing balance.
+    pub(super) fn end(self, end: u64, column: &str, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+        match (self.closed, self.balance_fen) {
+            (Some((at, day)), None) => intake.of_day(day, at, column),
+            _ => Err(Fault::new(end, column, "the file ends without a closing balance").into()),
+        }
+    }
+}
+
+/// A balance with its line and date.
+#[derive(Clone, Copy)]
+pub(super) struct Balance {
+    pub(super) at: u64,
+    pub(super) fen: i64,
+    pub(super) day: BusinessDay,
+}
+
+/// What tells the next entry from an equal one where the bank gives no reference: its place (accounting 5.7.3).
+pub(crate) fn place(intake: &Intake<'_>) -> String {
+    format!("{}#{}", intake.expected.day, intake.summary.lines + 1)
+}
+
+/// What a line adds to the custody account. One that failed is the entry that brought the money back.
+pub(crate) fn movement_fen(line: &Line<'_>) -> i64 {
+    let fen = line.amount_fen.cast_signed();
+    match (line.kind, line.status) {
+        ("expected_in", Status::Done) | ("payout", Status::Failed) => fen,
+        ("payout", Status::Done) | ("expected_in", Status::Failed) => -fen,
+        _ => 0,
+    }
+}
+
+pub(crate) fn closes(reached_fen: i128, closing_fen: i64, at: u64, column: &str) -> Result<(), Fault> {
+    if reached_fen == closing_fen.into() {
+        return Ok(());
+    }
+    Err(Fault::new(at, column, format!("the closing balance is {closing_fen} fen, the entries lead to {reached_fen}")))
+}
+
+/// The first run of exactly sixteen digits. In free text that may be a card's number too, so the date in it must exist.
+fn payout_reference(text: &str) -> Option<&str> {
+    let dated = |run: &str| crate::time::by_pattern(&run[2..], "YYMMDD", BusinessDay::default()).is_some();
+    let mut runs = text.split(|letter: char| !letter.is_ascii_digit());
+    runs.find(|run| run.len() == REFERENCE_DIGITS && (*run == text || dated(run)))
+}

@@ -1,0 +1,155 @@
+//! Reading SWIFT MT940, one field at a time (accounting 5.7.2). Fields that reconciliation does not need, and the envelope
+//! around a message, are passed over.
+
+use std::io::Read;
+
+use mpss_domain::BusinessDay;
+
+use super::account::{Account, Balance, Booking};
+use crate::amount::fen_of_yuan;
+use crate::intake::Intake;
+use crate::text_lines::{Encoding, TextLines};
+use crate::{Fault, ReadError, time};
+
+pub(crate) fn read(
+    file: &mut dyn Read,
+    currency: &str,
+    encoding: Encoding,
+    intake: &mut Intake<'_>,
+) -> Result<(), ReadError> {
+    let mut lines = TextLines::new(file, intake.bounds);
+    let mut message = Message { currency, account: Account::default(), entry: None, more_due: false };
+    let mut field: Option<Field> = None;
+    while let Some(line) = lines.next()? {
+        let at = line.number;
+        let text = encoding.decode(line.bytes).ok_or_else(|| encoding.fault(at, ""))?;
+        let begun = Field::begin(at, &text);
+        if begun.is_some() || text.trim_end() == "-" || text.starts_with("-}") {
+            if let Some(whole) = std::mem::replace(&mut field, begun) {
+                message.field(whole, intake)?;
+            }
+        } else if let Some(field) = &mut field {
+            field.more.push_str(&text);
+            if field.more.len() > intake.bounds.line_bytes_max {
+                return Err(Fault::new(at, field.tag.as_str(), "the field is longer than a line may be").into());
+            }
+        }
+    }
+    if let Some(whole) = field {
+        message.field(whole, intake)?;
+    }
+    message.book("", intake)?;
+    if message.more_due {
+        return Err(Fault::new(lines.count + 1, "62F", "the file ends without a final closing balance").into());
+    }
+    message.account.end(lines.count + 1, "62F", intake)
+}
+
+struct Field {
+    at: u64,
+    /// Such as `60F`.
+    tag: String,
+    /// What follows the tag in its line.
+    first: String,
+    /// The lines below, joined: banks break them in the middle of a word.
+    more: String,
+}
+
+impl Field {
+    fn begin(at: u64, line: &str) -> Option<Self> {
+        let (tag, first) = line.strip_prefix(':')?.split_once(':')?;
+        let is_tag =
+            matches!(tag.as_bytes(), [b'0'..=b'9', b'0'..=b'9'] | [b'0'..=b'9', b'0'..=b'9', b'A'..=b'Z'] | b"NS");
+        is_tag.then(|| Self { at, tag: tag.to_owned(), first: first.to_owned(), more: String::new() })
+    }
+}
+
+struct Message<'a> {
+    currency: &'a str,
+    account: Account,
+    /// A field 61 that waits for its field 86.
+    entry: Option<Field>,
+    /// A page has begun, or one has said that another follows.
+    more_due: bool,
+}
+
+impl Message<'_> {
+    fn field(&mut self, field: Field, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+        let (at, tag) = (field.at, field.tag.as_str());
+        if tag == "86" {
+            return self.book(&(field.first + &field.more), intake);
+        }
+        self.book("", intake)?;
+        match tag {
+            "20" => self.more_due = true,
+            "25" => self.account.named(at, tag, field.first.trim())?,
+            "60M" if intake.summary.opening_fen.is_none() => {
+                return Err(Fault::new(at, tag, "the first page of the statement is missing").into());
+            }
+            "60F" | "60M" => self.account.open(at, tag, self.balance(&field)?.fen, intake)?,
+            "62F" | "62M" => {
+                self.more_due = tag == "62M";
+                self.account.close(tag, self.balance(&field)?, intake)?;
+            }
+            "61" => self.entry = Some(field),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn book(&mut self, text: &str, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+        let Some(field) = self.entry.take() else { return Ok(()) };
+        let text = if text.is_empty() { &field.more } else { text };
+        match entry(field.first.trim_end()) {
+            Some(booking) => self.account.book(&Booking { at: field.at, text, ..booking }, intake),
+            None => intake.fault(Fault::not(field.at, "61", &field.first, "date, mark, amount, type and reference")),
+        }
+    }
+
+    /// `C261123CNY100,50`.
+    fn balance(&self, field: &Field) -> Result<Balance, Fault> {
+        let text = field.first.trim();
+        let parts = || {
+            let (day, rest) = date(text.strip_prefix(['C', 'D'])?)?;
+            let (currency, amount) = rest.split_at_checked(3)?;
+            Some((day, currency, fen_of_yuan(amount, ',')?.cast_signed()))
+        };
+        let (day, currency, fen) = parts().ok_or_else(|| Fault::not(field.at, &field.tag, text, "a balance"))?;
+        if currency != self.currency {
+            return Err(Fault::not(field.at, &field.tag, currency, self.currency));
+        }
+        Ok(Balance { at: field.at, fen: if text.starts_with('D') { -fen } else { fen }, day })
+    }
+}
+
+fn date(text: &str) -> Option<(BusinessDay, &str)> {
+    time::by_pattern(text, "YYMMDD", BusinessDay::default()).map(|(time, rest)| (time.business_day(), rest))
+}
+
+/// Value date, perhaps the booking date, mark, perhaps a funds code, amount, type, references:
+/// `2611231123D132,43NTRF4426112400000001//B1`.
+fn entry(text: &str) -> Option<Booking<'_>> {
+    let (value_day, rest) = date(text)?;
+    let (day, rest) = match time::by_pattern(rest, "MMDD", value_day) {
+        Some((booked, rest)) => (booked.business_day(), rest),
+        None => (value_day, rest.trim_start()),
+    };
+    let reversal = rest.starts_with('R');
+    let (mark, rest) =
+        rest[usize::from(reversal)..].split_at_checked(1).filter(|(mark, _)| matches!(*mark, "C" | "D"))?;
+    let rest = rest.strip_prefix(|funds: char| funds.is_ascii_uppercase()).unwrap_or(rest);
+    let (amount, rest) = rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit() && letter != ',')?);
+    let (kind, references) = rest.split_at_checked(4).filter(|(kind, _)| kind.starts_with(['N', 'F', 'S']))?;
+    let (reference, bank_reference) = references.split_once("//").unwrap_or((references, ""));
+    // `RD` takes a debit back, so money comes in.
+    let credit = (mark == "C") != reversal;
+    Some(Booking {
+        credit,
+        reversal: reversal || &kind.as_bytes()[1..] == b"RTI",
+        amount_fen: fen_of_yuan(amount, ',')?,
+        day: Some(day),
+        reference: reference.trim(),
+        bank_reference: Some(bank_reference.trim()).filter(|it| *it != "NONREF").unwrap_or(""),
+        ..Booking::default()
+    })
+}

@@ -1,0 +1,138 @@
+//! An XML document as a stream of elements, within bounds. A document type, and so every entity but the five predefined
+//! ones, is refused (accounting 8.2).
+
+use std::io::{self, BufRead, BufReader, Read};
+
+use quick_xml::events::{BytesStart, Event};
+
+use crate::{Bounds, Fault, ReadError};
+
+/// Elements inside each other at most.
+const DEPTH_MAX: usize = 32;
+
+/// An element that has ended.
+pub(super) struct Element<'a> {
+    /// The line of its start tag.
+    pub(super) at: u64,
+    /// Names without prefixes from the root, each with `/` before it.
+    pub(super) path: &'a str,
+    /// Its text, if it has no elements in it.
+    pub(super) text: &'a str,
+    /// Its attribute `Ccy`.
+    pub(super) currency: &'a str,
+}
+
+/// Calls `each` at the end of every element, and gives the number of the last line. The root must declare one of
+/// `namespaces`.
+pub(super) fn walk(
+    file: &mut dyn Read,
+    namespaces: &[&str],
+    bounds: Bounds,
+    each: &mut dyn FnMut(Element<'_>) -> Result<(), ReadError>,
+) -> Result<u64, ReadError> {
+    let metered = Metered { file: BufReader::new(file), line: 1, taken: 0, taken_max: bounds.line_bytes_max };
+    let mut reader = quick_xml::Reader::from_reader(metered);
+    reader.config_mut().expand_empty_elements = true;
+    let (mut buffer, mut path, mut text, mut currency) = (Vec::new(), String::new(), String::new(), String::new());
+    // Line and length of the path before it, for each open element.
+    let mut open = Vec::new();
+    let mut rooted = false;
+    loop {
+        buffer.clear();
+        reader.get_mut().taken = 0;
+        let at = reader.get_ref().line;
+        let fault = |reason: &str| ReadError::from(Fault::new(at, path.rsplit('/').next().unwrap_or(""), reason));
+        let event = reader.read_event_into(&mut buffer).map_err(|error| match error {
+            quick_xml::Error::Io(error) => match std::sync::Arc::try_unwrap(error) {
+                Ok(error) => error.into(),
+                Err(shared) => ReadError::Io(io::Error::other(shared)),
+            },
+            error => fault(&format!("not well-formed XML in UTF-8: {:.120}", error.to_string())),
+        })?;
+        match event {
+            Event::Start(start) => {
+                let attributes = attributes(&start).ok_or_else(|| fault("an attribute is not well-formed"))?;
+                if open.is_empty() {
+                    let ours =
+                        |(name, value): &(String, String)| name.starts_with("xmlns") && namespaces.contains(&&**value);
+                    if rooted || !attributes.iter().any(ours) {
+                        return Err(fault(&format!("not one document of {}", namespaces.join(" or "))));
+                    }
+                    rooted = true;
+                }
+                if open.len() == DEPTH_MAX {
+                    return Err(fault("elements are nested too deeply"));
+                }
+                currency = attributes.into_iter().find(|(name, _)| name == "Ccy").unwrap_or_default().1;
+                open.push((at, path.len()));
+                path.push('/');
+                path.push_str(start.local_name().as_ref());
+                text.clear();
+            }
+            Event::End(_) => {
+                let (at, length) = open.pop().ok_or_else(|| fault("an end without a beginning"))?;
+                each(Element { at, path: &path, text: text.trim(), currency: &currency })?;
+                path.truncate(length);
+                text.clear();
+            }
+            Event::Text(piece) => text.push_str(&piece.xml10_content()),
+            Event::CData(piece) => text.push_str(&piece.xml10_content()),
+            Event::GeneralRef(name) => match quick_xml::escape::resolve_xml_entity(&name) {
+                Some(predefined) => text.push_str(predefined),
+                None => text.push(name.resolve_char_ref().ok().flatten().ok_or_else(|| fault("entities are refused"))?),
+            },
+            Event::DocType(_) => return Err(fault("a document type is refused")),
+            Event::Eof if rooted && open.is_empty() => return Ok(at),
+            Event::Eof => return Err(fault("the document ends before it is whole")),
+            Event::Empty(_) | Event::Decl(_) | Event::PI(_) | Event::Comment(_) => {}
+        }
+        if open.is_empty() && !text.trim().is_empty() {
+            return Err(Fault::new(at, "", "text outside of an XML document").into());
+        }
+        if text.len() > bounds.line_bytes_max {
+            return Err(too_long(at, bounds.line_bytes_max).into());
+        }
+    }
+}
+
+fn attributes(start: &BytesStart<'_>) -> Option<Vec<(String, String)>> {
+    let mut all = start.attributes();
+    // Looking for a repeated name takes quadratic time, and none is read twice here.
+    all.with_checks(false);
+    all.map(|attribute| attribute.ok().map(|it| (it.key.as_ref().to_owned(), it.value.into_owned()))).collect()
+}
+
+fn too_long(at: u64, bytes_max: usize) -> Fault {
+    Fault::new(at, "", format!("a tag or text is longer than {bytes_max} bytes"))
+}
+
+/// Counts lines, and fails before the parser has gathered too much for one event.
+struct Metered<'a> {
+    file: BufReader<&'a mut dyn Read>,
+    line: u64,
+    taken: usize,
+    taken_max: usize,
+}
+
+impl Read for Metered<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.fill_buf()?.read(buffer)?;
+        self.consume(read);
+        Ok(read)
+    }
+}
+
+impl BufRead for Metered<'_> {
+    fn fill_buf(&mut self) -> io::Result<&[u8]> {
+        if self.taken > self.taken_max {
+            return Err(io::Error::other(too_long(self.line, self.taken_max)));
+        }
+        self.file.fill_buf()
+    }
+
+    fn consume(&mut self, bytes: usize) {
+        self.line += self.file.buffer().iter().take(bytes).filter(|byte| **byte == b'\n').count() as u64;
+        self.taken += bytes;
+        self.file.consume(bytes);
+    }
+}

@@ -1,0 +1,140 @@
+//! Files of rows, delimited or of fixed width, read by what a layout says of them (accounting 3.3.1).
+
+mod archive;
+mod description;
+mod pairs;
+mod rows;
+mod totals;
+
+use std::io::{Read, Seek};
+
+use mpss_domain::{BusinessDay, LogTime};
+
+pub(crate) use description::Table;
+
+use self::description::{Column, Sources};
+use self::pairs::Pairs;
+use self::rows::{Found, Row};
+use self::totals::Tally;
+use crate::intake::Intake;
+use crate::{Fault, Line, ReadError, Status, time};
+
+/// A file that can be read more than once.
+pub(crate) trait File: Read + Seek {}
+
+impl<T: Read + Seek> File for T {}
+
+pub(crate) fn read(table: &Table, file: &mut dyn File, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    let (bounds, day) = (intake.bounds, intake.expected.day);
+    let pairs = Pairs::find(table, file, bounds)?;
+    let mut tally = Tally::new(table);
+    let mut dates = Dates::default();
+    let mut each = |found: Found<'_>| match found {
+        Found::Fault(fault) => intake.fault(fault),
+        Found::Comment(at, text) => dates.comment(table, at, text, day).or_else(|fault| intake.fault(fault)),
+        Found::Totals(row) => tally.said(&row).or_else(|fault| intake.fault(fault)),
+        Found::Detail(row) => {
+            let detail = match tally.add(&row).and_then(|()| Detail::of(table, &row, day)) {
+                Ok(detail) => detail,
+                Err(fault) => return intake.fault(fault),
+            };
+            dates.detail(table, row.at, detail.time, day);
+            if table.drop.iter().any(|when| row.is(when)) || pairs.drops(&row) {
+                return Ok(());
+            }
+            intake.line(row.at, &detail.line(intake.summary.lines + 1, day))
+        }
+    };
+    let lines = rows::details(table, file, bounds, &mut each)?;
+    rows::summary(table, file, bounds, &mut each)?;
+    if intake.is_sound() {
+        tally.compare(lines + 1).or_else(|fault| intake.fault(fault))?;
+    }
+    match (dates.stated, dates.elsewhere) {
+        (None, _) if table.day.is_some() => Err(Fault::new(0, "day", "the file does not name its day").into()),
+        (Some((at, day)), _) => intake.of_day(day, at, "day"),
+        (None, Some((at, day))) if !dates.any_within => intake.of_day(day, at, "time"),
+        (None, _) => Ok(()),
+    }
+}
+
+/// What tells the day of a file: a comment where the layout has one, else the times of its rows.
+#[derive(Default)]
+struct Dates {
+    stated: Option<(u64, BusinessDay)>,
+    any_within: bool,
+    /// The first row of another day.
+    elsewhere: Option<(u64, BusinessDay)>,
+}
+
+impl Dates {
+    fn comment(&mut self, table: &Table, at: u64, text: &str, around: BusinessDay) -> Result<(), Fault> {
+        let Some(mark) = &table.day else { return Ok(()) };
+        let Some(date) = text.strip_prefix(&mark.after) else { return Ok(()) };
+        let (time, _) =
+            time::by_pattern(date, &mark.format, around).ok_or_else(|| Fault::not(at, "day", date, &mark.format))?;
+        self.stated.get_or_insert((at, time.business_day()));
+        Ok(())
+    }
+
+    fn detail(&mut self, table: &Table, at: u64, time: Option<LogTime>, day: BusinessDay) {
+        let Some(time) = time else { return };
+        let early = time.plus_ms(u64::from(table.hours_before) * 3_600_000);
+        if (time.business_day()..=early.business_day()).contains(&day) {
+            self.any_within = true;
+        } else {
+            self.elsewhere.get_or_insert((at, time.business_day()));
+        }
+    }
+}
+
+/// A row in our words.
+struct Detail<'a> {
+    kind: &'a str,
+    our_id: String,
+    their_id: String,
+    time: Option<LogTime>,
+    amount_fen: u64,
+    fee_fen: u64,
+    status: Status,
+    unreadable: Option<Fault>,
+}
+
+impl<'a> Detail<'a> {
+    fn of(table: &'a Table, row: &Row<'_>, day: BusinessDay) -> Result<Self, Fault> {
+        let rule = table.kinds.iter().find(|rule| row.is(&rule.when));
+        let sources = rule.map_or(&table.fields, |rule| &rule.fields);
+        let column = |of: fn(&Sources) -> Option<Column>| of(sources).or(of(&table.fields));
+        let id = |of: fn(&Sources) -> &Option<Vec<Column>>| {
+            of(sources).as_ref().or(of(&table.fields).as_ref()).map_or_else(String::new, |columns| row.joined(columns))
+        };
+        let fen = |column: Option<Column>| column.map_or(Ok(0), |column| row.fen(column).map(i64::unsigned_abs));
+        let time = column(|sources| sources.time).map(|column| row.time(column, day)).transpose()?;
+        let amount = column(|sources| sources.amount);
+        if let Some(column) = amount.filter(|column| row.get(*column).is_empty()) {
+            return Err(row.not(column, "an amount"));
+        }
+        let (amount_fen, fee_fen) = (fen(amount)?, fen(column(|sources| sources.fee))?);
+        let (our_id, their_id) = (id(|sources| &sources.our_id), id(|sources| &sources.their_id));
+        let status_column = column(|sources| sources.status);
+        let status = status_column.map_or(Status::Done, |column| table.status_of(row.get(column)));
+        let unreadable = if rule.is_none() {
+            let telling = table.kinds.iter().flat_map(|rule| rule.when.keys()).next();
+            telling.map(|column| row.not(*column, "part of a kind that the layout knows"))
+        } else if status == Status::Unknown {
+            status_column.map(|column| row.not(column, "a status that the layout knows"))
+        } else if our_id.is_empty() && their_id.is_empty() {
+            Some(Fault::new(row.at, "our_id", "the line has neither our id nor theirs"))
+        } else {
+            None
+        };
+        let kind = rule.map_or("unknown", |rule| &rule.kind);
+        Ok(Self { kind, our_id, their_id, time, amount_fen, fee_fen, status, unreadable })
+    }
+
+    fn line(&self, number: u64, day: BusinessDay) -> Line<'_> {
+        let Self { kind, time, amount_fen, fee_fen, status, .. } = *self;
+        let (our_id, their_id, unreadable) = (&*self.our_id, &*self.their_id, self.unreadable.as_ref());
+        Line { number, kind, our_id, their_id, time, amount_fen, fee_fen, status, day, party: "", unreadable }
+    }
+}

@@ -1,0 +1,195 @@
+//! One pass over a table's text: which line is a comment, a detail or the totals, and their fields.
+
+use std::io::Read;
+
+use mpss_domain::{BusinessDay, LogTime};
+
+use super::description::{Column, Table, Unit, When, fits};
+use super::{File, archive};
+use crate::amount::{digits, fen_of_yuan};
+use crate::csv::fields::{Fields, StrayQuote};
+use crate::text_lines::{Ending, TextLine, TextLines};
+use crate::{Bounds, Fault, ReadError, time};
+
+/// What a line turned out to be.
+pub(super) enum Found<'a> {
+    /// Or a skipped line; with its number.
+    Comment(u64, &'a str),
+    Detail(Row<'a>),
+    Totals(Row<'a>),
+    Fault(Fault),
+}
+
+type Each<'a> = &'a mut dyn FnMut(Found<'_>) -> Result<(), ReadError>;
+
+pub(super) struct Row<'a> {
+    /// Its line in the file.
+    pub(super) at: u64,
+    table: &'a Table,
+    fields: &'a Fields,
+}
+
+impl Row<'_> {
+    pub(super) fn get(&self, column: Column) -> &str {
+        self.fields.get(column - 1).trim_matches(|letter| letter == ' ' || self.table.strip.contains(letter))
+    }
+
+    pub(super) fn is(&self, when: &When) -> bool {
+        when.iter().all(|(column, pattern)| fits(self.get(*column), pattern))
+    }
+
+    /// Several columns as one id, with `-` between them.
+    pub(super) fn joined(&self, columns: &[Column]) -> String {
+        columns.iter().map(|column| self.get(*column)).collect::<Vec<_>>().join("-")
+    }
+
+    /// An amount with its sign: `-` or UnionPay's `D` is less than nothing, `+` or `C` more. An empty field is 0.
+    pub(super) fn fen(&self, column: Column) -> Result<i64, Fault> {
+        let text = self.get(column);
+        let number = text.strip_prefix(['-', 'D', '+', 'C']).unwrap_or(text);
+        let fen = match self.table.unit {
+            _ if text.is_empty() => 0,
+            Unit::Fen => digits(number).ok_or_else(|| self.not(column, "an amount in fen"))?,
+            Unit::Yuan => {
+                fen_of_yuan(number, '.').ok_or_else(|| self.not(column, "an amount in yuan and whole fen"))?
+            }
+        };
+        Ok(if text.starts_with(['-', 'D']) { -fen.cast_signed() } else { fen.cast_signed() })
+    }
+
+    pub(super) fn time(&self, column: Column, around: BusinessDay) -> Result<LogTime, Fault> {
+        match time::by_pattern(self.get(column), &self.table.time_format, around) {
+            Some((time, "")) => Ok(time),
+            _ => Err(self.not(column, &format!("a time like {}", self.table.time_format))),
+        }
+    }
+
+    /// What the field holds is not repeated: under a wrong layout it may be a card's number.
+    pub(super) fn not(&self, column: Column, wanted: &str) -> Fault {
+        Fault::new(self.at, column.to_string(), format!("the field is not {wanted}"))
+    }
+}
+
+/// Goes through the file with the details, and gives the number of its lines.
+pub(super) fn details(table: &Table, file: &mut dyn File, bounds: Bounds, each: Each<'_>) -> Result<u64, ReadError> {
+    file.rewind()?;
+    let Some(zip) = &table.zip else { return walk(table, file, bounds, Part::Head, each) };
+    let wanted = |name: &str| name.contains(&zip.details) && !table.summary_name().is_some_and(|it| name.contains(it));
+    archive::unpack(file, &zip.details, &wanted, bounds, &mut |text| walk(table, text, bounds, Part::Head, each))
+}
+
+/// Goes through the file with the totals, where they have one of their own.
+pub(super) fn summary(table: &Table, file: &mut dyn File, bounds: Bounds, each: Each<'_>) -> Result<(), ReadError> {
+    let Some(mark) = table.summary_name() else { return Ok(()) };
+    let wanted = |name: &str| name.contains(mark);
+    archive::unpack(file, mark, &wanted, bounds, &mut |text| walk(table, text, bounds, Part::Summary, each))?;
+    Ok(())
+}
+
+/// Where a pass is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Part {
+    Head,
+    Details,
+    /// In a summary file, above its totals.
+    Summary,
+    /// Below the heading of the totals.
+    Figures,
+    End,
+}
+
+fn walk(table: &Table, file: &mut dyn Read, bounds: Bounds, mut part: Part, each: Each<'_>) -> Result<u64, ReadError> {
+    let mut lines = TextLines::new(file, bounds);
+    let mut fields = Fields::default();
+    let skip_lines = if part == Part::Head { table.skip_lines } else { 0 };
+    if part == Part::Head && table.header.is_none() {
+        part = Part::Details;
+    }
+    while let Some(line) = lines.next()? {
+        let at = line.number;
+        let Some(text) = table.encoding.decode(line.bytes) else {
+            each(Found::Fault(table.encoding.fault(at, "")))?;
+            continue;
+        };
+        let begins = |mark: Option<&String>| mark.is_some_and(|mark| text.starts_with(mark));
+        if at <= skip_lines || text.is_empty() || begins(table.comment.as_ref()) {
+            each(Found::Comment(at, &text))?;
+            continue;
+        }
+        let totals = table.totals.as_ref().filter(|totals| begins(Some(&totals.begin)));
+        let found = match (part, totals) {
+            (Part::Head, _) if begins(table.header.as_ref()) => {
+                part = Part::Details;
+                continue;
+            }
+            (Part::Head, _) => return Err(Fault::new(at, "", "this is not the header that the layout expects").into()),
+            (Part::End, _) => return Err(Fault::new(at, "", "nothing may stand behind the totals").into()),
+            (Part::Summary, None) => continue,
+            (Part::Details | Part::Summary, Some(totals)) if totals.in_next_line => {
+                part = Part::Figures;
+                continue;
+            }
+            (Part::Figures, _) | (Part::Details | Part::Summary, Some(_)) => {
+                part = Part::End;
+                split_totals(table, at, &text, &mut fields).map(|()| Found::Totals(Row { at, table, fields: &fields }))
+            }
+            (Part::Details, None) => {
+                split(table, &line, &text, &mut fields).map(|()| Found::Detail(Row { at, table, fields: &fields }))
+            }
+        };
+        each(found.unwrap_or_else(Found::Fault))?;
+    }
+    if part == Part::Head {
+        return Err(Fault::new(lines.count + 1, "", "the file ends before its header").into());
+    }
+    Ok(lines.count)
+}
+
+/// Totals of a fixed-width file have widths of their own, so they are told apart by the blanks between them.
+fn split_totals(table: &Table, at: u64, text: &str, fields: &mut Fields) -> Result<(), Fault> {
+    let Some(delimiter) = table.delimiter else {
+        fields.clear();
+        text.split_whitespace().for_each(|field| fields.push(field));
+        return Ok(());
+    };
+    delimited(at, text, delimiter, fields)
+}
+
+fn delimited(at: u64, text: &str, delimiter: char, fields: &mut Fields) -> Result<(), Fault> {
+    let split = fields.split(text, delimiter as u8, StrayQuote::Text);
+    split.map_err(|reason| Fault::new(at, (fields.len() + 1).to_string(), reason))
+}
+
+fn split(table: &Table, line: &TextLine<'_>, text: &str, fields: &mut Fields) -> Result<(), Fault> {
+    let at = line.number;
+    if let (Some(delimiter), Some(columns)) = (table.delimiter, table.columns) {
+        delimited(at, text, delimiter, fields)?;
+        if fields.len() != columns {
+            let column = fields.len().min(columns) + 1;
+            return Err(Fault::new(at, column.to_string(), format!("{} fields instead of {columns}", fields.len())));
+        }
+        return Ok(());
+    }
+    fields.clear();
+    let widths = table.widths.as_deref().unwrap_or_default();
+    let mut rest = line.bytes;
+    for (column, width) in (1..).zip(widths) {
+        let fault = |reason: &str| Fault::new(at, column.to_string(), reason);
+        let (field, behind) = match rest.split_at_checked(usize::from(*width)) {
+            Some(parts) => parts,
+            // The last field is a reserve, whose blanks are often left off; a missing line end gives a cut file away.
+            None if column == widths.len() && line.ending != Ending::Missing => (rest, &[][..]),
+            None => return Err(fault("the line ends here")),
+        };
+        let (gap, behind) = behind.split_at(usize::from(table.gap).min(behind.len()));
+        if gap.iter().any(|byte| *byte != b' ') {
+            return Err(fault("the field is wider than the layout says"));
+        }
+        fields.push(&table.encoding.decode(field).ok_or_else(|| fault("the field ends inside a character"))?);
+        rest = behind;
+    }
+    if rest.iter().any(|byte| *byte != b' ') {
+        return Err(Fault::new(at, "", "the line is longer than the layout says"));
+    }
+    Ok(())
+}

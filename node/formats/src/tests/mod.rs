@@ -1,0 +1,103 @@
+//! Files in, lines or refusals out. The files in `golden/` are made by hand from the formats' descriptions; those named
+//! `written_…` are what our writers must give for ever.
+
+mod canonical;
+mod hostile;
+mod statements;
+mod tables;
+mod written;
+
+use std::io::Cursor;
+
+use mpss_domain::{BusinessDay, LogTime};
+
+use crate::{Bounds, Checked, Expected, Layout, ReadError, Summary, china_time};
+
+const SP: &str = "sp:S20261120020000000-44-00000";
+
+/// Each built-in layout with its file.
+const GOLDEN: &[(&str, &[u8])] = &[
+    ("canonical", include_bytes!("../../golden/canonical.csv")),
+    ("unionpay_com", include_bytes!("../../golden/unionpay_com.txt")),
+    ("unionpay_merchant", include_bytes!("../../golden/unionpay_merchant.txt")),
+    ("unionpay_merchant_disputes", include_bytes!("../../golden/unionpay_merchant_disputes.txt")),
+    ("wechat_trade", include_bytes!("../../golden/wechat_trade.csv")),
+    ("alipay_trade", include_bytes!("../../golden/alipay_trade.zip")),
+    ("camt053", include_bytes!("../../golden/camt053.xml")),
+    ("mt940", include_bytes!("../../golden/mt940.txt")),
+];
+
+fn golden(layout: &str) -> &'static [u8] {
+    GOLDEN.iter().find(|(name, _)| *name == layout).expect("a golden file").1
+}
+
+/// A golden file with the first `from` replaced.
+fn edited(layout: &str, from: &str, to: impl AsRef<[u8]>) -> Vec<u8> {
+    let file = golden(layout);
+    let at = file.windows(from.len()).position(|bytes| bytes == from.as_bytes()).expect("it stands in the file");
+    [&file[..at], to.as_ref(), &file[at + from.len()..]].concat()
+}
+
+fn day() -> BusinessDay {
+    "2026-11-23".parse().expect("a date")
+}
+
+fn at(hour: u64) -> LogTime {
+    day().start().plus_ms(hour * 3_600_000)
+}
+
+/// A layout, and what is expected of the files read with it.
+struct Reader {
+    layout: Layout,
+    expected: Expected<'static>,
+    bounds: Bounds,
+}
+
+impl Reader {
+    fn of(layout: &str) -> Self {
+        let expected = Expected { counterparty: SP, day: day(), last_closing_fen: None };
+        Self { layout: Layout::built_in(layout).expect("built in"), expected, bounds: Bounds::default() }
+    }
+
+    fn read(&self, file: &[u8]) -> Result<(Vec<String>, Summary), ReadError> {
+        let mut lines = Vec::new();
+        let summary = crate::read(&self.layout, Cursor::new(file), &self.expected, self.bounds, |line| {
+            let crate::Line { kind, our_id, their_id, amount_fen, fee_fen, party, .. } = line;
+            let time = line.time.map_or_else(String::new, |time| china_time(time).to_string()[8..19].to_owned());
+            let unreadable = line.unreadable.map_or_else(String::new, |fault| format!("?{}", fault.column));
+            let status = line.status.word();
+            lines
+                .push(format!("{kind}|{our_id}|{their_id}|{time}|{amount_fen}|{fee_fen}|{status}|{party}{unreadable}"));
+        })?;
+        Ok((lines, summary))
+    }
+
+    fn lines(&self, file: &[u8]) -> Vec<String> {
+        self.read(file).expect("a sound file").0
+    }
+
+    fn check(&self, file: &[u8]) -> Checked {
+        crate::check(&self.layout, Cursor::new(file), &self.expected, self.bounds).expect("memory does not fail")
+    }
+
+    /// `taken`, or the refusal with its line and column. A check must foresee it.
+    fn outcome(&self, file: &[u8]) -> String {
+        let words = |refusal| match refusal {
+            None => "taken".to_owned(),
+            Some(ReadError::Incomplete(fault)) => format!("incomplete {} {}", fault.line, fault.column),
+            Some(ReadError::NotThisOne(fault)) => format!("not_this_one {} {}", fault.line, fault.column),
+            Some(ReadError::Io(error)) => panic!("the file is blamed on the disk: {error}"),
+        };
+        let outcome = words(self.read(file).err());
+        assert_eq!(words(self.check(file).refusal), outcome);
+        outcome.trim_end().to_owned()
+    }
+}
+
+/// For each case: what is replaced in the golden file, by what, and the outcome.
+fn outcomes(layout: &str, cases: &[(&str, &str, &str)]) {
+    let reader = Reader::of(layout);
+    for (from, to, outcome) in cases {
+        assert_eq!(reader.outcome(&edited(layout, from, to)), *outcome, "{from:?} replaced by {to:?}");
+    }
+}

@@ -1,0 +1,130 @@
+//! Layouts as data (accounting 3.3).
+
+use super::{GOLDEN, Reader, edited, golden, outcomes};
+use crate::Layout;
+
+fn lines(layout: &str) -> Vec<String> {
+    Reader::of(layout).lines(golden(layout))
+}
+
+#[test]
+fn every_built_in_layout_takes_its_golden_file_for_its_own_day_only() {
+    assert!(Layout::BUILT_IN.iter().map(|(name, _)| name).eq(GOLDEN.iter().map(|(name, _)| name)));
+    for (layout, file) in GOLDEN {
+        let mut reader = Reader::of(layout);
+        assert_eq!(reader.outcome(file), "taken", "{layout}");
+        assert_eq!(reader.outcome(b""), "incomplete 1", "{layout}");
+        for (other, file) in GOLDEN.iter().filter(|(other, _)| other != layout) {
+            assert!(reader.outcome(file).starts_with("incomplete"), "{other} read as {layout}");
+        }
+        reader.expected.day = reader.expected.day.next();
+        assert!(reader.outcome(file).starts_with("not_this_one"), "{layout}");
+    }
+}
+
+/// 2 is reversed by 3, which stands before it. 4 is voided by 5, which 6 reverses. 10 reverses something of the day before.
+#[test]
+fn unionpay_pairs_drop_out_and_the_rest_stays() {
+    assert_eq!(
+        lines("unionpay_com"),
+        [
+            "take|000000000001|48020000-48020001-000001-1122233000|22T23:30:00|1000|6|done|",
+            "take|000000000004|48020000-48020001-000004-1123100000|23T10:00:00|3000|0|done|",
+            "capture|000000000008|48020000-48020001-000008-1123110100|23T11:01:00|4000|0|done|",
+            "refund|000000000009|48020000-48020001-000009-1123120000|23T12:00:00|500|3|done|",
+            "void|000000000010|48020000-48020001-000010-1123130000|23T13:00:00|600|0|done|",
+            "credit|000000000011|48020000-48020001-000011-1123140000|23T14:00:00|700|0|failed|",
+            "unknown|000000000012|48020000-48020001-000012-1123150000|23T15:00:00|800|0|done|?9",
+        ]
+    );
+    outcomes(
+        "unionpay_com",
+        &[("000000001000", "0000000010000", "incomplete 1 6"), ("000000001000", "0000000010.0", "incomplete 1 6")],
+    );
+    assert_eq!(Reader::of("unionpay_com").outcome(&golden("unionpay_com")[..400]), "incomplete 2 8");
+}
+
+#[test]
+fn widths_are_bytes() {
+    assert_eq!(
+        lines("unionpay_merchant"),
+        [
+            "take|000000000417|202611231542100004178|23T15:42:10|1000|6|done|",
+            "refund|000000000418|202611231600000004188|23T16:00:00|500|3|done|"
+        ]
+    );
+    assert_eq!(
+        lines("unionpay_merchant_disputes"),
+        ["unknown||00049992-00049993-000500-1123170000|23T17:00:00|1000|0|done|?1"]
+    );
+}
+
+#[test]
+fn a_wechat_bill_must_agree_with_its_totals() {
+    assert_eq!(
+        lines("wechat_trade"),
+        ["take|C1|4200000417|23T15:42:10|8000|48|done|", "refund|C2|5030000418|23T16:00:00|3000|18|done|"]
+    );
+    outcomes(
+        "wechat_trade",
+        &[
+            ("`2,`80.00", "`3,`80.00", "incomplete 5 1"),
+            ("-0.18000", "0.18000", "incomplete 5 5"),
+            ("0.48000", "0.48100", "incomplete 2 23"),
+            ("`2,`80.00,`30.00,`0.00,`0.30000,`80.00,`30.00\r\n", "", "incomplete 5"),
+            ("`JSAPI,", "", "incomplete 2 27"),
+        ],
+    );
+    let lines = Reader::of("wechat_trade").lines(&edited("wechat_trade", "PROCESSING", "LOST"));
+    assert!(lines[1].ends_with("unknown|?20"), "{lines:?}");
+}
+
+#[test]
+fn an_alipay_bill_is_read_out_of_its_archive() {
+    assert_eq!(
+        lines("alipay_trade"),
+        [
+            "take|C1|2026112322001400417|23T15:42:10|8000|48|done|",
+            "refund|C2|2026112322001400417|23T16:00:00|3000|18|done|"
+        ]
+    );
+    let mut reader = Reader::of("alipay_trade");
+    assert_eq!(reader.outcome(br#"{"sub_code":"isp.bill_not_exist"}"#), "incomplete 0");
+    let (_, text) = Layout::BUILT_IN.iter().find(|(name, _)| *name == "alipay_trade").expect("built in");
+    reader.layout = Layout::parse(&text.replace("total = 10, sum = 23", "total = 10, sum = 24")).expect("a layout");
+    assert_eq!(reader.outcome(golden("alipay_trade")), "incomplete 6 10", "the summary is compared");
+}
+
+/// The example of `docs/LAYOUTS.md`.
+fn example() -> &'static str {
+    let document = include_str!("../../../../docs/LAYOUTS.md");
+    document.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example")
+}
+
+#[test]
+fn a_new_format_needs_no_program() {
+    let reader = Reader { layout: Layout::parse(example()).expect("a layout"), ..Reader::of("canonical") };
+    let file = b"Recharge platform\nC1|0417|20261123154210|PAY|50.00|0\nEND|1|50.00\n";
+    assert_eq!(reader.lines(file), ["take|C1|0417|23T15:42:10|5000|0|done|"]);
+}
+
+#[test]
+fn a_layout_that_is_wrong_names_its_key() {
+    for (from, to, key) in [
+        ("\"table\"", "\"sheet\"", "format"),
+        ("\"gbk\"", "\"latin1\"", "encoding"),
+        ("encoding = \"gbk\"", "currency = \"CNY\"", "currency"),
+        ("skip_lines", "skip", "table.skip"),
+        ("columns = 6", "", "table.widths"),
+        ("amount = 5", "amount = 7", "table.fields.amount"),
+        ("amount = 5", "amount = \"5\"", "table.fields.amount"),
+        ("\"refund\"", "\"rebate\"", "table.kinds[1].kind"),
+        ("4 = \"PAY\"", "0 = \"PAY\"", "table.kinds[0].when"),
+        ("\"done\"", "\"ok\"", "table.statuses.0"),
+        ("YYYYMMDD", "yyyymmdd", "table.time_format"),
+        ("total = 2", "total = 0", "table.totals.checks[0].total"),
+        ("[table]", "[table", "."),
+    ] {
+        assert_eq!(Layout::parse(&example().replace(from, to)).expect_err(to).key, key);
+    }
+}

@@ -1,0 +1,93 @@
+//! The lines of a text file, one at a time and within bounds (accounting 8.2).
+
+use std::borrow::Cow;
+use std::io::{BufRead, BufReader, Read};
+
+use crate::{Bounds, Fault, ReadError};
+
+const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+
+/// How a text is stored.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize)]
+pub(crate) enum Encoding {
+    #[default]
+    #[serde(rename = "utf-8")]
+    Utf8,
+    /// Read as GB 18030, which contains it.
+    #[serde(rename = "gbk", alias = "gb18030")]
+    Gbk,
+}
+
+impl Encoding {
+    pub(crate) fn decode(self, bytes: &[u8]) -> Option<Cow<'_, str>> {
+        match self {
+            Self::Utf8 => std::str::from_utf8(bytes).ok().map(Cow::Borrowed),
+            Self::Gbk => encoding_rs::GB18030.decode_without_bom_handling_and_without_replacement(bytes),
+        }
+    }
+
+    pub(crate) fn fault(self, line: u64, column: impl Into<String>) -> Fault {
+        Fault::new(line, column, if self == Self::Utf8 { "not UTF-8" } else { "not GBK" })
+    }
+}
+
+/// How a line ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Ending {
+    Lf,
+    CrLf,
+    /// With the file.
+    Missing,
+}
+
+/// A line without its end.
+pub(crate) struct TextLine<'a> {
+    /// From 1.
+    pub(crate) number: u64,
+    pub(crate) bytes: &'a [u8],
+    pub(crate) ending: Ending,
+}
+
+pub(crate) struct TextLines<'a> {
+    file: BufReader<&'a mut dyn Read>,
+    bounds: Bounds,
+    line: Vec<u8>,
+    bytes: u64,
+    /// Lines read so far.
+    pub(crate) count: u64,
+}
+
+impl<'a> TextLines<'a> {
+    pub(crate) fn new(file: &'a mut dyn Read, bounds: Bounds) -> Self {
+        Self { file: BufReader::with_capacity(64 << 10, file), bounds, line: Vec::new(), bytes: 0, count: 0 }
+    }
+
+    /// The next line; the first one without a byte order mark. After an error nothing more can be read.
+    pub(crate) fn next(&mut self) -> Result<Option<TextLine<'_>>, ReadError> {
+        let Bounds { file_bytes_max, line_bytes_max } = self.bounds;
+        self.line.clear();
+        // Room for the longest line with a byte order mark and CRLF, and no more: a longer one is never held.
+        let room = (line_bytes_max as u64).saturating_add(5);
+        let read = (&mut self.file).take(room).read_until(b'\n', &mut self.line)?;
+        if read == 0 {
+            return Ok(None);
+        }
+        self.count += 1;
+        self.bytes += read as u64;
+        let (mut bytes, ending) = match self.line.as_slice() {
+            [bytes @ .., b'\r', b'\n'] => (bytes, Ending::CrLf),
+            [bytes @ .., b'\n'] => (bytes, Ending::Lf),
+            bytes => (bytes, Ending::Missing),
+        };
+        if self.count == 1 {
+            bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
+        }
+        if bytes.len() > line_bytes_max {
+            return Err(Fault::new(self.count, "", format!("the line is longer than {line_bytes_max} bytes")).into());
+        }
+        if self.bytes > file_bytes_max {
+            return Err(Fault::new(self.count, "", format!("the file is longer than {file_bytes_max} bytes")).into());
+        }
+        Ok(Some(TextLine { number: self.count, bytes, ending }))
+    }
+}
