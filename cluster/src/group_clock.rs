@@ -57,7 +57,7 @@ impl GroupClock {
 
     /// This machine's clock as it stands, in ms since 1970.
     pub(crate) fn own_wall_ms(&self) -> u64 {
-        self.own.wall_ms()
+        self.own.real_ms()
     }
 
     /// True when enough of the group has been asked for its time: before that this replica stamps nothing.
@@ -71,7 +71,7 @@ impl GroupClock {
         if crate::mutant::Mutant::OwnClockTrusted.is_planted() {
             return 0;
         }
-        let own = i64::try_from(self.own.wall_ms()).unwrap_or(i64::MAX) - ms(self.own.monotonic());
+        let own = i64::try_from(self.own.real_ms()).unwrap_or(i64::MAX) - ms(self.own.monotonic());
         let others = self.others.read();
         if others.is_empty() {
             return 0;
@@ -86,8 +86,21 @@ impl Clock for GroupClock {
     }
 
     fn wall_ms(&self) -> u64 {
+        self.wall_ms_of(self.real_ms())
+    }
+
+    fn wall_ms_of(&self, real_ms: u64) -> u64 {
+        self.own.wall_ms_of(real_ms)
+    }
+
+    fn moves(&self) -> Option<watch::Receiver<u64>> {
+        self.own.moves()
+    }
+
+    // Machines' clocks are compared, not business time: a tester who moves that is not outvoted by older readings.
+    fn real_ms(&self) -> u64 {
         let ahead = self.ahead_ms();
-        let own = self.own.wall_ms();
+        let own = self.own.real_ms();
         if ahead.abs() <= TOLERANCE_MS { own } else { own.saturating_add_signed(-ahead) }
     }
 
@@ -210,6 +223,17 @@ mod tests {
             assert_eq!(group_time(NOON, &[wrong, NOON]), NOON, "another one's");
             assert_eq!(group_time(wrong, &[NOON, NOON, wrong, NOON]), NOON, "two of five");
         }
+    }
+
+    #[test]
+    fn business_time_that_a_tester_moves_is_not_outvoted() {
+        let own = mpss_runtime::MovableClock::new(Arc::new(Set(AtomicU64::new(NOON))), 0);
+        let clock = GroupClock::new(own.clone());
+        let read = NOON.cast_signed() - ms(clock.monotonic());
+        *clock.others.write() = BTreeMap::from([(2, read), (3, read)]);
+        own.advance(DAY_MS.cast_signed());
+        own.advance(0);
+        assert_eq!((clock.wall_ms(), clock.real_ms()), (NOON + DAY_MS, NOON));
     }
 
     #[test]

@@ -5,6 +5,7 @@
 pub mod clock;
 pub mod disk;
 pub mod memory;
+pub mod movable_clock;
 #[cfg(feature = "mutants")]
 pub mod mutant;
 pub mod node_name;
@@ -16,6 +17,7 @@ pub mod transport;
 
 pub use clock::Clock;
 pub use disk::{Disk, DiskFile};
+pub use movable_clock::MovableClock;
 pub use node_name::NodeName;
 pub use random::Random;
 pub use seams::Seams;

@@ -122,7 +122,7 @@ impl IsagTexts {
         transaction: Option<&str>,
         inside: impl Fn(&mut Written),
     ) -> Result<Said, Lost> {
-        let stamp = time_stamp(LogTime(self.clock.wall_ms()));
+        let stamp = time_stamp(LogTime(self.clock.real_ms()));
         let options = &self.options;
         let header = |header: &mut Written| {
             let element = format!("ctcc:{REQUEST_HEADER}");

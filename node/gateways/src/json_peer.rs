@@ -77,7 +77,7 @@ impl JsonPeer {
             let text = body.as_deref().unwrap_or_default();
             mpss_secrets::shared_key_signature::signed(
                 &pen.key,
-                pen.clock.wall_ms(),
+                pen.clock.real_ms(),
                 method.as_str(),
                 &super::target_of(&url),
                 text,

@@ -48,7 +48,7 @@ impl NoticeSigning {
             query: url.query(),
             headers: &headers,
         };
-        let signature = Signature::draw(self.seams.clock.wall_ms() / 1_000, &*self.seams.random);
+        let signature = Signature::draw(self.seams.clock.real_ms() / 1_000, &*self.seams.random);
         let signed = self.signer.sign(&message, &COVERED, &signature);
         headers.extend(signed);
         headers

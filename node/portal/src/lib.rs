@@ -91,6 +91,11 @@ impl PortalParts {
         self.context.seams.clock.wall_ms()
     }
 
+    /// The time on visitors' clocks, for sessions and one-time codes.
+    fn real_ms(&self) -> u64 {
+        self.context.seams.clock.real_ms()
+    }
+
     /// Somebody of the settings, while the settings have them.
     fn person(&self, name: &str) -> Option<&PersonSettings> {
         self.context.settings.portal_people.get(name)

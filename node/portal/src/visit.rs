@@ -130,7 +130,7 @@ impl FromRequest<Portal> for Visit {
 impl Visit {
     fn begin(portal: &Portal, path: &str, query: &str, headers: &HeaderMap) -> Self {
         let query = Fields::read(query);
-        let (now, random) = (portal.now_ms(), &*portal.context.seams.random);
+        let (now, random) = (portal.real_ms(), &*portal.context.seams.random);
         let mut is_over = false;
         let mut session = |cookie: Cookie| {
             let name = portal.cookie_name(cookie);
@@ -309,7 +309,7 @@ impl Visit {
             SignedIn::Buyer { .. } => Cookie::Buyer,
             SignedIn::Person { .. } | SignedIn::Staff { .. } => Cookie::Person,
         };
-        let session = Session::begin(who, self.portal.now_ms(), &*self.portal.context.seams.random);
+        let session = Session::begin(who, self.portal.real_ms(), &*self.portal.context.seams.random);
         self.set(cookie, Some(session));
     }
 

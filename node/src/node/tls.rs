@@ -150,7 +150,7 @@ impl NodeTls {
                 if let Some(answer) = credentials.answer() {
                     ends[1].set(answer.ca.not_after as f64);
                     list.set(answer.revoked.number as f64);
-                    let days = (answer.ca.not_after - clock.wall_ms().cast_signed() / 1_000) / DAY;
+                    let days = (answer.ca.not_after - clock.real_ms().cast_signed() / 1_000) / DAY;
                     if days <= WARNING_DAYS && days != warned_days {
                         warned_days = days;
                         tracing::warn!(

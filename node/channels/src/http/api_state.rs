@@ -145,6 +145,11 @@ impl ApiParts {
         LogTime(self.context.seams.clock.wall_ms())
     }
 
+    /// The time on callers' clocks, in ms since 1970: what their signatures and calls are dated by.
+    pub(crate) fn real_ms(&self) -> u64 {
+        self.context.seams.clock.real_ms()
+    }
+
     /// Lets a request for one subscriber or account in, or tells it to slow down.
     pub(crate) fn admit(&self, whose: u64) -> Result<(), Problem> {
         self.rates.admit(whose, self.context.seams.clock.monotonic())

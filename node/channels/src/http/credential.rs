@@ -85,7 +85,7 @@ impl ApiParts {
         let refused = |what: &'static str| Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", what));
         let Some(key) = key else { return refused(unknown) };
         let given = call.headers().get("mpss-signature").and_then(|value| value.to_str().ok()).unwrap_or_default();
-        match verify(key, given, self.wall().0, call.method().as_str(), call.target(), &call.body) {
+        match verify(key, given, self.real_ms(), call.method().as_str(), call.target(), &call.body) {
             Ok(()) => Ok(()),
             Err(what) => refused(what),
         }

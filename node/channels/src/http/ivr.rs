@@ -197,7 +197,7 @@ impl ApiParts {
         if asked.ended {
             return Ok(menu::ended(Default::default()).into());
         }
-        let now = self.wall().0;
+        let now = self.real_ms();
         if asked.of.started_at > now + AHEAD_MS {
             return Err(Problem::field(EdgeCode::InvalidTime, "started_at", "no call begins later than now"));
         }

@@ -225,7 +225,7 @@ impl IsagParts {
             self.take_notice(caller, &header, &told).await.map_err(named)?;
             return Ok(answered(interface, told.operation(), names, None));
         }
-        let (wall, monotonic) = (LogTime(clock.wall_ms()), clock.monotonic());
+        let (wall, monotonic) = (LogTime(clock.real_ms()), clock.monotonic());
         let sp = self.login.admit(&header, &message, wall, monotonic).map_err(named)?;
         let caller = Caller::new(Who::Sp(sp.sp), self.login.proof());
         caller.record();

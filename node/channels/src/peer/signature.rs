@@ -32,7 +32,7 @@ pub(super) fn verified(
     };
     let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let is_of_now = |signature: &PeerSignature| {
-        signature.created_s.abs_diff(context.seams.clock.wall_ms() / 1_000) <= CLOCKS_APART_S
+        signature.created_s.abs_diff(context.seams.clock.real_ms() / 1_000) <= CLOCKS_APART_S
     };
     let key = trust.payment_key_of(province, header(CERTIFICATES));
     let Some(signature) =

@@ -79,6 +79,8 @@ pub(crate) enum DriverMessage {
     More,
     /// A step ended; its row is gone if it could be recorded.
     Stepped(Lane, EffectId),
+    /// A tester has moved business time.
+    ClockMoved,
     /// A moment that was waited for has come.
     Alarm,
 }
@@ -92,6 +94,7 @@ pub(crate) struct Driving {
     context: Context,
     leadership: LeadershipTerm,
     bell: Wakeup,
+    clock_bell: Option<Wakeup>,
     alarm: Alarm,
     lines: KeyedQueues<LaneKey>,
     lanes: BTreeMap<LaneKey, Hands>,
@@ -126,6 +129,11 @@ impl Actor for EffectWorker {
         myself: ActorRef<DriverMessage>,
         (context, leadership): Self::Arguments,
     ) -> Result<Driving, ActorProcessingErr> {
+        let clock_bell = context
+            .seams
+            .clock
+            .moves()
+            .map(|moves| Wakeup::subscribe(&context.seams, moves, myself.clone(), || DriverMessage::ClockMoved));
         let bell = Wakeup::subscribe(&context.seams, context.replica.effects(), myself, || DriverMessage::Wakeup);
         let dispatch = &context.settings.dispatch;
         let backoff = Backoff {
@@ -143,6 +151,7 @@ impl Actor for EffectWorker {
             context,
             leadership,
             bell,
+            clock_bell,
             alarm: Alarm::default(),
             lines: KeyedQueues::new(),
             lanes: BTreeMap::new(),
@@ -169,6 +178,15 @@ impl Actor for EffectWorker {
             DriverMessage::Stepped(Lane(key), id) => {
                 driving.stepped(key, id);
                 driving.pump(&myself, key);
+            }
+            DriverMessage::ClockMoved => {
+                driving.clock_bell.iter().for_each(Wakeup::answered);
+                // Waits were worked out from the time before; a row that is still not due is put back.
+                for key in driving.lanes.keys().copied().collect::<Vec<_>>() {
+                    let hands = driving.lanes.entry(key).or_default();
+                    hands.ready.extend(std::mem::take(&mut hands.later).into_iter().map(|(_, id)| id));
+                    driving.pump(&myself, key);
+                }
             }
             DriverMessage::Alarm => {
                 driving.alarm.rang();

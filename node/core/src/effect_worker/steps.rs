@@ -184,7 +184,7 @@ impl Step<'_> {
             })
         };
         if let (Some(notices), Some(notice)) = (&self.context.rails.bank_notices, self.context.replica.read(look)) {
-            notices.tell(notice, self.context.seams.clock.wall_ms()).await?;
+            notices.tell(notice, self.context.seams.clock.real_ms()).await?;
         }
         self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
@@ -209,7 +209,7 @@ impl Step<'_> {
             bank: binding_request.bank,
             card_number: number.digits().to_owned(),
         };
-        notices.tell_binding_request(notice, self.context.seams.clock.wall_ms()).await?;
+        notices.tell_binding_request(notice, self.context.seams.clock.real_ms()).await?;
         self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
@@ -217,7 +217,7 @@ impl Step<'_> {
     /// Tells the UPP how a payment has ended. A UPP that does not listen asks by itself.
     async fn tell_upp(&self, row: EffectId, notice: UppNotice) -> Result<(), Again> {
         if let Some(notices) = &self.context.rails.upp_notices {
-            notices.tell(notice, self.context.seams.clock.wall_ms()).await?;
+            notices.tell(notice, self.context.seams.clock.real_ms()).await?;
         }
         self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())

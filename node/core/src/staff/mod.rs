@@ -57,8 +57,9 @@ impl Staff {
         Self { context, keys, hashing, gathered: Arc::default() }
     }
 
-    fn now_ms(&self) -> u64 {
-        self.context.seams.clock.wall_ms()
+    /// Sessions and one-time codes go by the clocks of the people who have them.
+    fn real_ms(&self) -> u64 {
+        self.context.seams.clock.real_ms()
     }
 
     /// The approver's half of the invitation with this digest: 48 bits, keyed with the highest pepper.
@@ -88,7 +89,11 @@ impl Staff {
     /// [`Refusal::InvitationUnknown`]; those of a linearizable read.
     pub async fn check_invitation(&self, name: Name, invitation: &str) -> Result<(), RequestError> {
         match self.context.replica.read_linearizable(|state| state.person(name)?.invitation).await? {
-            Some((open, until)) if open == digest(invitation) && LogTime(self.now_ms()) <= until => Ok(()),
+            Some((open, until))
+                if open == digest(invitation) && LogTime(self.context.seams.clock.wall_ms()) <= until =>
+            {
+                Ok(())
+            }
             _ => Err(RequestError::refused(Refusal::InvitationUnknown)),
         }
     }
@@ -140,10 +145,10 @@ impl Staff {
         let verdict = match self.hashed(move || long_password::is_right(&password, &hash)).await? {
             false => SignInVerdict::Wrong,
             true if code.len() == CODE_DIGITS => {
-                totp_step(totp, code, self.now_ms()).map_or(SignInVerdict::Wrong, SignInVerdict::Code)
+                totp_step(totp, code, self.real_ms()).map_or(SignInVerdict::Wrong, SignInVerdict::Code)
             }
             true if code.is_empty() => match client.filter(|client| *client.name == name.to_string()) {
-                Some(own) => SignInVerdict::Certificate(LogTime(own.issued_ms)),
+                Some(own) => SignInVerdict::Certificate(LogTime(self.context.seams.clock.wall_ms_of(own.issued_ms))),
                 None => SignInVerdict::Wrong,
             },
             true => SignInVerdict::Recovery(digest(&code.to_ascii_uppercase())),

@@ -37,13 +37,13 @@ impl Staff {
     /// The token of a new session.
     #[must_use]
     pub fn begin_session(&self, of: SessionOf) -> String {
-        self.renew_session(Session { of, begun_ms: self.now_ms(), used_ms: 0 })
+        self.renew_session(Session { of, begun_ms: self.real_ms(), used_ms: 0 })
     }
 
     /// The token of `session`, used just now.
     #[must_use]
     pub fn renew_session(&self, session: Session) -> String {
-        let text = serde_json::json!(Session { used_ms: self.now_ms(), ..session }).to_string();
+        let text = serde_json::json!(Session { used_ms: self.real_ms(), ..session }).to_string();
         format!(
             "mpss_{}_{}",
             self.context.province,
@@ -55,7 +55,7 @@ impl Staff {
     #[must_use]
     pub fn open_session(&self, token: &str) -> Option<Session> {
         let session: Session = serde_json::from_slice(&self.keys.open(PURPOSE, issuer_of(token)?.1)?).ok()?;
-        let age = |since| self.now_ms().saturating_sub(since);
+        let age = |since| self.real_ms().saturating_sub(since);
         (age(session.used_ms) <= Session::IDLE_MS && age(session.begun_ms) <= Session::WHOLE_MS).then_some(session)
     }
 }

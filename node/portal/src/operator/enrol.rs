@@ -57,7 +57,7 @@ pub(super) async fn take(visit: Visit) -> Shown {
         Trouble::new("password", w.password_too_short, "weak_password")
     } else if password != form.get("password_again") {
         Trouble::new("password_again", w.not_the_same, "not_the_same")
-    } else if totp_step(totp, form.get("code"), visit.portal.now_ms()).is_none() {
+    } else if totp_step(totp, form.get("code"), visit.portal.real_ms()).is_none() {
         Trouble::new("code", w.wrong_one_time_code, "wrong_code")
     } else {
         let codes =

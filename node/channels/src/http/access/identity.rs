@@ -100,7 +100,8 @@ impl Visitor<'_> {
             let token = match (&digest, self.client()) {
                 (Some(digest), _) => state.token_with(digest)?,
                 (None, Some(client)) => {
-                    state.token(client.name.parse().ok()?).filter(|row| row.made_at().0 <= client.issued_ms)?
+                    let issued_ms = self.api.context.seams.clock.wall_ms_of(client.issued_ms);
+                    state.token(client.name.parse().ok()?).filter(|row| row.made_at().0 <= issued_ms)?
                 }
                 (None, None) => return None,
             };

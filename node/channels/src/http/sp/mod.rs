@@ -61,7 +61,7 @@ impl ApiParts {
             query: uri.query(),
             headers: call.headers(),
         };
-        let now_s = self.wall().0 / 1_000;
+        let now_s = self.real_ms() / 1_000;
         let kind = if is_change(call.method()) { Kind::Change } else { Kind::Question };
         let presented = Presented::read(&message, &call.body, kind, now_s)?;
         let (sp, id) = presented.key_id.split_once('/').ok_or(Fault::UnknownKey)?;
