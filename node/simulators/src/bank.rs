@@ -6,11 +6,15 @@
 //! ```
 
 mod binding_requests;
+mod custody;
 mod host;
+mod pushes;
 mod server;
 
 pub use binding_requests::{
     BindingRequestAnswer, BindingRequestDesk, BindingRequestScenario, HeardBindingRequest, token_of,
 };
+pub use custody::{Custody, CustodyEntry, Instruction, Movement, Payout, PayoutResult};
 pub use host::{BankHost, CardState};
+pub use pushes::PushDesk;
 pub use server::{BankSimulator, serve};

@@ -17,11 +17,12 @@ use mpss_gateways::ismp::{
     IsmpAnswer, IsmpBilling, IsmpCall, IsmpLine, IsmpLink, IsmpReason, IsmpReply, IsmpRequest, IsmpVerb,
 };
 use mpss_gateways::rail::Lost;
-use mpss_runtime::BoxFuture;
+use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::books::{self, AskedDay, AskedProvince, Books, Deed};
 use super::keys::{Keys, Whose};
 use super::manner::{Fate, Temper};
 use super::{at_once, over_http};
@@ -61,6 +62,8 @@ enum Reservation {
 /// Books of a simulated ISMP.
 #[derive(Debug, Default)]
 pub struct IsmpBook {
+    /// What it did, day by day.
+    pub books: Books,
     lines: BTreeMap<String, Line>,
     keys: Keys<IsmpAnswer>,
     reservations: BTreeMap<String, Reservation>,
@@ -87,12 +90,25 @@ impl IsmpBook {
                     return IsmpReply::Call(known);
                 }
                 let answer = match refused.map_or_else(|| self.act(call), Err) {
-                    Ok(()) => IsmpAnswer::Approved { reference: self.keys.next_reference('R') },
+                    Ok(()) => IsmpAnswer::Approved { reference: self.approve(call) },
                     Err(reason) => IsmpAnswer::Declined { reason },
                 };
                 IsmpReply::Call(self.keys.keep(&call.key, answer))
             }
         }
+    }
+
+    /// Books a call that was done, and gives its reference.
+    fn approve(&mut self, call: &IsmpCall) -> String {
+        let reference = self.keys.next_reference('R');
+        let kind = match call.verb {
+            IsmpVerb::Reserve | IsmpVerb::Cancel => return reference,
+            IsmpVerb::Confirm => "capture",
+            IsmpVerb::Credit if call.of.is_some() => "refund",
+            IsmpVerb::Credit => "credit",
+        };
+        self.books.book(Deed::of_call(kind, &call.key, &reference, call.amount_fen));
+        reference
     }
 
     fn act(&mut self, call: &IsmpCall) -> Result<(), IsmpReason> {
@@ -200,12 +216,20 @@ impl IsmpSimulator {
         Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), lines: Arc::default() }
     }
 
+    /// The same, with books that are dated by this clock.
+    #[must_use]
+    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
+        self.book.lock().books.follow(clock);
+        self
+    }
+
     /// Its interface: calls in, behaviour and memory for testers.
     pub fn router(&self) -> Router {
         let routes = Router::new()
             .route("/ismp/v1/calls", post(call))
             .route("/ismp/v1/calls/{key}", get(query))
             .route("/ismp/v1/lines/{msisdn}", get(line))
+            .route(books::PATH, get(file))
             .route("/simulator/ismp", get(show))
             .route("/simulator/ismp/lines/{msisdn}", put(set_line).get(show_line))
             .with_state(self.clone());
@@ -249,6 +273,14 @@ async fn line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>) -> 
         Ok(msisdn) => ismp.answered(IsmpRequest::Line(msisdn)).await,
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
     }
+}
+
+async fn file(
+    State(ismp): State<IsmpSimulator>,
+    AskedDay(day): AskedDay,
+    AskedProvince(province): AskedProvince,
+) -> Response {
+    ismp.book.lock().books.served("ismp", &province.to_string(), day)
 }
 
 async fn show(State(ismp): State<IsmpSimulator>) -> Json<serde_json::Value> {

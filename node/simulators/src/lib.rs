@@ -21,6 +21,7 @@ use mpss_runtime::BoxFuture;
 use tokio::sync::watch;
 
 pub mod bank;
+pub mod books;
 pub mod ismp;
 pub mod keys;
 pub mod manner;

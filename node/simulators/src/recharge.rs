@@ -16,11 +16,12 @@ use mpss_gateways::rail::Lost;
 use mpss_gateways::recharge::{
     RechargeAnswer, RechargeCall, RechargeLink, RechargeReason, RechargeRequest, RechargeVerb,
 };
-use mpss_runtime::BoxFuture;
+use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::books::{self, AskedDay, AskedProvince, Books, Deed};
 use super::keys::{Keys, Whose};
 use super::manner::{Fate, Temper};
 use super::{at_once, over_http};
@@ -59,6 +60,8 @@ pub struct Card {
 /// Books of a simulated recharge platform.
 #[derive(Debug, Default)]
 pub struct RechargeBook {
+    /// What it did, day by day.
+    pub books: Books,
     cards: BTreeMap<String, Card>,
     keys: Keys<RechargeAnswer>,
     forbidden: BTreeSet<String>,
@@ -107,7 +110,10 @@ impl RechargeBook {
         let kept = |card: &&mut Card| card.state == Standing::SetAside && card.key.as_ref() == Some(&of);
         let card = self.cards.values_mut().find(kept);
         match (call.verb, card) {
-            (RechargeVerb::Use, Some(card)) => card.state = Standing::Used,
+            (RechargeVerb::Use, Some(card)) => {
+                card.state = Standing::Used;
+                self.books.book(Deed::of_call("capture", &call.key, &self.keys.next_reference('X'), card.worth_fen));
+            }
             (RechargeVerb::Use, None) => return Err(RechargeReason::NotSetAside),
             (_, card) => {
                 self.forbidden.insert(of);
@@ -188,11 +194,19 @@ impl RechargeSimulator {
         Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), pins: Arc::default() }
     }
 
+    /// The same, with books that are dated by this clock.
+    #[must_use]
+    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
+        self.book.lock().books.follow(clock);
+        self
+    }
+
     /// Its interface: calls in, behaviour and memory for testers.
     pub fn router(&self) -> Router {
         let routes = Router::new()
             .route("/recharge/v1/calls", post(call))
             .route("/recharge/v1/calls/{key}", get(query))
+            .route(books::PATH, get(file))
             .route("/simulator/recharge", get(show))
             .route("/simulator/recharge/cards/{pin}", put(set_card).get(show_card))
             .with_state(self.clone());
@@ -206,10 +220,13 @@ impl RechargeSimulator {
     fn fate(&self, request: &RechargeRequest) -> Fate {
         let key = match request {
             RechargeRequest::Call(call) => {
-                if let Some(pin) = &call.pin {
-                    self.pins.note(&call.key, pin.reveal());
+                // A question about a use or a release names that call alone, and is about the same card.
+                match (&call.pin, &call.of) {
+                    (Some(pin), _) => self.pins.note(&call.key, pin.reveal()),
+                    (None, Some(of)) => self.pins.note(&call.key, &self.pins.of(of)),
+                    (None, None) => {}
                 }
-                call.of.as_ref().unwrap_or(&call.key)
+                &call.key
             }
             RechargeRequest::Query(key) => key,
         };
@@ -228,6 +245,14 @@ async fn call(State(platform): State<RechargeSimulator>, Json(call): Json<Rechar
 
 async fn query(State(platform): State<RechargeSimulator>, Path(key): Path<String>) -> Response {
     platform.answered(RechargeRequest::Query(key)).await
+}
+
+async fn file(
+    State(platform): State<RechargeSimulator>,
+    AskedDay(day): AskedDay,
+    AskedProvince(province): AskedProvince,
+) -> Response {
+    platform.book.lock().books.served("recharge", &province.to_string(), day)
 }
 
 async fn show(State(platform): State<RechargeSimulator>) -> Json<serde_json::Value> {

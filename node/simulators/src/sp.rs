@@ -23,6 +23,7 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
+use mpss_runtime::Clock;
 use mpss_secrets::message_signature::Signer;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -32,7 +33,10 @@ use super::remembered::Remembered;
 use super::silence;
 use super::sp_signing::{Asking, Checks, OwnKey, PlatformKeys, ask};
 
+mod books;
 mod isag;
+
+pub use books::{EventFeed, EventPage, MoneyEvent, MoneyEventKind, SpBooks};
 
 /// Digits at the end of a bill's number that say what is due, in fen.
 const BILL_DIGITS: usize = 6;
@@ -147,6 +151,9 @@ impl Default for Sp {
 /// All SPs of one simulator. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct SpSimulator {
+    /// What its SPs did. Locked after `sps` by whoever needs both.
+    pub book: Arc<Mutex<SpBooks>>,
+    feed: Option<Arc<dyn EventFeed>>,
     sps: Arc<Mutex<BTreeMap<String, Sp>>>,
     /// Verifies notices, once the platform's keys are set.
     checks: Arc<Mutex<Option<Arc<Checks>>>>,
@@ -154,7 +161,7 @@ pub struct SpSimulator {
 
 impl std::fmt::Debug for SpSimulator {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SpSimulator").field("sps", &self.sps.lock().len()).finish()
+        f.debug_struct("SpSimulator").field("sps", &self.sps.lock().len()).finish_non_exhaustive()
     }
 }
 
@@ -163,6 +170,19 @@ impl SpSimulator {
     #[must_use]
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// The same, with books that are dated by this clock.
+    #[must_use]
+    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
+        self.book.lock().books.follow(clock);
+        self
+    }
+
+    /// The same, with SPs that learn of refunds and prizes from this feed.
+    #[must_use]
+    pub fn reading(self, feed: Arc<dyn EventFeed>) -> Self {
+        Self { feed: Some(feed), ..self }
     }
 
     /// Sets how an SP behaves from now on.
@@ -181,6 +201,7 @@ impl SpSimulator {
         Router::new()
             .route("/sps/{name}/notices", post(take_notices))
             .route("/sps/{name}/isag", post(isag::take))
+            .route(super::books::PATH, get(books::file))
             .route("/simulator/sps", get(list))
             .route("/simulator/platform-keys", put(set_platform_keys))
             .route("/simulator/sps/{name}/key", put(set_key))
@@ -189,6 +210,10 @@ impl SpSimulator {
             .route("/simulator/sps/{name}/orders/{order}", get(show_order))
             .layer(axum::extract::DefaultBodyLimit::max(BODY_BYTES_MAX))
             .with_state(self.clone())
+    }
+
+    fn take(&self, name: &str, notices: &[Notice]) -> Plan {
+        self.with_sp(name, |sp| sp.take(name, notices, &mut self.book.lock()))
     }
 
     fn with_sp<R>(&self, name: &str, act: impl FnOnce(&mut Sp) -> R) -> R {
@@ -221,6 +246,11 @@ struct Notice {
     kind: NoticeKind,
     order_id: String,
     #[serde(default)]
+    sp_id: String,
+    /// Yuan with two places.
+    #[serde(default)]
+    amount: String,
+    #[serde(default)]
     product_id: String,
     #[serde(default)]
     bill_number: Option<String>,
@@ -251,11 +281,12 @@ struct Plan {
 
 impl Sp {
     /// Remembers the notices, does what they ask for at most once, and decides on the answer.
-    fn take(&mut self, notices: &[Notice]) -> Plan {
+    fn take(&mut self, name: &str, notices: &[Notice], books: &mut SpBooks) -> Plan {
         self.requests += 1;
         let mut plan = Plan::default();
         for notice in notices {
             self.notices += 1;
+            books.meet(name, notice);
             let first_time = self.notice_ids.note(&notice.notice_id);
             self.repetitions += u64::from(!first_time);
             let mode = self.behaviour.mode_for(&notice.product_id);
@@ -284,12 +315,16 @@ impl Sp {
                 NoticeKind::Deliver if seen.delivered == 0 && !seen.cancelled => {
                     seen.delivered += 1;
                     self.delivered += 1;
+                    books.book(name, "sale", notice);
                     if let Some(payer) = payer {
                         *payer = Some(notice.order_id.clone());
                     }
                 }
                 NoticeKind::Deliver => {}
                 NoticeKind::Cancel => {
+                    if seen.delivered > 0 && !seen.cancelled {
+                        books.book(name, "reversal", notice);
+                    }
                     self.cancelled += u64::from(!seen.cancelled);
                     seen.cancelled = true;
                     if let Some(payer) = payer.filter(|payer| payer.as_ref() == Some(&notice.order_id)) {
@@ -369,7 +404,7 @@ async fn take_notices(
             };
         }
     };
-    let plan = simulator.with_sp(&name, |sp| sp.take(&notices));
+    let plan = simulator.take(&name, &notices);
     if plan.garbage {
         return ([(header::CONTENT_TYPE, "application/json")], "{\"answers\": [}\u{0}garbage").into_response();
     }

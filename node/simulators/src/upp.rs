@@ -18,10 +18,12 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use mpss_gateways::upp::UppNotice;
+use mpss_runtime::Clock;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::books::Books;
 use super::manner::Temper;
 use super::nodes::Nodes;
 use super::over_http;
@@ -29,6 +31,8 @@ use super::signed::Signed;
 use super::upp_accounts::UppAccounts;
 
 pub use super::nodes::Heard;
+
+mod books;
 
 /// Attempts to confirm a delivery, and the pause between.
 const TRIES: u32 = 120;
@@ -106,6 +110,9 @@ pub struct Remembered {
 /// Books of a simulated UPP.
 #[derive(Debug, Default)]
 pub struct UppBook {
+    /// What it did, day by day.
+    pub books: Books,
+    booked: BTreeMap<String, books::Booked>,
     orders: BTreeMap<String, Remembered>,
     delivery: Delivery,
     errands: u64,
@@ -122,6 +129,9 @@ impl UppBook {
 
     /// Takes a notice; false when it contradicts what the same id has told before.
     fn take(&mut self, notice: UppNotice) -> bool {
+        if notice.status == "paid" {
+            self.book_payment(&notice.order_number, &notice.notice_id);
+        }
         let order = self.orders.entry(notice.order_number.clone()).or_default();
         let contradicts = order.notice.as_ref().is_some_and(|known| *known != notice);
         order.notices += 1;
@@ -154,10 +164,19 @@ impl UppSimulator {
         Ok(Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), accounts, nodes: Arc::new(nodes) })
     }
 
+    /// The same, with books that are dated by this clock.
+    #[must_use]
+    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
+        self.accounts.book.lock().books.follow(clock.clone());
+        self.book.lock().books.follow(clock);
+        self
+    }
+
     /// Its interface: notices in; errands, behaviour and memory for testers.
     pub fn router(&self) -> Router {
         let routes = Router::new()
             .route("/upp/v1/notices", post(notice))
+            .route(super::books::PATH, get(books::file))
             .route("/simulator/upp", get(show))
             .route("/simulator/upp/delivery", put(deliver))
             .route("/simulator/upp/orders/{number}", get(show_order))
@@ -186,6 +205,7 @@ impl UppSimulator {
         let mut body = errand.body;
         if verb == "payment" {
             body["order_number"] = json!(number);
+            self.book.lock().asks_to_pay(number, &body);
         }
         let key = {
             let mut book = self.book.lock();
@@ -198,11 +218,12 @@ impl UppSimulator {
             }
             errand.key.unwrap_or_else(|| format!("upp-{errands}-{number}"))
         };
-        let body = if method == "GET" { Vec::new() } else { serde_json::to_vec(&body).expect("a value is JSON") };
+        let bytes = if method == "GET" { Vec::new() } else { serde_json::to_vec(&body).expect("a value is JSON") };
         let mut last = Heard { status: 0, body: Value::Null };
         for _ in 0..errand.times {
-            last = self.nodes.ask(method, &target, &key, &body).await;
+            last = self.nodes.ask(method, &target, &key, &bytes).await;
             let mut book = self.book.lock();
+            book.book_answer(number, verb, &body, &last);
             let order = book.orders.entry(number.to_owned()).or_default();
             order.answers.push((verb.to_owned(), last.clone()));
         }

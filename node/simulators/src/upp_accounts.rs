@@ -21,6 +21,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::books::{Books, Deed};
 use super::keys::{Keys, Whose};
 use super::manner::{Fate, Temper};
 use super::signed::Signed;
@@ -51,6 +52,8 @@ enum Piece {
 /// Accounts of a simulated UPP.
 #[derive(Debug, Default)]
 pub struct Purses {
+    /// What it did, day by day.
+    pub books: Books,
     purses: BTreeMap<String, Purse>,
     keys: Keys<UppAnswer>,
     pieces: BTreeMap<String, Piece>,
@@ -73,12 +76,26 @@ impl Purses {
                     return UppReply::Call(known);
                 }
                 let answer = match refused.map_or_else(|| self.act(call), Err) {
-                    Ok(()) => UppAnswer::Approved { reference: self.keys.next_reference('U') },
+                    Ok(()) => UppAnswer::Approved { reference: self.approve(call) },
                     Err(reason) => UppAnswer::Declined { reason },
                 };
                 UppReply::Call(self.keys.keep(&call.key, answer))
             }
         }
+    }
+
+    /// Books a call that was done, and gives its reference.
+    fn approve(&mut self, call: &UppCall) -> String {
+        let reference = self.keys.next_reference('U');
+        let kind = match call.verb {
+            UppVerb::Reserve | UppVerb::Release => return reference,
+            UppVerb::Capture => "capture",
+            UppVerb::Reverse => "void",
+            UppVerb::Credit if call.of.is_some() => "refund",
+            UppVerb::Credit => "credit",
+        };
+        self.books.book(Deed::of_call(kind, &call.key, &reference, call.amount_fen));
+        reference
     }
 
     fn act(&mut self, call: &UppCall) -> Result<(), UppReason> {

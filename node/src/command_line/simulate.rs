@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mpss_gateways::bank::wire::Wire;
+use mpss_runtime::real::TokioClock;
 use mpss_simulators::bank::{BankSimulator, BindingRequestDesk};
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
@@ -22,18 +23,26 @@ use super::{client_runtime, ready_file};
 
 /// Runs until told to stop.
 pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let runtime = client_runtime()?;
+    let clock = Arc::new(runtime.block_on(async { TokioClock::new() }));
     let (listen, ready, router, what) = match &arguments.simulator {
-        Simulator::Sp(listen) => (listen.listen, &listen.ready_file, SpSimulator::new().router(), "service providers"),
+        Simulator::Sp(listen) => {
+            (listen.listen, &listen.ready_file, SpSimulator::new().following(clock).router(), "service providers")
+        }
         Simulator::Sms(sms) => (sms.listen, &sms.ready_file, sms_of(sms)?.router(), "SMS centre"),
-        Simulator::Ismp(ismp) => (ismp.listen, &ismp.ready_file, IsmpSimulator::new(ismp.seed).router(), "ISMP"),
+        Simulator::Ismp(ismp) => {
+            (ismp.listen, &ismp.ready_file, IsmpSimulator::new(ismp.seed).following(clock).router(), "ISMP")
+        }
         Simulator::Recharge(recharge) => {
-            let router = RechargeSimulator::new(recharge.seed).router();
+            let router = RechargeSimulator::new(recharge.seed).following(clock).router();
             (recharge.listen, &recharge.ready_file, router, "recharge platform")
         }
-        Simulator::Upp(upp) => (upp.listen, &upp.ready_file, upp_of(upp)?.router(), "unified payment platform"),
-        Simulator::Bank(bank) => return client_runtime()?.block_on(serve_bank(bank, printer)),
+        Simulator::Upp(upp) => {
+            (upp.listen, &upp.ready_file, upp_of(upp)?.following(clock).router(), "unified payment platform")
+        }
+        Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, printer)),
     };
-    client_runtime()?.block_on(serve(listen, ready.as_deref(), router, what, printer))
+    runtime.block_on(serve(listen, ready.as_deref(), router, what, printer))
 }
 
 /// An SMS centre that brings what subscribers send, signed as the node's settings say, when it is told to whom.
@@ -112,7 +121,7 @@ async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<
         None => mpss_config::RailSettings::defaults(),
     };
     let wire = Wire::of(&rails).map_err(|error| Failure::start(error.to_string()))?;
-    let bank = BankSimulator::new(arguments.seed);
+    let bank = BankSimulator::new(arguments.seed).following(Arc::new(TokioClock::new()));
     let (listener, address) = bind(arguments.listen, "--listen")?;
     let (bank_listener, bank_address) = bind(arguments.bank_listen, "--bank-listen")?;
     let (end, ended) = watch::channel(false);

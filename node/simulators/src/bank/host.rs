@@ -4,11 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::Money;
+use mpss_domain::{BusinessDay, Money, ProvinceId};
 use mpss_gateways::bank::iso8583::{
-    AdditionalAmount, Institution, Message, MessageType, MonthDayTime, OriginalData, ResponseCode, Stan, Transaction,
-    number,
+    AdditionalAmount, Institution, Message, MessageType, MonthDay, MonthDayTime, OriginalData, ResponseCode, Stan,
+    Transaction, number,
 };
+
+use crate::books::{Books, Deed};
 
 /// Default balance of a card: ten thousand yuan.
 const BALANCE: Money = Money::yuan(10_000);
@@ -33,6 +35,9 @@ impl Default for CardState {
 /// By what a message is known; the institution that sent it counts its numbers for itself.
 type Key = (MessageType, Stan, MonthDayTime, u64);
 
+/// Kind and amount of the line that a message makes; holds and their releases make none.
+type Moved = Option<(&'static str, Money)>;
+
 /// The ledger entry of one transaction.
 #[derive(Debug, Clone)]
 struct Done {
@@ -47,13 +52,15 @@ struct Done {
     completed: bool,
     /// The hold it completed.
     original: Option<Key>,
-    /// Number of the bank's business day.
-    day: u32,
+    /// The bank's day.
+    day: BusinessDay,
 }
 
 /// A bank's books.
 #[derive(Debug, Default)]
 pub struct BankHost {
+    /// What it did, day by day.
+    pub books: Books,
     cards: BTreeMap<String, CardState>,
     done: BTreeMap<Key, Done>,
     answers: BTreeMap<Key, Message>,
@@ -61,7 +68,6 @@ pub struct BankHost {
     forbidden: BTreeMap<Key, ()>,
     /// Cards that were replaced, and by which.
     replaced: BTreeMap<String, String>,
-    day: u32,
     approved: u32,
     requests: u64,
     repeated: u64,
@@ -97,13 +103,25 @@ impl BankHost {
             _ => self.act(key, request),
         };
         match result {
-            Ok(()) => {
+            Ok(moved) => {
                 self.approved += 1;
                 answer.set_response_code(ResponseCode::APPROVED);
                 let authorization = format!("{:06}", self.approved % 1_000_000);
-                answer.set(number::AUTHORIZATION_CODE, authorization).expect("six digits");
-                // It settles on the day on which it was asked.
-                if let Ok(Some(date)) = request.local_date() {
+                answer.set(number::AUTHORIZATION_CODE, authorization.as_bytes()).expect("six digits");
+                let day = match moved {
+                    Some((kind, amount)) => {
+                        let our_id = request.retrieval_reference().unwrap_or_default().to_owned();
+                        self.books.book(Deed {
+                            customer: province_of(request),
+                            kind,
+                            our_id,
+                            their_id: authorization,
+                            amount,
+                        })
+                    }
+                    None => self.books.day(),
+                };
+                if let Some(date) = self.settlement_date(day, request) {
                     answer.set_settlement_date(date);
                 }
             }
@@ -111,6 +129,12 @@ impl BankHost {
         }
         self.answers.insert(key, answer.clone());
         Some(answer)
+    }
+
+    /// Field 15: the day of its books; of a bank without a clock, the day on which it was asked.
+    fn settlement_date(&self, day: BusinessDay, request: &Message) -> Option<MonthDay> {
+        let [month, day, ..] = day.start().month_to_second_in_china();
+        if self.books.has_clock() { MonthDay::new(month, day) } else { request.local_date().ok().flatten() }
     }
 
     /// Answers a balance enquiry. It is read anew however often it is asked for.
@@ -132,7 +156,7 @@ impl BankHost {
         }
     }
 
-    fn act(&mut self, key: Key, request: &Message) -> Result<(), ResponseCode> {
+    fn act(&mut self, key: Key, request: &Message) -> Result<Moved, ResponseCode> {
         let transaction = request.transaction().ok_or(code(b"40"))?;
         let card = request.pan().ok().flatten().ok_or(code(b"14"))?.digits().to_owned();
         let amount = request.amount().filter(|amount| amount.is_positive()).ok_or(code(b"13"))?;
@@ -151,7 +175,15 @@ impl BankHost {
             over: false,
             completed: false,
             original,
-            day: self.day,
+            day: self.books.day(),
+        };
+        let mut kind = match transaction {
+            Transaction::Purchase => Some("take"),
+            Transaction::Completion => Some("capture"),
+            Transaction::PurchaseVoid | Transaction::CompletionVoid => Some("void"),
+            Transaction::Refund => Some("refund"),
+            Transaction::Payout => Some("credit"),
+            _ => None,
         };
         match transaction {
             Transaction::Purchase => {
@@ -190,7 +222,7 @@ impl BankHost {
             }
             Transaction::PurchaseVoid | Transaction::CompletionVoid => {
                 let (day, kind) = (
-                    self.day,
+                    self.books.day(),
                     if transaction == Transaction::PurchaseVoid {
                         Transaction::Purchase
                     } else {
@@ -226,6 +258,7 @@ impl BankHost {
                 let repeated = (MessageType::FinancialRequest, payout.1, payout.2, payout.3);
                 if !self.done.contains_key(&repeated) {
                     self.forbidden.insert(repeated, ());
+                    kind = Some("credit");
                     self.behind(&card).balance += amount;
                 }
             }
@@ -233,7 +266,7 @@ impl BankHost {
         }
         done.over = false;
         self.done.insert(key, done);
-        Ok(())
+        Ok(kind.map(|kind| (kind, amount)))
     }
 
     fn spendable(&mut self, card: &str, amount: Money) -> Result<&mut CardState, ResponseCode> {
@@ -271,14 +304,14 @@ impl BankHost {
     }
 
     /// As if the original had never been; one that never came can not come any more.
-    fn reverse(&mut self, original: Key, card: &str) -> Result<(), ResponseCode> {
+    fn reverse(&mut self, original: Key, card: &str) -> Result<Moved, ResponseCode> {
         if self.done.get(&original).is_some_and(|done| done.card != card) {
             return Err(code(b"25"));
         }
         self.forbidden.insert(original, ());
-        let Some(done) = self.done.get_mut(&original) else { return Ok(()) };
+        let Some(done) = self.done.get_mut(&original) else { return Ok(None) };
         if std::mem::replace(&mut done.over, true) {
-            return Ok(());
+            return Ok(None);
         }
         self.reversed += 1;
         let (card, amount, transaction, hold) = (done.card.clone(), done.amount, done.transaction, done.original);
@@ -301,7 +334,7 @@ impl BankHost {
             }
             _ => {}
         }
-        Ok(())
+        Ok(matches!(transaction, Transaction::Purchase | Transaction::Completion).then_some(("void", amount)))
     }
 
     /// A card as it is now; of one that was replaced, the one in its place.
@@ -345,7 +378,7 @@ impl BankHost {
 
     /// The bank's day is cut: what was taken before is not voided any more.
     pub fn cut_day(&mut self) {
-        self.day += 1;
+        self.books.cut();
     }
 
     /// Messages that came, those that came again, and transactions that were reversed.
@@ -357,6 +390,13 @@ impl BankHost {
 
 fn code(code: &[u8; 2]) -> ResponseCode {
     ResponseCode::new(code).expect("two digits")
+}
+
+/// The province that sent a message, where its institution code is `4802`, the province, `00`, as in `mpss demo`.
+fn province_of(message: &Message) -> Option<String> {
+    let institution = message.acquirer()?;
+    let province: ProvinceId = institution.digits().strip_prefix("4802")?.strip_suffix("00")?.parse().ok()?;
+    (!province.is_national()).then(|| province.to_string())
 }
 
 /// A message's key; a repeated advice is the advice.

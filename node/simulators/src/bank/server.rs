@@ -13,7 +13,7 @@ use mpss_gateways::bank::iso8583::{MESSAGE_BYTES_MAX, Message, ResponseCode};
 use mpss_gateways::bank::rail::BankLink;
 use mpss_gateways::bank::wire::{Came, Wire};
 use mpss_gateways::rail::Lost;
-use mpss_runtime::BoxFuture;
+use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -21,7 +21,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Notify, mpsc, watch};
 
+use super::custody::{self, Custody};
 use super::host::{BankHost, CardState};
+use crate::books::{self, AskedDay, AskedProvince};
 use crate::manner::{Fate, Temper};
 
 /// A simulated bank. Cheap to clone.
@@ -29,6 +31,8 @@ use crate::manner::{Fate, Temper};
 pub struct BankSimulator {
     /// Its books.
     pub host: Arc<Mutex<BankHost>>,
+    /// The custody accounts that it keeps.
+    pub custody: Arc<Mutex<Custody>>,
     /// Simulated faults and latency.
     pub temper: Arc<Temper>,
     /// Rises with every crash: connections of before end.
@@ -43,10 +47,18 @@ impl BankSimulator {
     pub fn new(seed: u64) -> Self {
         Self {
             host: Arc::default(),
+            custody: Arc::default(),
             temper: Arc::new(Temper::new(seed)),
             crashes: Arc::new(watch::Sender::new(0)),
             late: Arc::default(),
         }
+    }
+
+    /// The same, with books that are dated by this clock.
+    #[must_use]
+    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
+        self.host.lock().books.follow(clock);
+        self
     }
 
     /// Everybody is cut off; what was done stays done.
@@ -77,6 +89,8 @@ impl BankSimulator {
     /// Behaviour and memory for testers.
     pub fn router(&self) -> Router {
         let routes = Router::new()
+            .route(books::PATH, get(file))
+            .merge(custody::router())
             .route("/simulator/bank", get(show))
             .route("/simulator/bank/crash", post(crash))
             .route("/simulator/bank/day-cut", post(cut_day))
@@ -216,6 +230,14 @@ impl From<CardState> for CardBody {
     }
 }
 
+async fn file(
+    State(bank): State<BankSimulator>,
+    AskedDay(day): AskedDay,
+    AskedProvince(province): AskedProvince,
+) -> Response {
+    bank.host.lock().books.served("bank", &province.to_string(), day)
+}
+
 async fn show(State(bank): State<BankSimulator>) -> Json<serde_json::Value> {
     let (requests, repeated, reversed) = bank.host.lock().counts();
     Json(json!({
@@ -229,8 +251,9 @@ async fn crash(State(bank): State<BankSimulator>) -> Response {
 }
 
 async fn cut_day(State(bank): State<BankSimulator>) -> Response {
-    bank.host.lock().cut_day();
-    Json(json!({})).into_response()
+    let mut host = bank.host.lock();
+    host.cut_day();
+    Json(json!({ "day": host.books.day().to_string() })).into_response()
 }
 
 async fn set_card(

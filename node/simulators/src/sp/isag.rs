@@ -15,7 +15,7 @@ pub(super) async fn take(State(simulator): State<SpSimulator>, Path(name): Path<
         let fault = fault_of("soapenv:Client", "no notices that are understood here", |_| {});
         return xml(StatusCode::INTERNAL_SERVER_ERROR, fault);
     };
-    let plan = simulator.with_sp(&name, |sp| sp.take(&notices));
+    let plan = simulator.take(&name, &notices);
     let (asked, written) = (notices.len(), if plan.garbage { garbage() } else { answer(&plan) });
     answered(&plan, asked, || xml(StatusCode::OK, written)).await
 }
@@ -45,6 +45,8 @@ fn notices_in(message: &[u8]) -> Option<Vec<Notice>> {
             notice_id: word(notice, "noticeIdentifier")?,
             kind,
             order_id: word(notice, "orderIdentifier")?,
+            sp_id: String::new(),
+            amount: word(notice, "amount").unwrap_or_default(),
             product_id: word(notice, "productIdentifier").unwrap_or_default(),
             bill_number: word(notice, "billNumber"),
         })
