@@ -40,6 +40,8 @@ pub(super) struct Errand<'a> {
     pub(super) run: Duration,
     /// The first request id; each purchase takes the next.
     pub(super) first_key: u64,
+    /// Is told when each acknowledged purchase was sent, and how long it took.
+    pub(super) each: &'a dyn Fn(Instant, Duration),
 }
 
 /// Result of a purchase workload.
@@ -121,6 +123,7 @@ async fn connection(
         let now = Instant::now();
         let mut ledger = ledger.borrow_mut();
         ledger.orders.push(order);
+        (errand.each)(sent, now - sent);
         if sent >= counts_from && now <= ends {
             ledger.counted += 1;
             ledger.latency.saturating_record(micros(now - sent));

@@ -22,6 +22,7 @@ mod disk;
 mod door;
 mod http1;
 mod latency;
+mod midnight;
 mod processes;
 mod proof;
 pub(crate) mod proposer;
@@ -30,6 +31,7 @@ mod scale;
 mod shop;
 mod tls_cost;
 mod usage;
+mod version_cost;
 
 use door::Errand;
 use latency::figure;
@@ -91,7 +93,7 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     report.compare_hot(printer);
 
     printer.heading(format!("Proposer: {} commands under way inside the leader", arguments.in_flight));
-    let measured = bench.at_the_proposer(&many, &mut proof).await?;
+    let measured = bench.at_the_proposer(&many, 1, &mut proof).await?;
     report.add(measured, printer);
 
     printer.heading("All of it");
@@ -103,6 +105,12 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     drop(province);
     if arguments.tls_rounds > 0 {
         report.tls_rate_percent = Some(tls_cost::measure(arguments, folder, printer).await?);
+    }
+    if arguments.version_rounds > 0 {
+        report.version_cost = Some(version_cost::measure(arguments, folder, printer).await?);
+    }
+    if arguments.midnight {
+        report.midnight = Some(midnight::measure(arguments, &folder.join("midnight"), printer).await?);
     }
     if arguments.scale_accounts > 0 {
         let scale = scale::measure(&folder.join("scale"), u64::from(arguments.scale_accounts), printer).await?;
@@ -159,6 +167,7 @@ impl Bench<'_> {
             warm_up: Duration::from_secs(self.arguments.warm_up_seconds),
             run: Duration::from_secs(self.arguments.seconds),
             first_key: *key,
+            each: &|_, _| {},
         };
         let before = Usage::now(self.province);
         let bought = door::buy(&errand).await;
@@ -169,7 +178,12 @@ impl Bench<'_> {
         Ok(Measured::new(format!("HTTP door, {name}"), bought.done, usage, backlog))
     }
 
-    async fn at_the_proposer(&self, shop: &Shop, proof: &mut proof::Acknowledged) -> Result<Measured, Failure> {
+    async fn at_the_proposer(
+        &self,
+        shop: &Shop,
+        run: u64,
+        proof: &mut proof::Acknowledged,
+    ) -> Result<Measured, Failure> {
         let ask = Purchases {
             products: shop.ids(),
             accounts: u64::from(self.arguments.accounts),
@@ -177,7 +191,7 @@ impl Bench<'_> {
             warm_up_ms: self.arguments.warm_up_seconds * 1_000,
             run_ms: self.arguments.seconds * 1_000,
             count: 0,
-            run: 1,
+            run,
         };
         let before = Usage::now(self.province);
         let done: Done = self.ask_leader("/bench/purchases", &ask).await?;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use mpss_domain::ProvinceId;
+use mpss_domain::{ProvinceId, StateVersion};
 use serde_json::Value;
 
 use crate::command_line::Failure;
@@ -120,18 +120,23 @@ pub(super) struct Province {
 impl Province {
     /// Starts everything in `folder` and waits until it takes requests.
     pub(super) async fn start(folder: &Path) -> Result<Self, Failure> {
-        Self::start_all(folder, Links::Tls, &[PROVINCE]).await
+        Self::start_all(folder, Links::Tls, &[PROVINCE], StateVersion::NEWEST).await
+    }
+
+    /// The same, with rules no newer than `version`.
+    pub(super) async fn start_up_to(folder: &Path, version: StateVersion) -> Result<Self, Failure> {
+        Self::start_all(folder, Links::Tls, &[PROVINCE], version).await
     }
 
     /// This province, and a connected one whose subscribers visit it.
     pub(super) async fn start_with_neighbour(folder: &Path, links: Links) -> Result<(Self, Self), Failure> {
-        let mut here = Self::start_all(folder, links, &[PROVINCE, NEIGHBOUR]).await?;
+        let mut here = Self::start_all(folder, links, &[PROVINCE, NEIGHBOUR], StateVersion::NEWEST).await?;
         let nodes = here.nodes.extract_if(.., |node| node.place.province == NEIGHBOUR).collect();
         let (folder, map, caller) = (folder.to_owned(), here.map.clone(), here.caller.clone());
         Ok((here, Self { folder, map, nodes, simulators: Vec::new(), caller }))
     }
 
-    async fn start_all(folder: &Path, links: Links, codes: &[u8]) -> Result<Self, Failure> {
+    async fn start_all(folder: &Path, links: Links, codes: &[u8], version: StateVersion) -> Result<Self, Failure> {
         std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
         let provinces: Vec<_> = codes.iter().copied().filter_map(ProvinceId::new).collect();
         let map = Map::open(folder, &provinces)?;
@@ -147,7 +152,8 @@ impl Province {
         };
         crate::demo::certificates::issue(folder, &started.map)?;
         let seal = format!("seal.keys.1 = \"{}\"", crate::demo::place::pepper());
-        let mut settings = [&SETTINGS[..], &[&seal]].concat();
+        let version = format!("replication.state_version_max = {}", version.0);
+        let mut settings = [&SETTINGS[..], &[&seal, &version]].concat();
         if links == Links::Clear {
             settings.extend(["tls.replicas = \"optional\"", crate::demo::place::CLEAR_BETWEEN_PROVINCES]);
         }

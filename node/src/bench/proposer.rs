@@ -21,6 +21,7 @@ use mpss_domain::{
     Verb,
 };
 use mpss_routing::{Subscribers, subscribers_of};
+use mpss_runtime::MovableClock;
 use mpss_secrets::password::PaymentPassword;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -40,7 +41,7 @@ const TRIES_MAX: u32 = 2_000;
 ///
 /// # Errors
 /// When `address` is not loopback or can not be listened on.
-pub(crate) fn listen(address: SocketAddr, context: Context) -> Result<SocketAddr, Failure> {
+pub(crate) fn listen(address: SocketAddr, context: Context, clock: Arc<MovableClock>) -> Result<SocketAddr, Failure> {
     if !address.ip().is_loopback() {
         return Err(Failure::usage(format!("--bench-proposer {address}: only a loopback address will do")));
     }
@@ -52,6 +53,13 @@ pub(crate) fn listen(address: SocketAddr, context: Context) -> Result<SocketAddr
         .route("/bench/purchases", post(purchases))
         .route("/bench/snapshot", post(snapshot))
         .route("/bench/state", get(state))
+        .route(
+            "/bench/clock",
+            post(async move |Json(ahead_ms): Json<i64>| {
+                clock.advance(ahead_ms);
+                Json(clock.ahead_ms())
+            }),
+        )
         .with_state(context);
     // Ends with the process: the sender is forgotten, so the word to stop never comes.
     let (sender, shutdown) = tokio::sync::watch::channel(false);
@@ -113,6 +121,9 @@ pub(super) struct Rows {
     pub(super) payments: u64,
     pub(super) effects: u64,
     pub(super) index: u64,
+    pub(super) state_version: u16,
+    /// Log time, in ms since 1970.
+    pub(super) now_ms: u64,
 }
 
 /// State shared by the tasks of one run.
@@ -313,6 +324,8 @@ async fn state(State(context): State<Context>) -> Json<Rows> {
             payments: rows.payments as u64,
             effects: rows.effects as u64,
             index: state.index(),
+            state_version: state.version().0,
+            now_ms: state.now().0,
         }
     }))
 }

@@ -6,9 +6,11 @@ use serde::Serialize;
 
 use super::disk::DurableWrites;
 use super::latency::{Latency, figure, ms, per_second, ratio};
+use super::midnight::Midnight;
 use super::proposer::Done;
 use super::scale::Scale;
 use super::usage::Used;
+use super::version_cost::VersionCost;
 use crate::command_line::{Align, Failure, Paint, Printer, Table};
 
 /// A hot SP may cost at most this much of the rate with many, in percent.
@@ -44,6 +46,8 @@ pub(super) struct Report {
     hot_sp_cost_percent: Option<u64>,
     /// The rate at the HTTP door with TLS between replicas, in percent of that without.
     pub(super) tls_rate_percent: Option<u64>,
+    pub(super) version_cost: Option<VersionCost>,
+    pub(super) midnight: Option<Midnight>,
     /// Discrepancy found by the proof, if any.
     wrong: Option<String>,
     scale: Option<Scale>,
@@ -56,6 +60,8 @@ impl Report {
             measured: Vec::new(),
             hot_sp_cost_percent: None,
             tls_rate_percent: None,
+            version_cost: None,
+            midnight: None,
             wrong: None,
             scale: None,
         }

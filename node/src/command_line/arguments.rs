@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, ValueEnum};
-use mpss_domain::ProvinceId;
+use mpss_domain::{LogTime, ProvinceId};
 
 mod backup;
 mod bench;
@@ -44,8 +44,8 @@ pub enum Subcommand {
     /// Run a country to look around in or, with --once, a scripted day, and check its books
     ///
     /// Starts the national platform and the provinces 11 Beijing, 44 Guangdong and 51 Sichuan, three
-    /// replicas each, with simulators of service providers (SP), SMS centre, ISMP (phone bills), bank
-    /// and UPP (unified payment platform), on free loopback ports. Plays a day, prints a link to open,
+    /// replicas each, with simulators of service providers (SP), SMS centre, ISMP (phone bills), bank,
+    /// recharge platform and UPP (unified payment platform), on free loopback ports. Plays a day, prints a link to open,
     /// and runs until Ctrl-C; with --once it prints each step instead, and ends.
     Demo(DemoArguments),
     /// Write settings and secrets for the three nodes of a new province
@@ -148,9 +148,13 @@ pub struct DemoArguments {
     pub secure: bool,
 
     /// One more setting of every node, in TOML; may be repeated
-    #[arg(long, value_name = "KEY=VALUE", requires = "secure")]
+    #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 
+    /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
+    /// sets it forward
+    #[arg(long, value_name = "TIME", value_parser = crate::demo::clocks::moment)]
+    pub starts_at: Option<LogTime>,
     /// Keep state (and ports) in this folder; without it a temporary folder is used and removed
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
@@ -200,6 +204,10 @@ pub struct SandboxArguments {
     #[arg(long, value_name = "URL")]
     pub notice_url: Option<String>,
 
+    /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
+    /// sets it forward
+    #[arg(long, value_name = "TIME", value_parser = crate::demo::clocks::moment)]
+    pub starts_at: Option<LogTime>,
     /// Random seed of the fault rates
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,

@@ -9,6 +9,7 @@ use mpss_core::seams::real_seams;
 use mpss_core::staff::Staff;
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::notes::Note;
+use mpss_runtime::{MovableClock, Seams};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -64,6 +65,12 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     doors.extend(portal.as_ref().map(address).transpose()?.map(|address| ("portal", format!("{scheme}://{address}"))));
     let (public_address, peer_address) = (address(public)?, address(peer)?);
     let seams = real_seams(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
+    // Only the bench has midnight come early; any other node keeps the machine's clock.
+    let movable = arguments.bench_proposer.map(|_| MovableClock::new(seams.clock.clone(), 0));
+    let seams = match &movable {
+        Some(clock) => Seams { clock: clock.clone(), ..seams },
+        None => seams,
+    };
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = settings.listen.raft;
     if portal.is_some() && !tls.is_for_callers() && settings.portal.cookie_secure {
@@ -82,8 +89,8 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     let _explains = tokio::spawn(waiting::explain(others.clone(), node.context().replica.clone(), shared.clone()));
     let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, folders);
     let _notes = tokio::spawn(note_event(node.context().clone(), "start"));
-    let bench = match arguments.bench_proposer {
-        Some(address) => Some(crate::bench::proposer::listen(address, node.context().clone())?),
+    let bench = match arguments.bench_proposer.zip(movable) {
+        Some((address, clock)) => Some(crate::bench::proposer::listen(address, node.context().clone(), clock)?),
         None => None,
     };
     if let Some(path) = &arguments.ready_file {

@@ -4,6 +4,7 @@
 //!  place   ports, folders, settings files        stage   one line for each step, compared with what must be
 //!  nation  nodes on threads of their own         day     the scenes, in their order
 //!  caller  the public interface, like any client books   the books of all provinces, and the proof
+//!  fleet   the nodes that run, and their clocks  control testers move the clock, stop and start nodes
 //!  live    what stays up after the day: a page, people who go on buying
 //! ```
 //!
@@ -14,7 +15,7 @@ use std::fs::OpenOptions;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use mpss_domain::ProvinceId;
+use mpss_domain::{LogTime, ProvinceId};
 use mpss_simulators::sms::SmsSimulator;
 
 use crate::command_line::stop_signal::StopSignal;
@@ -25,12 +26,16 @@ mod books;
 mod caller;
 mod cast;
 pub(crate) mod certificates;
+pub(crate) mod clocks;
+mod control;
 mod day;
+mod fleet;
 mod live;
 pub(crate) mod nation;
 mod node_threads;
 pub(crate) mod place;
 mod secure;
+mod sp_events;
 mod stage;
 
 pub(crate) use books::Books;
@@ -100,7 +105,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
         SETTINGS.into_iter().filter(|own| !is_set(own)).chain(arguments.set.iter().map(String::as_str)).collect();
     let mut nation = tokio::select! {
         biased;
-        nation = start(folder, map, &settings, printer) => nation?,
+        nation = start(folder, map, &settings, arguments.starts_at, printer) => nation?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     if let Some(file) = arguments.ready_file.as_ref().filter(|_| arguments.secure) {
@@ -109,7 +114,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
     }
     if !arguments.once {
         // The scripted day has SPs of its own, and nobody who looks at pages.
-        nation.admit_portal_sp(&SETTINGS).await?;
+        nation.admit_portal_sp(&settings).await?;
     }
     if arguments.once || arguments.ready_file.is_some() {
         introduce(&nation, printer, begun.elapsed());
@@ -147,7 +152,13 @@ async fn serve(nation: Nation, mut stop: StopSignal, printer: &mut Printer) -> R
     ended
 }
 
-async fn start(folder: &std::path::Path, map: Map, settings: &[&str], printer: &Printer) -> Result<Nation, Failure> {
+async fn start(
+    folder: &std::path::Path,
+    map: Map,
+    settings: &[&str],
+    starts_at: Option<LogTime>,
+    printer: &Printer,
+) -> Result<Nation, Failure> {
     let target = if printer.is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
     let nodes = map.places.len() as u64;
     // Whose numbers are at home elsewhere is told where to text; in the day it is Guangdong that is asked.
@@ -157,7 +168,7 @@ async fn start(folder: &std::path::Path, map: Map, settings: &[&str], printer: &
     let bar = ProgressBar::with_draw_target(Some(2 * nodes), target);
     let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a template that is right");
     bar.set_style(style);
-    let started = Nation::start(folder, map, &sms, settings, |progress| {
+    let started = Nation::start(folder, map, &sms, settings, starts_at, |progress| {
         bar.inc(1);
         bar.set_message(match progress {
             Progress::Started(place) => format!("{} started", place.name()),
@@ -195,7 +206,7 @@ fn introduce(nation: &Nation, printer: &mut Printer, took: Duration) {
         printer.line(format!(
             "  {}  {}  {url}",
             crate::command_line::pad("模拟器", 11),
-            crate::command_line::pad(name, 4)
+            crate::command_line::pad(name, 8)
         ));
     }
 }

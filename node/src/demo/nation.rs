@@ -1,16 +1,18 @@
 //! A nation in one process: provinces, the national platform, and what stands outside.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
-use mpss_domain::ProvinceId;
+use mpss_domain::{LogTime, ProvinceId};
 use mpss_gateways::bank::wire::Wire;
-use mpss_simulators::bank::BankSimulator;
+use mpss_runtime::Clock;
+use mpss_simulators::bank::{BankSimulator, PushDesk};
 use mpss_simulators::ismp::IsmpSimulator;
+use mpss_simulators::recharge::RechargeSimulator;
 use mpss_simulators::sms::SmsSimulator;
 use mpss_simulators::sp::SpSimulator;
 use mpss_simulators::upp::UppSimulator;
@@ -18,14 +20,13 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use super::caller::Caller;
-use super::node_threads::{Fatal, NodeThreads};
+use super::clocks::Clocks;
+use super::fleet::{Fleet, READY_MAX};
 use super::place::{Map, OutsidePlaces, Place, SP_PROVINCE};
 use crate::command_line::Failure;
 
 /// Provinces of the demo, by code; the national platform first.
 pub(crate) const PROVINCES: [u8; 4] = [0, 11, 44, 51];
-/// Timeout for all nodes to become ready.
-const READY_MAX: Duration = Duration::from_secs(90);
 /// Pause between two looks at something that is awaited.
 pub(crate) const LOOK_PAUSE: Duration = Duration::from_millis(50);
 /// Timeout of one status request.
@@ -42,8 +43,9 @@ pub(crate) fn provinces() -> Vec<ProvinceId> {
 pub(crate) struct Nation {
     folder: PathBuf,
     map: Map,
-    nodes: BTreeMap<(u8, u64), NodeThreads>,
-    fatal: Fatal,
+    fleet: Arc<Fleet>,
+    /// Where testers move the clock and stop nodes.
+    control: SocketAddr,
     end_simulators: watch::Sender<bool>,
 }
 
@@ -63,44 +65,46 @@ impl Nation {
         map: Map,
         sms: &SmsSimulator,
         settings: &[&str],
+        starts_at: Option<LogTime>,
         mut progress: impl FnMut(Progress<'_>),
     ) -> Result<Self, Failure> {
         let (end_simulators, ended) = watch::channel(false);
-        simulate(map.sp, SpSimulator::new().router(), &ended)?;
+        let fleet = Fleet::new(folder, map.places.clone(), Clocks::open(folder, &map.places, starts_at)?);
+        let clock: Arc<dyn Clock> = fleet.clocks.outside.clone();
+        simulate(map.sp, SpSimulator::new().following(clock.clone()).reading(fleet.clone()).router(), &ended)?;
         simulate(map.sms, sms.router(), &ended)?;
         if let Some(outside) = map.outside {
-            simulate(outside.ismp, IsmpSimulator::new(0).router(), &ended)?;
-            simulate_bank(outside, &ended)?;
+            simulate(outside.ismp, IsmpSimulator::new(0).following(clock.clone()).router(), &ended)?;
+            simulate_bank(&map, outside, clock.clone(), &ended)?;
+        }
+        if let Some(recharge) = map.recharge {
+            simulate(recharge, RechargeSimulator::new(0).following(clock.clone()).router(), &ended)?;
         }
         if let Some(upp) = map.upp {
-            simulate_upp(&map, upp, &ended)?;
+            simulate_upp(&map, upp, clock, &ended)?;
         }
+        let control = simulate((Ipv4Addr::LOCALHOST, 0).into(), super::control::router(fleet.clone()), &ended)?;
         super::certificates::issue(folder, &map)?;
         for place in &map.places {
             let outside = map.outside_settings(place);
             let all: Vec<_> = settings.iter().copied().chain(outside.iter().map(String::as_str)).collect();
             map.write_settings(folder, place, &all)?;
         }
-        let (fatal, _) = watch::channel(None);
-        let mut nodes = BTreeMap::new();
+        let nation = Self { folder: folder.to_owned(), map, fleet, control, end_simulators };
         {
-            let starts = map.places.iter().map(|place| {
-                let fatal = fatal.clone();
-                async move { (NodeThreads::start(folder, place, fatal).await, place) }
-            });
+            let starts = nation.map.places.iter().map(async |place| (nation.fleet.start(place).await, place));
             let mut starts = futures::stream::iter(starts).buffer_unordered(STARTS_AT_ONCE);
             while let Some((started, place)) = starts.next().await {
-                nodes.insert((place.province, place.number), started?);
+                started?;
                 progress(Progress::Started(place));
             }
         }
-        let nation = Self { folder: folder.to_owned(), map, nodes, fatal, end_simulators };
         let caller = Caller::new("ready")?;
-        let give_up = Instant::now() + READY_MAX;
-        for place in nation.map.places.clone() {
-            nation.ready(&caller, &place, give_up).await?;
-            progress(Progress::Ready(&place));
+        for place in &nation.map.places {
+            nation.fleet.ready(&caller, place).await?;
+            progress(Progress::Ready(place));
         }
+        nation.fleet.raised().await?;
         Ok(nation)
     }
 
@@ -110,8 +114,8 @@ impl Nation {
     }
 
     /// The inside of a node that runs.
-    pub(super) fn context(&self, place: &Place) -> &mpss_core::context::Context {
-        &self.nodes[&(place.province, place.number)].context
+    pub(super) fn context(&self, place: &Place) -> Option<mpss_core::context::Context> {
+        self.fleet.context(place)
     }
 
     /// Its folder.
@@ -140,6 +144,7 @@ impl Nation {
             "portals": self.portals(),
             "portal_people": self.portal_people(),
             "simulators": self.simulators(),
+            "door_keys": { "bank": self.map.bank_key(), "upp": self.map.upp_key(), "sms": self.map.words_key() },
         })
     }
 
@@ -159,6 +164,8 @@ impl Nation {
     /// Control URL of each simulator.
     pub(crate) fn simulators(&self) -> BTreeMap<&'static str, String> {
         let mut all = BTreeMap::from([("sp", self.map.sp_url()), ("sms", self.map.sms_url())]);
+        all.insert("clock", format!("http://{}", self.control));
+        all.extend(self.map.recharge.map(|recharge| ("recharge", format!("http://{recharge}"))));
         if let Some(outside) = self.map.outside {
             all.insert("ismp", format!("http://{}", outside.ismp));
             all.insert("bank", format!("http://{}", outside.bank_testers));
@@ -171,12 +178,12 @@ impl Nation {
 
     /// The fatal error of a node, if there is one.
     pub(crate) fn fatal(&self) -> Option<String> {
-        self.fatal.borrow().clone()
+        self.fleet.fatal.borrow().clone()
     }
 
     /// Completes when a node must not go on.
     pub(crate) fn wait_fatal(&self) -> impl Future<Output = String> + use<> {
-        let mut fatal = self.fatal.subscribe();
+        let mut fatal = self.fleet.fatal.subscribe();
         async move {
             match fatal.wait_for(Option::is_some).await {
                 Ok(why) => why.clone().unwrap_or_default(),
@@ -219,8 +226,7 @@ impl Nation {
                 let named = answer.body["leader"].as_u64();
                 let leader = self.map.of(province).find(|other| Some(other.number) == named);
                 // A node that was killed can not lead; whoever names it has not noticed yet.
-                if let Some(leader) = leader.filter(|leader| self.nodes.contains_key(&(leader.province, leader.number)))
-                {
+                if let Some(leader) = leader.filter(|leader| self.context(leader).is_some()) {
                     return Ok(leader.clone());
                 }
             }
@@ -232,32 +238,14 @@ impl Nation {
     }
 
     /// Kills a node as a crash would.
-    pub(crate) fn kill(&mut self, place: &Place) {
-        self.nodes.remove(&(place.province, place.number));
+    pub(crate) fn kill(&self, place: &Place) {
+        self.fleet.kill(place);
     }
 
     /// Starts a node again where it was, and waits until it takes requests.
-    pub(crate) async fn restart(&mut self, caller: &Caller, place: &Place) -> Result<(), Failure> {
-        let node = NodeThreads::start(&self.folder, place, self.fatal.clone()).await?;
-        self.nodes.insert((place.province, place.number), node);
-        self.ready(caller, place, Instant::now() + READY_MAX).await
-    }
-
-    async fn ready(&self, caller: &Caller, place: &Place, give_up: Instant) -> Result<(), Failure> {
-        loop {
-            let why = match caller.look(&place.health_url(), "/readyz", LOOK_MAX).await {
-                Ok(answer) if answer.is_done() => return Ok(()),
-                Ok(answer) => answer.told(),
-                Err(why) => why,
-            };
-            if let Some(fatal) = self.fatal() {
-                return Err(Failure::start(fatal));
-            }
-            if Instant::now() > give_up {
-                return Err(Failure::start(format!("node {} is not ready: {why}", place.name())));
-            }
-            tokio::time::sleep(LOOK_PAUSE).await;
-        }
+    pub(crate) async fn restart(&self, caller: &Caller, place: &Place) -> Result<(), Failure> {
+        self.fleet.start(place).await?;
+        self.fleet.ready(caller, place).await
     }
 
     /// Ends everything at once. What was acknowledged is on disk; and where a whole nation ends there
@@ -267,27 +255,49 @@ impl Nation {
     }
 }
 
-fn simulate_bank(outside: OutsidePlaces, ended: &watch::Receiver<bool>) -> Result<(), Failure> {
+/// The simulators hold the fleet too, and may outlive the nation; its nodes must not.
+impl Drop for Nation {
+    fn drop(&mut self) {
+        self.map.places.iter().for_each(|place| self.fleet.kill(place));
+    }
+}
+
+fn simulate_bank(
+    map: &Map,
+    outside: OutsidePlaces,
+    clock: Arc<dyn Clock>,
+    ended: &watch::Receiver<bool>,
+) -> Result<(), Failure> {
     let failed = |error: String| Failure::start(format!("simulated bank at {}: {error}", outside.bank));
     let wire = Wire::of(&mpss_config::RailSettings::defaults()).map_err(|error| failed(error.to_string()))?;
     let listener = TcpListener::bind(outside.bank).map_err(|error| failed(error.to_string()))?;
-    let bank = BankSimulator::new(0);
-    simulate(outside.bank_testers, bank.router(), ended)?;
+    let bank = BankSimulator::new(0).following(clock);
+    let key = hex::decode(map.bank_key()).map_err(|error| failed(error.to_string()))?;
+    let doors = provinces().into_iter().map(|province| (province, map.urls(province)));
+    let pushes = PushDesk::new(&bank, doors, &key).map_err(|error| failed(error.to_string()))?;
+    simulate(outside.bank_testers, bank.router().merge(pushes.router()), ended)?;
     tokio::spawn(mpss_simulators::bank::serve(listener, bank, Arc::new(wire), ended.clone()));
     Ok(())
 }
 
 /// A UPP that asks the national platform.
-fn simulate_upp(map: &Map, address: SocketAddr, ended: &watch::Receiver<bool>) -> Result<(), Failure> {
+fn simulate_upp(
+    map: &Map,
+    address: SocketAddr,
+    clock: Arc<dyn Clock>,
+    ended: &watch::Receiver<bool>,
+) -> Result<(), Failure> {
     let failed = |error: String| Failure::start(format!("simulated UPP at {address}: {error}"));
     let key = hex::decode(map.upp_key()).map_err(|error| failed(error.to_string()))?;
     let upp = UppSimulator::new(0, &map.urls(ProvinceId::NATIONAL), key).map_err(|error| failed(error.to_string()))?;
-    simulate(address, upp.router(), ended)
+    simulate(address, upp.following(clock).router(), ended).map(drop)
 }
 
-fn simulate(address: SocketAddr, router: axum::Router, ended: &watch::Receiver<bool>) -> Result<(), Failure> {
-    let listener =
-        TcpListener::bind(address).map_err(|error| Failure::start(format!("simulator at {address}: {error}")))?;
+/// Serves `router` at `address`; returns the address, with the port it got.
+fn simulate(address: SocketAddr, router: axum::Router, ended: &watch::Receiver<bool>) -> Result<SocketAddr, Failure> {
+    let failed = |error: std::io::Error| Failure::start(format!("simulator at {address}: {error}"));
+    let listener = TcpListener::bind(address).map_err(failed)?;
+    let address = listener.local_addr().map_err(failed)?;
     tokio::spawn(mpss_simulators::serve(listener, router, ended.clone()));
-    Ok(())
+    Ok(address)
 }

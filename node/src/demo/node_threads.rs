@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use mpss_config::Settings;
 use mpss_core::seams::real_seams_over;
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
+use mpss_runtime::{MovableClock, Seams};
 use tokio::sync::{oneshot, watch};
 
 use super::place::Place;
@@ -44,7 +45,12 @@ pub(crate) type Fatal = watch::Sender<Option<String>>;
 
 impl NodeThreads {
     /// Starts the node of `place` with its settings file. Reports to `fatal` when it must not go on.
-    pub(crate) async fn start(folder: &Path, place: &Place, fatal: Fatal) -> Result<Self, Failure> {
+    pub(crate) async fn start(
+        folder: &Path,
+        place: &Place,
+        clock: Arc<MovableClock>,
+        fatal: Fatal,
+    ) -> Result<Self, Failure> {
         let settings = Settings::load(Some(&place.settings_file(folder)), [])
             .map_err(|error| Failure::usage(error.to_string()))?;
         let metrics = NodeMetrics::of(&settings.node.province, settings.node.number);
@@ -61,7 +67,7 @@ impl NodeThreads {
         let runtime = Threads(Some(runtime));
         handle.spawn(async move {
             // The node lives inside this task, so that a kill takes it along with everything else.
-            let node = match Box::pin(start_when_free(settings)).await {
+            let node = match Box::pin(start_when_free(settings, clock)).await {
                 Ok((node, spawner)) => {
                     let _ = told.send(Ok((spawner, node.context().clone())));
                     node
@@ -90,10 +96,10 @@ impl Drop for NodeThreads {
     }
 }
 
-async fn start_when_free(settings: Settings) -> Result<(Node, Arc<TokioSpawner>), Failure> {
+async fn start_when_free(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), Failure> {
     let give_up = Instant::now() + RELEASE_MAX;
     loop {
-        match start(settings.clone()).await {
+        match start(settings.clone(), clock.clone()).await {
             Err(failure) if is_taken(&failure) && Instant::now() < give_up => {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
@@ -109,7 +115,7 @@ fn is_taken(refused: &Refused) -> bool {
     refused.1
 }
 
-async fn start(settings: Settings) -> Result<(Node, Arc<TokioSpawner>), Refused> {
+async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), Refused> {
     let refused = |error: crate::node::NodeError| {
         let passing = chain(&error).any(is_passing);
         (Failure::start(told(&error)), passing)
@@ -122,6 +128,7 @@ async fn start(settings: Settings) -> Result<(Node, Arc<TokioSpawner>), Refused>
     let spawner = Arc::new(TokioSpawner::new());
     let seams = real_seams_over(&settings.node.data_dir, Arc::new(transport), spawner.clone())
         .map_err(|error| refused(error.into()))?;
+    let seams = Seams { clock: clock.over(seams.clock.clone()), ..seams };
     let node = Node::start(settings, seams, listeners).await.map_err(refused)?;
     Ok((node, spawner))
 }

@@ -94,6 +94,9 @@ pub(crate) struct Map {
     /// The UPP's simulator, when the nation has one.
     #[serde(default)]
     pub(crate) upp: Option<SocketAddr>,
+    /// The recharge platform's simulator, when the nation has one.
+    #[serde(default)]
+    pub(crate) recharge: Option<SocketAddr>,
     /// The secret of each province's payment passwords, by code.
     peppers: BTreeMap<u8, String>,
     /// What cards are sealed with and tickets signed with, by province code, and what the bank and the UPP sign with.
@@ -175,7 +178,7 @@ impl Map {
         let outside = Some(OutsidePlaces { ismp: free()?, bank: free()?, bank_testers: free()? });
         let upp = Some(free()?);
         let peppers = provinces.iter().map(|province| (province.code(), pepper())).collect();
-        Ok(Self { places, sp, sms, outside, upp, peppers, secrets: BTreeMap::new(), days: 0 })
+        Ok(Self { places, sp, sms, outside, upp, recharge: None, peppers, secrets: BTreeMap::new(), days: 0 })
     }
 
     /// Every address that somebody has on this map.
@@ -183,7 +186,7 @@ impl Map {
         let of_nodes =
             self.places.iter().flat_map(|place| [place.public, place.peer, place.raft].into_iter().chain(place.portal));
         let outside = self.outside.iter().flat_map(|outside| [outside.ismp, outside.bank, outside.bank_testers]);
-        of_nodes.chain(outside).chain([self.sp, self.sms]).chain(self.upp).collect()
+        of_nodes.chain(outside).chain([self.sp, self.sms]).chain(self.upp).chain(self.recharge).collect()
     }
 
     /// A province alone, without anybody outside but SPs and the SMS centre.
@@ -200,6 +203,9 @@ impl Map {
         if self.outside.is_none() {
             self.outside =
                 Some(OutsidePlaces { ismp: ports.free()?, bank: ports.free()?, bank_testers: ports.free()? });
+        }
+        if self.recharge.is_none() {
+            self.recharge = Some(ports.free()?);
         }
         if self.upp.is_none() {
             self.upp = Some(ports.free()?);
@@ -285,6 +291,7 @@ impl Map {
             format!("outbox.sms_door_key = \"{}\"", self.words_key()),
             format!("upp.door_key = \"{}\"", self.upp_key()),
             format!("upp.notice_url = \"http://{upp}/upp/v1/notices\""),
+            format!("upp.account_url = \"http://{upp}\""),
             // Nobody but this machine reaches the demo, without TLS.
             "portal.cookie_secure = false".to_owned(),
             format!("portal.listen = \"{}\"", place.portal.map_or_else(String::new, |address| address.to_string())),
@@ -293,6 +300,7 @@ impl Map {
             format!("tickets.key = \"{}\"", secret(format!("tickets-{code}"))),
             format!("seal.keys.1 = \"{}\"", secret(format!("seal-{code}"))),
         ];
+        lines.extend(self.recharge.map(|recharge| format!("recharge.url = \"http://{recharge}\"")));
         lines.extend(self.people_settings(place));
         lines
     }

@@ -57,7 +57,8 @@ pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) ->
             doors["public"].clone();
         ready["portals"][&code] = urls("https://", &|place| place.portal);
         ready["doors"][&code] = doors;
-        let staffed = staff(nation.context(places[0]), &nation.map().sp_url()).await;
+        let node = nation.context(places[0]).ok_or_else(|| Failure::start("a node was stopped before it was ready"))?;
+        let staffed = staff(&node, &nation.map().sp_url()).await;
         (ready["people"][&code], ready["tokens"][&code]) =
             staffed.map_err(|error| Failure::start(format!("the people of {province} were not entered: {error}")))?;
     }

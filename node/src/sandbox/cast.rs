@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::{ProvinceId, StateVersion};
+use mpss_domain::ProvinceId;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
-use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::place::pepper;
 use crate::demo::{Answer, Caller};
 
@@ -58,11 +57,6 @@ impl Cast {
 
 /// Has everybody come to the province at `nodes`; the sandbox itself is at `url`.
 pub(super) async fn play_in(caller: &Caller, nodes: &[String], url: &str) -> Result<Cast, Failure> {
-    // A new group is raised to the newest rules once every node is there.
-    let newest = u64::from(StateVersion::NEWEST.0);
-    while must("GET /v1/cluster", caller.get(nodes, "/v1/cluster").await?)?.body["state_version"] != newest {
-        tokio::time::sleep(LOOK_PAUSE).await;
-    }
     let done = async |path: &str, body: Value| must(path, caller.post(nodes, path, &body).await?);
     let sp = json!({ "name": "沙箱商户", "notice_url": format!("{url}{NOTICES_PATH}") });
     let sp = done("/v1/sps", sp).await?.text("sp_id").to_owned();

@@ -92,9 +92,9 @@ async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printe
         .map_err(|error| Failure::start(error.to_string()))?;
     let lines = secrets.lines();
     let lines: Vec<_> = lines.iter().map(String::as_str).collect();
-    let mut nation = tokio::select! {
+    let nation = tokio::select! {
         biased;
-        nation = Nation::start(folder, map, &sms, &lines, |_| {}) => nation?,
+        nation = Nation::start(folder, map, &sms, &lines, arguments.starts_at, |_| {}) => nation?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     let caller = Caller::new("sandbox")?;
@@ -115,10 +115,12 @@ async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printe
         seen,
         crash,
     };
+    sandbox.cast.lock()["simulators"] = json!(nation.simulators());
+    sandbox.cast.lock()["provinces"] = json!({ cast::home().to_string(): nodes });
     tokio::spawn(sandbox.subscribers.clone().answer(sms));
     let (end, ended) = watch::channel(false);
     tokio::spawn(mpss_simulators::serve(listener, sandbox.router(), ended));
-    introduce(&cast, &url, &notice_url, nation.map(), printer);
+    introduce(&cast, &url, &notice_url, &nation, printer);
     if let Some(path) = &arguments.ready_file {
         ready_file::write(path, &sandbox.cast.lock())?;
     }
@@ -179,7 +181,7 @@ async fn set_sp(State(sandbox): State<Sandbox>, Json(sp): Json<Sp>) -> Json<Valu
     Json(cast.clone())
 }
 
-fn introduce(cast: &Cast, url: &str, notice_url: &str, map: &Map, printer: &mut Printer) {
+fn introduce(cast: &Cast, url: &str, notice_url: &str, nation: &Nation, printer: &mut Printer) {
     printer.heading("沙箱 Sandbox: a province of three replicas, for one SP");
     for (name, value) in [
         ("the platform, for the SP", url),
@@ -188,7 +190,8 @@ fn introduce(cast: &Cast, url: &str, notice_url: &str, map: &Map, printer: &mut 
         ("keyid (hmac-sha256)", &cast.key_id),
         ("secret, hex", &cast.secret),
         ("its product, 1.00 yuan", &cast.product),
-        ("simulated SP", &map.sp_url()),
+        ("simulated SP", &nation.map().sp_url()),
+        ("clock and nodes", &nation.simulators()["clock"]),
     ] {
         printer.line(format!("  {name:<26} {value}"));
     }

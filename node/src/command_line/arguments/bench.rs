@@ -50,6 +50,13 @@ pub struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub tls_rounds: u8,
 
+    /// Also measure the HTTP API and the proposer with the newest state version and the one before, so many times each in
+    /// turn; 0 skips it
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub version_rounds: u8,
+    /// Also have midnight come under load, and compare the second of the cut with the ten before
+    #[arg(long)]
+    pub midnight: bool,
     /// Put the replicas' data here instead of a temporary folder; must be on the disk to be measured
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,

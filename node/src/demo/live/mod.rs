@@ -71,7 +71,7 @@ pub(super) type Shared = Arc<Mutex<View>>;
 
 /// Keeps the nation running until the program is told to stop.
 pub(super) async fn stay(
-    mut nation: Nation,
+    nation: Nation,
     cast: &Cast,
     printer: &mut Printer,
     stop: &mut StopSignal,
@@ -95,7 +95,7 @@ pub(super) async fn stay(
     printer.line("  Be a subscriber, a merchant, the reviewer or the operator; watch the country; kill a leader.");
     printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.folder().display()));
 
-    let result = keep(&mut nation, &caller, &view, &mut asked, stop).await;
+    let result = keep(&nation, &caller, &view, &mut asked, stop).await;
     printer.line("\nstopping");
     let _ = ended.send(true);
     work.iter().for_each(tokio::task::JoinHandle::abort);
@@ -105,7 +105,7 @@ pub(super) async fn stay(
 
 /// Waits for the end, and kills the leader of Guangdong whenever the page asks for it.
 async fn keep(
-    nation: &mut Nation,
+    nation: &Nation,
     caller: &Caller,
     view: &Shared,
     asked: &mut mpsc::Receiver<()>,

@@ -1,0 +1,115 @@
+//! Midnight under load (accounting 8.5): business time is set so that the day is cut while purchases are made at the HTTP
+//! door, and the second of the cut is compared with the ten before.
+
+use std::cell::RefCell;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use mpss_domain::{LogTime, StateVersion};
+use mpss_runtime::Clock;
+use mpss_runtime::real::TokioClock;
+use serde::Serialize;
+
+use super::door::{self, Errand};
+use super::latency::{Latency, figure, ms, new_histogram};
+use super::processes::Province;
+use super::proof::Acknowledged;
+use super::proposer::{micros, millis};
+use super::version_cost::until_raised;
+use super::{Bench, PRICE, read, rows, shop};
+use crate::command_line::{BenchArguments, Failure, Printer};
+use crate::demo::clocks::ahead_ms;
+
+/// The time that the second of the cut is compared with.
+const BEFORE: Duration = Duration::from_secs(10);
+/// The second of the cut reaches so far to either side of midnight: what was sent just before it waits for the cut too.
+const HALF: Duration = Duration::from_millis(500);
+/// The load goes on for so long after that second.
+const AFTER: Duration = Duration::from_secs(2);
+/// Accounts are opened so long before midnight, so that it can not come while they are.
+const PREPARATION: Duration = Duration::from_secs(3_600);
+
+/// Figures of the cut.
+#[derive(Debug, Serialize)]
+pub(super) struct Midnight {
+    /// The day that was cut.
+    day: String,
+    /// Of purchases sent in the ten seconds before the second of the cut.
+    before: Latency,
+    /// Of purchases sent in that second.
+    cut: Latency,
+    /// The p99 of the cut, in percent of that before.
+    p99_percent: u64,
+    /// Answers of the whole run that were no acknowledgement.
+    refused: u64,
+}
+
+/// Measures in a province of its own.
+pub(super) async fn measure(
+    arguments: &BenchArguments,
+    folder: &Path,
+    printer: &mut Printer,
+) -> Result<Midnight, Failure> {
+    printer.heading("Midnight under load");
+    let province = Province::start(folder).await?;
+    until_raised(&province, StateVersion::NEWEST).await?;
+    let day = LogTime(TokioClock::new().wall_ms()).plus_ms(2 * millis(PREPARATION)).business_day();
+    let midnight = day.next().start();
+    set_clocks(&province, midnight, PREPARATION).await?;
+    let bench = Bench { arguments, province: &province, visitors: None };
+    let (buyers, shop) = (bench.load(printer).await?, shop::open(&province, arguments.sps).await?);
+    bench.rest(printer).await?;
+
+    let (doors, warm_up) = (bench.doors().await?, Duration::from_secs(arguments.warm_up_seconds));
+    let cut_at = set_clocks(&province, midnight, warm_up + BEFORE + HALF).await?;
+    let (before, cut) = (RefCell::new(new_histogram()), RefCell::new(new_histogram()));
+    let each = |sent: Instant, took: Duration| {
+        if sent + HALF + BEFORE >= cut_at && sent < cut_at + HALF {
+            let window = if sent + HALF < cut_at { &before } else { &cut };
+            window.borrow_mut().saturating_record(micros(took));
+        }
+    };
+    let errand = Errand {
+        doors: &doors,
+        connections: arguments.connections,
+        buyers: &buyers,
+        products: &shop.products,
+        visitors: None,
+        warm_up,
+        run: BEFORE + 2 * HALF + AFTER,
+        first_key: 1,
+        each: &each,
+    };
+    let bought = door::buy(&errand).await;
+    if rows(&province).await?.now_ms < midnight.0 || cut.borrow().is_empty() {
+        return Err(Failure::check("no purchase was made in the second of the cut".to_owned()));
+    }
+
+    let (before, cut) = (Latency::of(&before.borrow()), Latency::of(&cut.borrow()));
+    let (p99_percent, refused) = (cut.p99_us * 100 / before.p99_us.max(1), bought.done.errors.values().sum());
+    printer.line(format!(
+        "  p99 in the second of the cut {} ms, in the ten before {} ms: {p99_percent} %; refused: {}",
+        ms(cut.p99_us),
+        ms(before.p99_us),
+        figure(refused)
+    ));
+    let mut proof = Acknowledged::default();
+    proof.bought(&bought.done, bought.orders);
+    bench.rest(printer).await?;
+    proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
+    Ok(Midnight { day: day.to_string(), before, cut, p99_percent, refused })
+}
+
+/// Sets every node's business time so that `midnight` comes in `left`; returns that moment.
+async fn set_clocks(province: &Province, midnight: LogTime, left: Duration) -> Result<Instant, Failure> {
+    let comes = Instant::now() + left;
+    let asked_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());
+    for node in &province.nodes {
+        let answer =
+            province.caller.post(std::slice::from_ref(&node.bench_url), "/bench/clock", &asked_ms.into()).await?;
+        if read::<i64>(answer)? != asked_ms {
+            return Err(Failure::check("midnight came while the accounts were opened".to_owned()));
+        }
+    }
+    Ok(comes)
+}

@@ -1,0 +1,90 @@
+//! Business time of a nation in one process (accounting 2.9): a clock for each province, and one for the parties outside.
+//!
+//! Their offsets from the machine's clock are kept in the data folder, so that a nation that is started again goes on
+//! in its own time: its logs could not go back.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use mpss_domain::{LogTime, ProvinceId};
+use mpss_runtime::real::TokioClock;
+use mpss_runtime::{Clock, MovableClock};
+use serde::{Deserialize, Serialize};
+
+use super::place::{Place, write_private};
+use crate::command_line::Failure;
+
+const FILE: &str = "clocks.json";
+
+/// The clocks of one nation.
+pub(super) struct Clocks {
+    file: PathBuf,
+    /// Of the simulated parties; no province is behind it.
+    pub(super) outside: Arc<MovableClock>,
+    pub(super) provinces: BTreeMap<ProvinceId, Arc<MovableClock>>,
+}
+
+/// Offsets from the machine's clock, in ms.
+#[derive(Serialize, Deserialize)]
+struct Kept {
+    outside_ms: i64,
+    provinces_ms: BTreeMap<u8, i64>,
+}
+
+impl Clocks {
+    /// Clocks that show `starts_at`, or the machine's time; those kept in `folder`, when they are further.
+    pub(super) fn open(folder: &Path, places: &[Place], starts_at: Option<LogTime>) -> Result<Self, Failure> {
+        let file = folder.join(FILE);
+        let refuse = |why: String| Failure::start(format!("{}: {why}", file.display()));
+        let kept: Option<Kept> = match std::fs::read(&file) {
+            Ok(bytes) => Some(serde_json::from_slice(&bytes).map_err(|error| refuse(error.to_string()))?),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
+            Err(error) => return Err(refuse(error.to_string())),
+        };
+        let machine: Arc<dyn Clock> = Arc::new(TokioClock::new());
+        let asked_ms = starts_at.map(|at| ahead_ms(at, &*machine));
+        let outside_ms = asked_ms.max(kept.as_ref().map(|kept| kept.outside_ms)).unwrap_or(0);
+        let provinces = places.iter().map(|place| {
+            let own_ms = kept.as_ref().and_then(|kept| kept.provinces_ms.get(&place.province).copied());
+            (place.province(), MovableClock::new(machine.clone(), own_ms.unwrap_or(outside_ms).max(outside_ms)))
+        });
+        let clocks = Self { provinces: provinces.collect(), outside: MovableClock::new(machine, outside_ms), file };
+        clocks.keep()?;
+        Ok(clocks)
+    }
+
+    /// The clock of a province; that of the parties outside, where the nation has no such province.
+    pub(super) fn of(&self, province: ProvinceId) -> Arc<MovableClock> {
+        self.provinces.get(&province).unwrap_or(&self.outside).clone()
+    }
+
+    /// Sets the clock of one province forward to `at`, or all of them. One that is further stays.
+    pub(super) fn advance(&self, only: Option<ProvinceId>, at: LogTime) -> Result<(), Failure> {
+        let ahead_ms = ahead_ms(at, &*self.outside);
+        match only {
+            Some(province) => self.of(province).advance(ahead_ms),
+            None => self.provinces.values().chain([&self.outside]).for_each(|clock| clock.advance(ahead_ms)),
+        }
+        self.keep()
+    }
+
+    fn keep(&self) -> Result<(), Failure> {
+        let provinces_ms = self.provinces.iter().map(|(province, clock)| (province.code(), clock.ahead_ms())).collect();
+        let kept = Kept { outside_ms: self.outside.ahead_ms(), provinces_ms };
+        write_private(&self.file, &serde_json::to_string_pretty(&kept).expect("numbers are always written"))
+    }
+}
+
+/// The offset with which a clock shows `at` now, in ms.
+pub(crate) fn ahead_ms(at: LogTime, clock: &dyn Clock) -> i64 {
+    at.0.cast_signed() - clock.real_ms().cast_signed()
+}
+
+/// Reads a time to which a clock may be set.
+pub(crate) fn moment(text: &str) -> Result<LogTime, String> {
+    /// 2020-01-01 and 2080-01-01: ids hold their time, and no test needs more.
+    const SPAN_MS: std::ops::Range<u64> = 1_577_836_800_000..3_471_292_800_000;
+    let at = mpss_channels::intake::field::time("at", text).ok().filter(|at| SPAN_MS.contains(&at.0));
+    at.ok_or_else(|| "a time of the years 2020 to 2079 as in RFC 3339, such as 2026-11-23T09:00:00+08:00".to_owned())
+}

@@ -1,0 +1,55 @@
+//! The event feed of the simulated SPs of a nation in one process. A real SP reads `GET /v1/sp/events` with its key; these
+//! have none unless a tester gives them one, so they read the same numbered events from inside a node.
+
+use mpss_core::context::Context;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::fulfilment::lottery::awards::AwardStatus;
+use mpss_domain::orders::OrderEvent;
+use mpss_domain::sps::events::SpEvent;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{JournalRecord, SpId};
+use mpss_runtime::BoxFuture;
+use mpss_simulators::sp::{EventFeed, EventPage, MoneyEvent, MoneyEventKind};
+
+use super::fleet::Fleet;
+use super::told;
+
+/// Events read at once.
+const PAGE_EVENTS_MAX: usize = 1_000;
+
+impl EventFeed for Fleet {
+    fn read(&self, sp: SpId, after: u64) -> BoxFuture<'_, Result<EventPage, String>> {
+        Box::pin(async move {
+            let nodes = sp.province().and_then(|province| self.quorum(province));
+            let node = nodes.and_then(|mut nodes| nodes.pop()).ok_or("the SP's province does not run")?;
+            let last = node.replica.read_linearizable(|state| state.last_sp_event(sp)).await;
+            let last = last.map_err(|error| told(&error))?;
+            if last <= after {
+                return Ok(EventPage { events: Vec::new(), read_to: after });
+            }
+            let records = mpss_core::streams::read(&node, sp.bits(), after, PAGE_EVENTS_MAX, last).await;
+            let records = records.map_err(|error| told(&error))?;
+            let numbers = records.iter().filter_map(|record| match record.body {
+                JournalBody::SpTold { number, .. } => Some(number),
+                _ => None,
+            });
+            let events = records.iter().filter_map(|record| money_event(&node, record)).collect();
+            Ok(EventPage { events, read_to: numbers.max().unwrap_or(after) })
+        })
+    }
+}
+
+fn money_event(node: &Context, record: &JournalRecord) -> Option<MoneyEvent> {
+    let JournalBody::SpTold { event, .. } = record.body else { return None };
+    let (kind, id, order, amount) = match event {
+        SpEvent::Order { order, event: OrderEvent::Refunded(refund, amount), .. } => {
+            (MoneyEventKind::Refund, refund.to_string(), order, amount)
+        }
+        SpEvent::Award { award, order, status: AwardStatus::Accepted } => {
+            let prize = node.replica.read(|state| state.award(award).map(|award| award.prize))?;
+            (MoneyEventKind::Prize, award.to_string(), order, prize)
+        }
+        SpEvent::Order { .. } | SpEvent::Award { .. } => return None,
+    };
+    Some(MoneyEvent { kind, id, order: order.to_string(), amount, at: record.at })
+}
