@@ -2,6 +2,7 @@
 //! them before they return and is used from dedicated threads.
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 use crate::BoxFuture;
@@ -11,6 +12,13 @@ pub trait Disk: Send + Sync + 'static {
     /// Opens a file for reading and writing, making it when it is missing. A new file's name is
     /// durable only after [`Disk::sync_dir`].
     fn open<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>>;
+
+    /// Opens a file for reading only; [`io::ErrorKind::NotFound`] when it is missing.
+    fn open_existing<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>>;
+
+    /// Makes an empty file with the permissions `mode`, such as `0o640`, whatever the process's umask. What had the name is
+    /// removed. The name is durable only after [`Disk::sync_dir`].
+    fn create<'a>(&'a self, name: &'a str, mode: u32) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>>;
 
     /// All file names, sorted.
     fn list(&self) -> BoxFuture<'_, io::Result<Vec<String>>>;
@@ -30,6 +38,10 @@ pub trait Disk: Send + Sync + 'static {
     /// A folder below this one, made when it is missing.
     fn folder<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>>;
 
+    /// Any folder of the machine, made when it is missing; a relative path begins at this folder. It is not locked: other
+    /// programs bring or collect files there.
+    fn folder_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>>;
+
     /// Where the folder is in the file system of the machine, for libraries that open files
     /// themselves (sled). `None` in the simulator.
     fn path(&self) -> Option<std::path::PathBuf>;
@@ -44,7 +56,8 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Length in bytes.
     fn len(&self) -> BoxFuture<'_, io::Result<u64>>;
 
-    /// Reads exactly `buffer.len()` bytes at `offset`.
+    /// Reads exactly `buffer.len()` bytes at `offset`. Complete when first polled, on every disk, so that blocking code
+    /// can read without an executor.
     fn read_at<'a>(&'a self, offset: u64, buffer: &'a mut [u8]) -> BoxFuture<'a, io::Result<()>>;
 
     /// Writes all of `bytes` at `offset`, growing the file when needed. Not durable yet.

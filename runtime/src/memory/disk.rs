@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::ready;
@@ -287,6 +288,20 @@ impl Disk for FaultDisk {
         }))
     }
 
+    fn open_existing<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
+        match self.with(|world| world.folders[&self.folder].current.get(name).copied().ok_or_else(missing)) {
+            Ok(_) => self.open(name),
+            Err(error) => done(Err(error)),
+        }
+    }
+
+    fn create<'a>(&'a self, name: &'a str, _mode: u32) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
+        Box::pin(async move {
+            self.with(|world| Ok(world.folders.get_mut(&self.folder).ok_or_else(missing)?.current.remove(name)))?;
+            self.open(name).await
+        })
+    }
+
     fn list(&self) -> BoxFuture<'_, io::Result<Vec<String>>> {
         done(self.with(|world| Ok(world.folders[&self.folder].current.keys().cloned().collect())))
     }
@@ -335,6 +350,10 @@ impl Disk for FaultDisk {
             let opened = FaultDisk { world: self.world.clone(), folder, incarnation: self.incarnation };
             Ok(Arc::new(opened) as Arc<dyn Disk>)
         }))
+    }
+
+    fn folder_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
+        Box::pin(async move { self.folder(&path.to_string_lossy()).await })
     }
 
     fn path(&self) -> Option<std::path::PathBuf> {

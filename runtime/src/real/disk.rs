@@ -3,7 +3,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -65,6 +65,18 @@ impl FileDisk {
         Ok(Arc::new(RealFile { file }))
     }
 
+    fn create_file(&self, name: &str, mode: u32) -> io::Result<Arc<dyn DiskFile>> {
+        let path = self.file_path(name)?;
+        // Removed and made anew, not emptied: in a folder that others write to, the name may be a link to any file.
+        match fs::remove_file(&path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+        let file = OpenOptions::new().read(true).write(true).create_new(true).mode(mode).open(path)?;
+        file.set_permissions(fs::Permissions::from_mode(mode))?;
+        Ok(Arc::new(RealFile { file }))
+    }
+
     fn names(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
         for entry in fs::read_dir(&self.path)? {
@@ -83,11 +95,11 @@ impl FileDisk {
         Ok(names)
     }
 
-    fn sub_folder(&self, name: &str) -> io::Result<Arc<dyn Disk>> {
-        let path = self.file_path(name)?;
-        if !path.is_dir() {
-            fs::create_dir(&path)?;
-            File::open(&self.path)?.sync_all()?;
+    fn folder_of(&self, path: PathBuf) -> io::Result<Arc<dyn Disk>> {
+        let missing = path.ancestors().take_while(|folder| !folder.is_dir()).count();
+        fs::create_dir_all(&path)?;
+        for parent in path.ancestors().skip(1).take(missing) {
+            File::open(parent)?.sync_all()?;
         }
         Ok(Arc::new(Self { path, _lock: self._lock.clone() }))
     }
@@ -105,6 +117,14 @@ fn done<'a, T: Send + 'a>(result: io::Result<T>) -> BoxFuture<'a, io::Result<T>>
 impl Disk for FileDisk {
     fn open<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
         done(self.open_file(name))
+    }
+
+    fn open_existing<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
+        done(self.file_path(name).and_then(File::open).map(|file| Arc::new(RealFile { file }) as Arc<dyn DiskFile>))
+    }
+
+    fn create<'a>(&'a self, name: &'a str, mode: u32) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
+        done(self.create_file(name, mode))
     }
 
     fn list(&self) -> BoxFuture<'_, io::Result<Vec<String>>> {
@@ -128,7 +148,11 @@ impl Disk for FileDisk {
     }
 
     fn folder<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
-        done(self.sub_folder(name))
+        done(self.file_path(name).and_then(|path| self.folder_of(path)))
+    }
+
+    fn folder_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
+        done(self.folder_of(self.path.join(path)))
     }
 
     fn path(&self) -> Option<PathBuf> {
@@ -216,5 +240,23 @@ mod tests {
         for name in ["../x", "a/b", "", ".", "..", ".lock"] {
             assert!(block_on(disk.open(name)).is_err(), "{name:?}");
         }
+    }
+
+    #[tokio::test]
+    #[allow(clippy::unwrap_used, reason = "a test")]
+    async fn a_file_is_handed_over_in_any_folder_with_its_mode_and_no_link_is_followed() {
+        let (data, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (path, other) = (elsewhere.path().join("billing/out"), elsewhere.path().join("other"));
+        let folder = FileDisk::open(data.path()).unwrap().folder_at(&path).await.unwrap();
+        assert_eq!(folder.open_existing("file").await.err().map(|error| error.kind()), Some(io::ErrorKind::NotFound));
+        fs::write(&other, "untouched").unwrap();
+        std::os::unix::fs::symlink(&other, path.join(".file")).unwrap();
+        // The usual umask would take the group's right to write.
+        folder.create(".file", 0o660).await.unwrap().write_at(0, b"whole").await.unwrap();
+        folder.rename(".file", "file").await.unwrap();
+        assert_eq!(fs::metadata(path.join("file")).unwrap().permissions().mode() & 0o777, 0o660);
+        assert_eq!(folder.open_existing("file").await.unwrap().len().await.unwrap(), 5);
+        assert_eq!(fs::read_dir(&path).unwrap().count(), 1, "no lock file");
+        assert_eq!(fs::read_to_string(other).unwrap(), "untouched");
     }
 }

@@ -15,6 +15,8 @@ pub struct TokioSpawner {
     tasks: Mutex<JoinSet<()>>,
     /// Each with a mark that goes when its thread ends.
     threads: Mutex<Vec<(AbortHandle, Weak<()>)>>,
+    /// Held by the task of low priority that runs.
+    low_priority: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl TokioSpawner {
@@ -24,7 +26,12 @@ impl TokioSpawner {
     /// Outside a tokio runtime.
     #[must_use]
     pub fn new() -> Self {
-        Self { runtime: Handle::current(), tasks: Mutex::new(JoinSet::new()), threads: Mutex::new(Vec::new()) }
+        Self {
+            runtime: Handle::current(),
+            tasks: Mutex::new(JoinSet::new()),
+            threads: Mutex::new(Vec::new()),
+            low_priority: Arc::default(),
+        }
     }
 
     /// Ends every task at its next await. Dedicated threads end when their future is next polled.
@@ -53,6 +60,14 @@ impl Default for TokioSpawner {
 impl Drop for TokioSpawner {
     fn drop(&mut self) {
         self.abort_all();
+    }
+}
+
+/// Gives the calling thread the lowest priority. On Linux alone: elsewhere the call would lower the whole process.
+fn lower_priority() {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = rustix::process::setpriority_process(None, 19) {
+        tracing::warn!(%error, "long work runs at the priority of requests");
     }
 }
 
@@ -87,6 +102,16 @@ impl Spawner for TokioSpawner {
         threads.push((abort.clone(), mark));
         let abort = Arc::new(abort);
         TaskHandle::new(move || abort.abort())
+    }
+
+    fn spawn_low_priority(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
+        let turn = self.low_priority.clone();
+        let lowered = async move {
+            let _turn = turn.lock().await;
+            lower_priority();
+            task.await;
+        };
+        self.spawn_dedicated(name, Box::pin(lowered))
     }
 }
 
@@ -149,5 +174,17 @@ mod tests {
         );
         finished.await.expect("the thread finished");
         assert!(blocked.load(Ordering::SeqCst), "it ran on a thread of its own");
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn long_work_runs_alone_at_the_lowest_priority_and_a_panic_ends_only_itself() {
+        let priority = || rustix::process::getpriority_process(None).expect("a priority");
+        let (before, real) = (priority(), TokioSpawner::new());
+        let (spawner, turn): (&dyn Spawner, _) = (&real, real.low_priority.clone());
+        assert_eq!(spawner.long_work("fails", || -> u8 { panic!("on purpose") }).await, None);
+        let seen = spawner.long_work("looks", move || (priority(), turn.try_lock().is_err())).await;
+        assert_eq!(seen, Some((19, true)));
+        assert_eq!(priority(), before, "of the caller");
     }
 }
