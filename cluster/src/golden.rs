@@ -23,6 +23,7 @@ use crate::network::wire::{
     StartHereAnswer, TransferAnswer, TransferAsked, VersionsAnswer, VersionsAsked, VoteAnswer, VoteAsked,
 };
 use crate::options::Member;
+use crate::papers::messages::{HoldAnswer, HoldAsked, PartAnswer, PartAsked};
 use crate::stored::{
     DoubtMark, HistoryPart, Identity, KnownDisks, KnownStart, KnownStarts, LogIdRow, MembershipRow, SegmentStart,
     SnapshotHead, StoredMembershipRow, VoteRow,
@@ -251,6 +252,11 @@ fn wired() -> Vec<(&'static str, Vec<u8>)> {
             body(&[Known, OutOfReach, Elsewhere, OtherCopy, Shorter { had: 300 }])
         }),
         ("start here answer", body(&StartHereAnswer { start: 9 })),
+        ("paper kinds", vec![Kind::PaperHold as u8, Kind::PaperPart as u8]),
+        ("paper hold", body(&HoldAsked { id: [7; 32] })),
+        ("paper hold answers", body(&[HoldAnswer::Held, HoldAnswer::DiskFull, HoldAnswer::Failed])),
+        ("paper part", body(&PartAsked { id: [7; 32], offset: 300 })),
+        ("paper part answers", body(&[PartAnswer::Part { paper_bytes: 9, bytes: vec![1, 255] }, PartAnswer::Missing])),
         ("answer", wire::answer(22, Ok(&LogEndAnswer { last: None })).to_vec()),
         ("refusal", wire::answer::<()>(22, Err(&WireRefusal::WrongTarget { node: 1, province: 44 })).to_vec()),
         (

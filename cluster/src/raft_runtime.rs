@@ -87,12 +87,7 @@ impl NodeScope {
         name: &'static str,
         work: impl Future<Output = T> + Send + 'static,
     ) -> Option<T> {
-        let (done, finished) = oneshot::channel();
-        self.spawn_dedicated(name, async move {
-            // Whoever waited may have been ended.
-            let _ = done.send(work.await);
-        });
-        finished.await.ok()
+        self.spawner.blocking(name, self.enter(work)).await
     }
 
     fn current() -> Option<Arc<Self>> {

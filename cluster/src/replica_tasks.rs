@@ -32,6 +32,8 @@ use crate::network::disks::{self, Disks};
 use crate::network::link::Link;
 use crate::network::service::{Door, Service};
 use crate::options::ReplicaOptions;
+use crate::papers::Papers;
+use crate::papers::shelf::Shelf;
 use crate::proposer::{Proposer, Queue};
 use crate::raft_runtime::NodeScope;
 use crate::replica::{ReplicaStatus, Role};
@@ -42,12 +44,15 @@ use crate::stored::Identity;
 use crate::suspect_log::{Gate, Group, Resolver};
 use crate::types::{Raft, RaftMembership};
 use crate::versions::{Executes, Heard, Raiser};
-use crate::{identity, settings, status};
+use crate::{backup, identity, settings, status};
 
 /// Time for one chunk of a snapshot to be written by the other side.
 const CHUNK_DEADLINE: Duration = Duration::from_secs(30);
 /// Polling interval while accepted commands are drained.
 const DRAIN_PAUSE: Duration = Duration::from_millis(5);
+
+/// Room on the disk that papers leave to the log, in segments.
+const RESERVE_SEGMENTS: u64 = 4;
 
 /// Everything a replica is made of.
 pub(crate) struct ReplicaTasks {
@@ -59,12 +64,13 @@ pub(crate) struct ReplicaTasks {
     pub(crate) queue: Arc<Queue>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) history: History,
+    pub(crate) papers: Papers,
     pub(crate) link: Arc<Link>,
     pub(crate) heard: Arc<Heard>,
     log: LogStore,
     snapshots: Arc<SnapshotStore>,
     feed: Feed,
-    scope: Arc<NodeScope>,
+    pub(crate) scope: Arc<NodeScope>,
     serving: Mutex<Option<ServeGuard>>,
     closing: Arc<AtomicBool>,
 }
@@ -99,7 +105,7 @@ impl ReplicaTasks {
             .on_dedicated("replica open", async move { opening.open().await })
             .await
             .ok_or_else(|| StartError::Raft("the replica was ended while it started".to_owned()))??;
-        let Opened { disk, disks, disk_changes, starts, log, log_disk, snapshots, state, history } = opened;
+        let Opened { disk, disks, disk_changes, starts, log, log_disk, snapshots, state, history, shelf } = opened;
         let mut suspect_log = log.suspect_log.is_some();
         let log = log.start(&scope);
         let head = snapshots.current().map(|snapshot| snapshot.head);
@@ -167,7 +173,9 @@ impl ReplicaTasks {
         let status = status::follow(&raft, &log, &scope, &fatal, &queue, &closing, options.node);
         let heard = Heard::new(options.node, executes);
         let leader_heard = Arc::new(LeaderHeard::default());
+        let papers = Papers::new(shelf, link.clone(), scope.clone(), raft.clone(), status.clone());
         let service = Arc::new(Service {
+            papers: papers.clone(),
             raft: raft.clone(),
             shared: shared.clone(),
             link: link.clone(),
@@ -205,6 +213,7 @@ impl ReplicaTasks {
             queue,
             status,
             history,
+            papers,
             link,
             heard,
             log,
@@ -346,6 +355,8 @@ impl ReplicaTasks {
     /// See [`crate::Replica::keep_backup`].
     pub(crate) fn keep_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
         let (reached, told) = watch::channel(0);
+        let papers = backup::papers::keep(self.papers.clone(), options.disk.clone(), self.clock.clone(), told.clone());
+        self.scope.spawn_service_dedicated("backup papers", papers);
         let keeper = Keeper {
             options,
             identity: Identity { province: self.options.province, node: self.options.node, disk: self.link.disk },
@@ -414,6 +425,7 @@ struct Opened {
     snapshots: Arc<SnapshotStore>,
     state: mpss_domain::State,
     history: History,
+    shelf: Shelf,
 }
 
 impl Opening {
@@ -436,7 +448,9 @@ impl Opening {
         }
         let history = opening::open(&seams).await?;
         let starts = Starts::open(&seams).await?;
+        let shelf = Shelf::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
         Ok(Opened {
+            shelf,
             disk: identity.disk,
             disks: Arc::new(disks),
             starts: Arc::new(starts),

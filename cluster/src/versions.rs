@@ -172,11 +172,7 @@ impl Raiser {
 
     async fn round(&self) {
         let _changing = self.heard.changing.lock().await;
-        let others: BTreeMap<u64, Member> = {
-            let status = self.status.borrow();
-            let all = status.voters.iter().chain(&status.learners);
-            all.filter(|(node, _)| **node != status.node).map(|(node, member)| (*node, member.clone())).collect()
-        };
+        let others = self.status.borrow().others();
         let known = self.heard.all();
         let asking = others.iter().map(|(node, member)| {
             let known = known.clone();

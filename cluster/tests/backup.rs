@@ -165,3 +165,27 @@ async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
     let error = check(&backup, Point::Newest).await.expect_err("an entry is missing");
     assert!(matches!(&error, BackupError::Damaged { file, .. } if file == log), "{error}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn papers_are_in_the_backup_and_come_back_and_a_damaged_one_is_told() {
+    let group = MemoryGroup::start(1).await;
+    let backup = Device::default();
+    let mut names = backup.names_changed();
+    let mut ids = vec![group.replica(1).papers().put(b"before the backup").await.expect("kept")];
+    let mut reached = keep(&group, 1, &backup);
+    let last = propose(group.replica(1), admit("sp")).await.index;
+    within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
+    ids.push(group.replica(1).papers().put(b"while it is kept").await.expect("kept"));
+    while !ids.iter().all(|id| backup.names("papers").contains(&hex::encode(id))) {
+        within("the papers", names.changed()).await.expect("the device is there");
+    }
+    let group = begin_again(end(group), &backup, Point::Newest).await;
+    for id in &ids {
+        group.replica(1).papers().open(*id).await.expect("it is restored");
+    }
+    check(&backup, Point::Newest).await.expect("it is whole");
+    let name = hex::encode(ids[0]);
+    backup.edit("papers", &name, |bytes| bytes[0] ^= 1);
+    let error = check(&backup, Point::Newest).await.expect_err("a paper is damaged");
+    assert!(matches!(&error, BackupError::Damaged { file, .. } if file.ends_with(&name)), "{error}");
+}

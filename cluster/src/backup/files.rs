@@ -5,6 +5,7 @@
 //!  snapshot-INDEX-TERM-NODE   the state after that entry, as the replica keeps it
 //!  log-INDEX                  the entries from that one on, each a record as in the log, with its checksum
 //!  history-AFTER-UPTO         the journal of the entries in between, in sealed parts
+//!  papers/SHA-256             the papers, as the replica keeps them
 //! ```
 
 use std::io;

@@ -8,6 +8,7 @@
 
 pub(crate) mod files;
 pub(crate) mod keeper;
+pub(crate) mod papers;
 pub(crate) mod replay;
 pub(crate) mod restore;
 pub(crate) mod source;
@@ -95,7 +96,8 @@ impl BackupError {
     }
 }
 
-/// Reads a backup, or the folder of a replica that has ended, up to `to`, builds the state, and checks every row of it.
+/// Reads a backup, or the folder of a replica that has ended, up to `to`, builds the state, and checks every row of it
+/// and every paper.
 /// `tell` hears of every so many entries.
 ///
 /// # Errors
@@ -108,6 +110,7 @@ pub fn verify<'a>(
     Box::pin(async move {
         let source = source::Source::open(from).await?;
         let replayed = replay::replay(&source, to, &mut |_, _| Ok(()), tell).await?;
+        papers::verify(from).await?;
         Ok(Reached::by(&replayed.state, replayed.last.index))
     })
 }

@@ -1,6 +1,5 @@
 //! Catch-up of the journal store: fills gaps from other replicas.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +9,6 @@ use tokio::sync::watch;
 
 use super::History;
 use super::row::{Row, RowKey};
-use crate::Member;
 use crate::network::link::Link;
 use crate::network::wire::{HistoryAnswer, HistoryAsked, Kind};
 use crate::raft_runtime::NodeScope;
@@ -52,17 +50,10 @@ impl Filler {
         }
     }
 
-    fn others(&self) -> BTreeMap<u64, Member> {
-        let status = self.status.borrow();
-        let mut all = status.voters.clone();
-        all.extend(status.learners.clone());
-        all.remove(&self.link.node);
-        all
-    }
-
     /// Asks everyone in turn for (part of) a gap; true when somebody had some of it.
     async fn fill(&self, (after, upto): (u64, u64)) -> bool {
-        for (node, member) in self.others() {
+        let others = self.status.borrow().others();
+        for (node, member) in others {
             let asked = HistoryAsked { after, upto };
             let answer = self.link.ask::<_, HistoryAnswer>(node, &member, Kind::HistoryPart, &asked, DEADLINE).await;
             let Ok(answer) = answer else { continue };

@@ -20,6 +20,7 @@ pub(crate) mod renewable_store;
 pub(crate) mod row;
 pub(crate) mod sled_store;
 pub(crate) mod store;
+pub(crate) mod streams;
 
 #[cfg(test)]
 mod tests;
@@ -159,42 +160,6 @@ impl History {
         Ok(found)
     }
 
-    /// Records of one stream behind number `after`, in the order of their numbers, at most `limit`: without a gap
-    /// between any two, nor before the first. Where a record is not here yet the answer ends, so whatever replica
-    /// is asked, it is a piece of the same sequence.
-    ///
-    /// # Errors
-    /// See [`HistoryError`].
-    pub fn stream(&self, stream: u64, after: u64, limit: usize) -> Result<Vec<JournalRecord>, HistoryError> {
-        let Some(first) = after.checked_add(1) else { return Ok(Vec::new()) };
-        let mut found: Vec<JournalRecord> = Vec::new();
-        // Neighbours in a stream are often neighbours in the journal.
-        let mut row: Option<(RowKey, Vec<JournalRecord>)> = None;
-        while found.len() < limit {
-            let next = first + found.len() as u64;
-            let places = self.inner.store.stream_from(stream, next, READ_ROWS.min(limit - found.len()))?;
-            let asked = found.len();
-            for (place, number) in places.iter().zip(next..) {
-                if place.number != number {
-                    return Ok(found);
-                }
-                let position = RecordPosition::from_number(place.position);
-                let missing = || HistoryError::Missing(position);
-                let held = self.inner.store.last_at_or_before(RowKey::of(position))?.ok_or_else(missing)?;
-                if row.as_ref().is_none_or(|(read, _)| *read != held.key) {
-                    row = Some((held.key, held.records()?));
-                }
-                let records = row.as_ref().map(|(_, records)| records.as_slice()).unwrap_or_default();
-                let at = records.binary_search_by_key(&position, |record| record.position).map_err(|_| missing())?;
-                found.push(records[at].clone());
-            }
-            if found.len() == asked {
-                break;
-            }
-        }
-        Ok(found)
-    }
-
     /// The first record of a business day, when there is one.
     ///
     /// # Errors
@@ -296,6 +261,8 @@ impl History {
             row::note_streams(&records, &mut streams);
         }
         self.change(|progress, batch| {
+            // An entry that was fed meanwhile has its places already, maybe in a longer run under the same first number.
+            streams.retain(|place| progress.lacks(RecordPosition::from_number(place.position).index()));
             progress.take_all(after, upto);
             batch.rows = rows;
             batch.days = days;

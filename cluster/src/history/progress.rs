@@ -54,6 +54,11 @@ impl Progress {
         }
     }
 
+    /// True when the records of entry `index` are not here.
+    pub(crate) fn lacks(&self, index: u64) -> bool {
+        index > self.cursor || self.first_gap_from(index).is_some_and(|(after, _)| after < index)
+    }
+
     /// The first gap that has entries from `index` on.
     pub(crate) fn first_gap_from(&self, index: u64) -> Option<(u64, u64)> {
         self.gaps.iter().copied().find(|(_, upto)| *upto >= index)

@@ -1,6 +1,6 @@
 //! Rows: the records of one entry, in pieces of bounded size.
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use mpss_domain::{JournalRecord, RecordPosition};
 use serde::{Deserialize, Serialize};
 
@@ -50,6 +50,34 @@ pub(crate) struct Row {
 impl Row {
     pub(crate) fn records(&self) -> Result<Vec<JournalRecord>, StoreError> {
         decode_rows(&self.value)
+    }
+}
+
+/// Decodes a row from its front, no further than is asked for.
+pub(crate) struct RowCursor {
+    index: u64,
+    rest: Bytes,
+}
+
+impl RowCursor {
+    pub(crate) fn new(row: Row) -> Result<Self, StoreError> {
+        let ((version, _records), used) = codec::decode_part::<(u8, u64)>(&row.value)?;
+        if version != codec::FORMAT_VERSION {
+            return Err(codec::CodecError::Version { found: version }.into());
+        }
+        Ok(Self { index: row.key.index(), rest: row.value.slice(used..) })
+    }
+
+    /// The record at `position`, when it is among those not passed yet.
+    pub(crate) fn advance_to(&mut self, position: RecordPosition) -> Result<Option<JournalRecord>, StoreError> {
+        while self.index == position.index() && !self.rest.is_empty() {
+            let (record, used) = codec::decode_part::<JournalRecord>(&self.rest)?;
+            self.rest.advance(used);
+            if record.position == position {
+                return Ok(Some(record));
+            }
+        }
+        Ok(None)
     }
 }
 

@@ -16,6 +16,7 @@ use mpss_runtime::{BoxFuture, Clock};
 use super::memory_store::MemoryStore;
 use super::sled_store::SledStore;
 use super::store::StreamPlace;
+use super::streams::StreamStop;
 use super::*;
 
 const DAY_MS: u64 = 86_400_000;
@@ -417,5 +418,42 @@ fn pages_begin_at_a_time_leave_nothing_out_and_do_not_pass_a_gap() {
         assert_eq!(read, entries.into_iter().skip(8).flat_map(|(_, records)| records).collect::<Vec<_>>());
         assert!(matches!(history.page(next, 4), Err(HistoryError::Missing(_))));
         assert_eq!(history.page(before_day(9), 4).unwrap().next, RecordPosition::new(46, 0));
+    });
+}
+
+#[test]
+fn a_part_of_a_stream_tells_its_end_from_a_gap() {
+    on_both(|make| {
+        let history = History::open(make()).unwrap();
+        let part = |stream, from, limit| {
+            let part = history.stream_part(stream, from, limit).unwrap();
+            (part.records.len(), part.stop)
+        };
+        // In many rows, and more than is read of the index at once.
+        let first = told(1, 7, 1, 5_000);
+        history.record(&[first.clone(), told(2, 8, 1, 1)]).unwrap();
+        let numbered: Vec<_> = first.1.into_iter().skip(1).step_by(2).collect();
+        assert!(history.stream_part(7, 1, 9_000).unwrap().records == numbered);
+        assert_eq!(part(7, 2, 10), (10, StreamStop::Limit));
+        assert_eq!(part(7, 4_999, 10), (2, StreamStop::End { entry: 2 }));
+        assert_eq!(part(u64::MAX, u64::MAX, 10), (0, StreamStop::End { entry: 2 }));
+        history.jump(5).unwrap();
+        history.record(&[told(6, 8, 4, 1)]).unwrap();
+        assert_eq!([part(7, 5_001, 9), part(8, 1, 9), part(9, 1, 9)], [0, 1, 0].map(|found| (found, StreamStop::Gap)));
+        assert_eq!([part(8, 4, 9), part(8, 5, 9)], [1, 0].map(|found| (found, StreamStop::End { entry: 6 })));
+        history.fill(2, 5, row::rows_of(&told(4, 8, 2, 2).1)).unwrap();
+        assert_eq!([part(7, 5_001, 9), part(8, 1, 9)], [0, 4].map(|found| (found, StreamStop::End { entry: 6 })));
+    });
+}
+
+#[test]
+fn a_late_answer_of_another_replica_does_not_shorten_a_run_that_was_fed_meanwhile() {
+    on_both(|make| {
+        let history = History::open(make()).unwrap();
+        history.is_read_by(StateVersion::NEWEST);
+        history.jump(2).unwrap();
+        history.record(&[told(1, 7, 1, 2), told(2, 7, 3, 2)]).unwrap();
+        history.fill(0, 1, row::rows_of(&told(1, 7, 1, 2).1)).unwrap();
+        assert_eq!(numbers(&history, 7, 0, 9), [1, 2, 3, 4]);
     });
 }

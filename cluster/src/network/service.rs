@@ -28,6 +28,7 @@ use crate::group_clock::GroupClock;
 use crate::history::History;
 use crate::log::store::LogStore;
 use crate::machine::{self, Shared};
+use crate::papers::Papers;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
 use crate::replica::ReplicaStatus;
@@ -52,6 +53,7 @@ pub(crate) struct Service {
     pub(crate) receiver: Arc<Receiver>,
     pub(crate) queue: Arc<Queue>,
     pub(crate) history: History,
+    pub(crate) papers: Papers,
     pub(crate) log: LogStore,
     pub(crate) heard: Arc<Heard>,
     pub(crate) clock: Arc<GroupClock>,
@@ -139,7 +141,10 @@ impl Service {
                 return Ok(());
             }
             // A replica without a leader may have missed a change of the group, and the outsider may be its next leader.
-            let is_for_members = matches!(envelope.kind, Kind::Propose | Kind::ReadIndex | Kind::HistoryPart);
+            let is_for_members = matches!(
+                envelope.kind,
+                Kind::Propose | Kind::ReadIndex | Kind::HistoryPart | Kind::PaperHold | Kind::PaperPart
+            );
             if is_other_disk || is_for_members || self.is_led_by_member() {
                 metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "not_in_group").increment(1);
                 return Err(Refusal::NotInGroup);
@@ -249,6 +254,14 @@ impl Service {
             Kind::HistoryPart => {
                 let asked: HistoryAsked = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&this.clone().history_part(asked).await) })
+            }
+            Kind::PaperHold => {
+                let asked = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&Ok(this.papers.hold(from, asked).await)) })
+            }
+            Kind::PaperPart => {
+                let asked = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&Ok(this.papers.part(asked).await)) })
             }
             Kind::Doubt => {
                 let asked: DoubtAsked = codec::decode_body(&body)?;

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, CodecError, FORMAT_VERSION};
+use crate::papers::messages::{HoldAnswer, HoldAsked, PartAnswer, PartAsked};
 use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{Payload, RaftEntry, RaftPayload};
 
@@ -41,10 +42,12 @@ pub(crate) enum Kind {
     Digest = 13,
     Start = 14,
     StartHere = 15,
+    PaperHold = 16,
+    PaperPart = 17,
 }
 
 impl Kind {
-    const ALL: [Self; 15] = [
+    const ALL: [Self; 17] = [
         Self::Append,
         Self::Vote,
         Self::PreVote,
@@ -60,6 +63,8 @@ impl Kind {
         Self::Digest,
         Self::Start,
         Self::StartHere,
+        Self::PaperHold,
+        Self::PaperPart,
     ];
 }
 
@@ -551,6 +556,8 @@ pub fn fuzz_request(bytes: &[u8]) -> bool {
         Kind::Doubt => codec::decode_body::<DoubtAsked>(&bytes).is_ok(),
         Kind::Versions => codec::decode_body::<VersionsAsked>(&bytes).is_ok(),
         Kind::Digest => codec::decode_body::<DigestAsked>(&bytes).is_ok(),
+        Kind::PaperHold => codec::decode_body::<HoldAsked>(&bytes).is_ok(),
+        Kind::PaperPart => codec::decode_body::<PartAsked>(&bytes).is_ok(),
         Kind::Start => codec::decode_body::<StartAsked>(&bytes).is_ok(),
     }
 }
@@ -567,6 +574,8 @@ pub fn fuzz_answer(bytes: &[u8]) -> bool {
         | take_answer::<ClockAnswer>(bytes).is_ok()
         | take_answer::<DigestAnswer>(bytes).is_ok()
         | take_answer::<StartAnswer>(bytes).is_ok()
+        | take_answer::<HoldAnswer>(bytes).is_ok()
+        | take_answer::<PartAnswer>(bytes).is_ok()
 }
 
 #[cfg(test)]

@@ -76,7 +76,7 @@ fn an_answer_keeps_its_disk_and_its_refusal() {
 
 proptest! {
     #[test]
-    fn rubbish_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..400), kind in 1_u8..13) {
+    fn rubbish_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..400), kind in 1_u8..18) {
         let _ = fuzz_request(&bytes);
         let _ = fuzz_answer(&bytes);
         // Past the envelope, where the decoders of bodies are.

@@ -31,14 +31,16 @@ struct Wires {
 
 /// The kind of request by which a leader asks for state versions.
 const ASKS_FOR_VERSIONS: u8 = 11;
+/// The kinds of request about papers, which came later still.
+const ABOUT_PAPERS: [u8; 2] = [16, 17];
 
-/// What a program that does not know it answers, byte for byte.
-fn no_kind_of_request() -> Bytes {
-    let what = b"11 is no kind of request";
+/// What a program that does not know a kind answers, byte for byte.
+fn no_kind_of_request(kind: u8) -> Bytes {
+    let what = format!("{kind} is no kind of request");
     let mut answer = vec![1, 1];
     answer.extend_from_slice(&77_u64.to_le_bytes());
     answer.extend_from_slice(&[0, u8::try_from(what.len()).expect("short")]);
-    answer.extend_from_slice(what);
+    answer.extend_from_slice(what.as_bytes());
     Bytes::from(answer)
 }
 
@@ -151,9 +153,12 @@ impl Transport for MemoryTransport {
         let Some(handler) = handler else {
             return Box::pin(std::future::ready(Err(CallError::Unreachable(address))));
         };
+        if before_versions && request.get(1).is_some_and(|kind| ABOUT_PAPERS.contains(kind)) {
+            return Box::pin(std::future::ready(Ok(no_kind_of_request(request[1]))));
+        }
         if before_versions && request.get(1) == Some(&ASKS_FOR_VERSIONS) {
             self.wires.lock().asked_before_versions.send_modify(|times| *times += 1);
-            return Box::pin(std::future::ready(Ok(no_kind_of_request())));
+            return Box::pin(std::future::ready(Ok(no_kind_of_request(ASKS_FOR_VERSIONS))));
         }
         let Some(work) = handler.handle(Some(self.name), request) else {
             return Box::pin(std::future::ready(Err(CallError::Unknown(address))));

@@ -1,0 +1,205 @@
+//! Papers reach a majority before the log may name them, and a replica that lacks one gets it.
+
+#![allow(clippy::unwrap_used, reason = "a test")]
+
+mod support;
+
+use std::io::{Read, Seek, SeekFrom};
+
+use mpss_cluster::papers::{PAPER_BYTES_MAX, PaperError, PaperId, PaperReader, Papers};
+use mpss_runtime::memory::{Crash, Device};
+use sha2::{Digest, Sha256};
+use support::memory_group::{MemoryGroup, address};
+use support::{TcpGroup, admit, propose, until, within};
+
+const PAPERS: &str = "papers";
+
+/// Several parts and a rest, no two of them equal.
+fn statement() -> Vec<u8> {
+    (0..330_001_u32).flat_map(u32::to_le_bytes).collect()
+}
+
+fn read(mut reader: PaperReader) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    reader.read_to_end(&mut bytes).unwrap();
+    bytes
+}
+
+/// A group whose replicas all know each other, its leader, and the two others.
+async fn three() -> (MemoryGroup, [u64; 3]) {
+    let group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    let index = propose(group.replica(leader), admit("first")).await.index;
+    for node in 1..=3 {
+        until(group.replica(node), "the entry", |status| status.applied >= index).await;
+    }
+    (group, [leader, leader % 3 + 1, (leader + 1) % 3 + 1])
+}
+
+fn papers(group: &MemoryGroup, node: u64) -> &Papers {
+    group.replica(node).papers()
+}
+
+fn has_durably(device: &Device, id: PaperId) -> bool {
+    device.durable_names(PAPERS).contains(&hex::encode(id))
+}
+
+async fn until_names(device: &Device, wanted: &[String]) {
+    let mut changed = device.names_changed();
+    while device.names(PAPERS) != wanted {
+        within("the files", changed.changed()).await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_paper_is_read_before_it_is_kept_and_leaves_nothing_when_dropped() {
+    let group = MemoryGroup::start(1).await;
+    let (bytes, device) = (statement(), &group.devices[&1]);
+    let mut draft = papers(&group, 1).begin(bytes.len() as u64).await.unwrap();
+    for piece in bytes.chunks(70_001) {
+        draft.write(piece).await.unwrap();
+    }
+    let finished = draft.finish().await.unwrap();
+    let id = finished.id();
+    assert_eq!((id, finished.bytes()), (Sha256::digest(&bytes).into(), bytes.len() as u64));
+    assert!(read(finished.reader()) == bytes);
+    let mut end = finished.reader();
+    assert!(end.seek(SeekFrom::Current(-1)).is_err());
+    end.seek(SeekFrom::End(-4)).unwrap();
+    assert_eq!(read(end), 330_000_u32.to_le_bytes());
+    drop(finished);
+    until_names(device, &[]).await;
+    assert!(matches!(papers(&group, 1).open(id).await, Err(PaperError::Missing)));
+
+    let mut draft = papers(&group, 1).begin(5).await.unwrap();
+    draft.write(b"123").await.unwrap();
+    assert!(matches!(draft.write(b"456").await, Err(PaperError::TooLarge { bytes_max: 5 })));
+    assert!(draft.finish().await.is_err(), "a piece is missing");
+    until_names(device, &[]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_of_an_inbox_is_taken_and_the_same_bytes_are_one_paper() {
+    let (group, [node, ..]) = three().await;
+    let (papers, inbox) = (papers(&group, node), Device::default().open());
+    inbox.open("file.csv").await.unwrap().write_at(0, &statement()).await.unwrap();
+    assert!(matches!(papers.take_from(inbox.clone(), "file.csv", 9).await, Err(PaperError::TooLarge { .. })));
+    assert!(matches!(papers.take_from(inbox.clone(), "none.csv", 9).await, Err(PaperError::Disk(_))));
+    let id = papers.take_from(inbox, "file.csv", PAPER_BYTES_MAX).await.unwrap().keep().await.unwrap();
+    let reading = papers.open(id).await.unwrap();
+    assert_eq!(papers.put(&statement()).await.unwrap(), id);
+    until_names(&group.devices[&node], &[hex::encode(id)]).await;
+    assert!(read(reading) == statement());
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_a_follower_has_replicated_outlives_it_and_a_power_failure() {
+    let (mut group, [leader, follower, other]) = three().await;
+    group.cut(other, true);
+    let id = papers(&group, follower).put(&statement()).await.unwrap();
+    papers(&group, follower).replicate(id).await.unwrap();
+    group.crash(follower, Crash::Lost);
+    group.crash(leader, Crash::Lost);
+    assert!(!has_durably(&group.devices[&other], id));
+    assert!(matches!(papers(&group, other).ensure(id).await, Err(PaperError::Missing)));
+
+    group.start_node(leader).await.unwrap();
+    group.cut(other, false);
+    papers(&group, other).ensure(id).await.unwrap();
+    assert!(has_durably(&group.devices[&other], id));
+    assert!(read(papers(&group, other).open(id).await.unwrap()) == statement());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_minority_is_told_so_and_in_the_end_everybody_has_the_paper() {
+    let (group, [_, follower, _]) = three().await;
+    group.cut(follower, true);
+    // An empty one, which has no part at all.
+    let id = papers(&group, follower).put(b"").await.unwrap();
+    let refused = papers(&group, follower).replicate(id).await;
+    assert!(matches!(refused, Err(PaperError::NoMajority { holders: 1, voters: 3 })), "{refused:?}");
+    group.cut(follower, false);
+    papers(&group, follower).replicate(id).await.unwrap();
+    for device in group.devices.values() {
+        until_names(device, &[hex::encode(id)]).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_older_program_is_no_holder() {
+    let (group, [leader, follower, other]) = three().await;
+    group.network.set_before_versions(&address(follower), true);
+    group.network.set_before_versions(&address(other), true);
+    let id = papers(&group, leader).put(b"statement").await.unwrap();
+    assert!(matches!(papers(&group, leader).replicate(id).await, Err(PaperError::NoMajority { holders: 1, .. })));
+    group.network.set_before_versions(&address(other), false);
+    papers(&group, leader).replicate(id).await.unwrap();
+    assert_eq!(group.devices[&follower].names(PAPERS), [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_damaged_copy_is_neither_read_nor_taken_from_another_replica() {
+    let (group, _) = three().await;
+    let mut id = [0; 32];
+    for node in 1..=3 {
+        id = papers(&group, node).put(&statement()).await.unwrap();
+    }
+    let name = hex::encode(id);
+    group.devices[&1].edit(PAPERS, &name, |bytes| bytes.truncate(1_000));
+    group.devices[&2].edit(PAPERS, &name, |bytes| bytes[700_000] ^= 1);
+    group.cut(3, true);
+    assert!(matches!(papers(&group, 1).open(id).await, Err(PaperError::Missing)));
+    group.cut(3, false);
+    assert!(read(papers(&group, 1).open(id).await.unwrap()) == statement());
+    assert_eq!(group.devices[&1].names(PAPERS), [name]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn papers_leave_the_last_room_of_a_disk_to_the_log() {
+    let (group, [leader, follower, other]) = three().await;
+    let id = papers(&group, leader).put(&statement()).await.unwrap();
+    // Room for the paper, but not beside the reserve of four segments.
+    for device in group.devices.values() {
+        device.set_capacity(Some(device.used() + (5 << 20)));
+    }
+    assert!(matches!(papers(&group, leader).replicate(id).await, Err(PaperError::NoMajority { holders: 1, .. })));
+    assert!(matches!(papers(&group, follower).put(&statement()).await, Err(PaperError::DiskFull)));
+    assert!(matches!(papers(&group, other).open(id).await, Err(PaperError::DiskFull)));
+    for node in [follower, other] {
+        until_names(&group.devices[&node], &[]).await;
+    }
+    propose(group.replica(leader), admit("goes on")).await;
+    group.devices[&other].set_capacity(None);
+    papers(&group, leader).replicate(id).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_crash_before_the_rename_leaves_nothing_after_the_next_start() {
+    let mut group = MemoryGroup::start(1).await;
+    let kept = papers(&group, 1).put(b"kept").await.unwrap();
+    let mut draft = papers(&group, 1).begin(PAPER_BYTES_MAX).await.unwrap();
+    draft.write(&statement()).await.unwrap();
+    let finished = draft.finish().await.unwrap();
+    group.crash(1, Crash::Kept);
+    let id = finished.id();
+    assert!(finished.keep().await.is_err());
+    assert_eq!(group.devices[&1].names(PAPERS).len(), 2);
+    group.start_node(1).await.unwrap();
+    assert_eq!(group.devices[&1].names(PAPERS), [hex::encode(kept)]);
+    assert!(matches!(papers(&group, 1).open(id).await, Err(PaperError::Missing)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paper_crosses_real_sockets_and_files() {
+    let group = TcpGroup::start(3).await;
+    let index = propose(group.replica(group.leader().await), admit("first")).await.index;
+    for node in 1..=3 {
+        until(group.replica(node), "the entry", |status| status.applied >= index).await;
+    }
+    let id = group.replica(2).papers().put(&statement()).await.unwrap();
+    group.replica(2).papers().replicate(id).await.unwrap();
+    for node in 1..=3 {
+        assert!(read(group.replica(node).papers().open(id).await.unwrap()) == statement());
+        assert!(std::fs::read(group.path(node).join(PAPERS).join(hex::encode(id))).unwrap() == statement());
+    }
+}
