@@ -94,6 +94,7 @@ impl Stage {
                 };
                 format!("{what}:{}", name_of(order))
             }
+            SpEvent::PayoutReturned { amount, .. } => format!("payout-returned:{amount}"),
             SpEvent::Award { order, status, .. } => format!("award-{}:{}", status.name(), name_of(order)),
         }
     }

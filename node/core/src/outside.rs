@@ -49,6 +49,8 @@ impl Rails {
             }
             RailName::Upp => self.upp.clone().map(|upp| upp as Arc<dyn RailGateway>),
             RailName::Recharge => self.recharge.clone().map(|recharge| recharge as Arc<dyn RailGateway>),
+            // Payouts go by file.
+            RailName::Custody => None,
         }
     }
 }

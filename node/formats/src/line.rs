@@ -12,8 +12,8 @@ pub const KINDS: &[&str] = &[
     "prize",
     "pool_in",
     "pool_out",
-    "share",
-    "share_back",
+    "share_in",
+    "share_out",
     "take",
     "capture",
     "void",
@@ -27,6 +27,7 @@ pub const KINDS: &[&str] = &[
     "payout",
     "expected_in",
     "opening",
+    "opening_back",
 ];
 
 /// One thing that a counterparty has in its books.

@@ -322,6 +322,7 @@ const NAMES: &[(&str, &str, &str)] = &[
     ("transfer", "转账", "Transfer"),
     ("transfer_returned", "转账退回", "Transfer returned"),
     ("returned", "退回", "Returned"),
+    ("correction", "调账", "Correction"),
     ("award", "中奖派奖", "Prize"),
     ("bank_card", "银行卡", "Bank card"),
     ("recharge_card", "充值卡", "Recharge card"),

@@ -123,7 +123,7 @@ impl CardCipher {
             SealedPlace::Card(_, product, number) => bound_to(*product, *number),
             SealedPlace::Recharge(_, account) => bound_to_account(*account),
             SealedPlace::Binding(_, msisdn) => bound_to_number(*msisdn),
-            SealedPlace::BankAccount(_, name) => bound_to_sp(name),
+            SealedPlace::BankAccount(_, name) | SealedPlace::PayoutAccount(.., name) => bound_to_sp(name),
             SealedPlace::SpSecret(sp, key) => bound_to_key(*sp, *key),
         };
         if Self::open_with(&self.ciphers[0], &owner, sealed).is_ok() {

@@ -191,6 +191,11 @@ impl Province {
             Outcome::SpApplication(_) => "application",
             Outcome::TextsTaken(_) => "texts of an SP",
             Outcome::ActWaits(_) => "an act that waits",
+            Outcome::FileTaken { .. }
+            | Outcome::Adjustment(_)
+            | Outcome::Settlement(_)
+            | Outcome::PayoutFile(_)
+            | Outcome::CdrFile(_) => "accounting",
             Outcome::Done => "done",
         };
         self.note(what);

@@ -127,8 +127,13 @@ pub(super) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, O
         PostingReason::TransferReturned(transfer) => ("transfer_returned", Some(transfer.to_string()), None),
         PostingReason::Settled(call) => ("returned", Some(call.to_string()), None),
         PostingReason::Award(award) => ("award", Some(award.to_string()), None),
+        PostingReason::Adjustment(adjustment) => ("correction", Some(adjustment.to_string()), None),
         // No account of a subscriber moves with it.
-        PostingReason::PoolFunded(_) => return None,
+        PostingReason::PoolFunded(_)
+        | PostingReason::Parked(_)
+        | PostingReason::Settlement(_)
+        | PostingReason::Share(_)
+        | PostingReason::Positions(_) => return None,
     })
 }
 
@@ -223,15 +228,6 @@ fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
     match &record.body {
         JournalBody::Posted { statement, .. } => statement.as_ref().is_some_and(|line| line.account == account),
         JournalBody::AccountChanged { account: changed, .. } => *changed == account,
-        JournalBody::OrderMoved { .. }
-        | JournalBody::CallMoved { .. }
-        | JournalBody::SpTold { .. }
-        | JournalBody::TopUpFrom { .. }
-        | JournalBody::CallSettles { .. }
-        | JournalBody::PaidOutBy { .. }
-        | JournalBody::Ordered { .. }
-        | JournalBody::DebitSigned(_)
-        | JournalBody::Audited { .. }
-        | JournalBody::Checkpointed { .. } => false,
+        _ => false,
     }
 }

@@ -62,12 +62,17 @@ pub(crate) struct SpEventBody {
     at: Shown<LogTime>,
     /// Of an order whose subscriber was asked `reserved`, `declined` or `expired`; of any `deliver`, `delivered`, `cancelled` (do not deliver, or take back), `reversed` (the money is back), `refunded`,
     /// `refund_declined`, `cards_shown`, `ticket_checked`, `received`, `award_awaiting_approval`, `award_crediting`,
-    /// `award_accepted`, `award_rejected`, `award_returned`.
+    /// `award_accepted`, `award_rejected`, `award_returned`; `payout_returned` (the bank has returned a payout: have the account changed).
     #[schema(example = "deliver")]
     kind: String,
-    /// The order, or the bet.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Shown<OrderId>,
+    /// The order, or the bet; with every kind but `payout_returned`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
+    order_id: Option<Shown<OrderId>>,
+    /// With `payout_returned`: the settlement.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "N20260101120000000-44-00001")]
+    settlement_id: Option<Shown<mpss_domain::SettlementId>>,
     /// With `cancelled` and `declined`: why.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "delivery_timed_out")]
@@ -79,7 +84,7 @@ pub(crate) struct SpEventBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
     refund_id: Option<Shown<RefundId>>,
-    /// With `refunded`: how much, in yuan.
+    /// With `refunded` and `payout_returned`: how much, in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "2.00")]
     amount: Option<Yuan>,
@@ -95,14 +100,16 @@ impl SpEventBody {
     fn of(record: &JournalRecord) -> Option<Self> {
         let JournalBody::SpTold { number, event, .. } = record.body else { return None };
         let (order, award) = match event {
-            SpEvent::Order { order, .. } => (order, None),
-            SpEvent::Award { order, award, .. } => (order, Some(award)),
+            SpEvent::Order { order, .. } => (Some(order), None),
+            SpEvent::Award { order, award, .. } => (Some(order), Some(award)),
+            SpEvent::PayoutReturned { .. } => (None, None),
         };
         let mut body = Self {
             number,
             at: Shown(record.at),
             kind: String::new(),
-            order_id: Shown(order),
+            order_id: order.map(Shown),
+            settlement_id: None,
             reason: None,
             was_delivered: None,
             refund_id: None,
@@ -111,6 +118,10 @@ impl SpEventBody {
             log_index: record.position.index(),
         };
         body.kind = match event {
+            SpEvent::PayoutReturned { settlement, amount } => {
+                (body.settlement_id, body.amount) = (Some(Shown(settlement)), Some(Yuan(amount)));
+                "payout_returned".to_owned()
+            }
             SpEvent::Award { status, .. } => format!("award_{}", status.name()),
             SpEvent::Order { event, before, .. } => match event {
                 OrderEvent::DeliveryAsked => "deliver".to_owned(),
