@@ -5,7 +5,8 @@ mod script;
 
 use std::collections::BTreeSet;
 
-use mpss_domain::Refusal;
+use mpss_domain::command::RaiseVersion;
+use mpss_domain::{Batch, Command, Refusal, State, StateVersion, Verb};
 
 /// Refusals that the rules of this crate can not give yet, each with what will give it.
 const NOT_YET: [(&str, &str); 3] = [
@@ -14,24 +15,67 @@ const NOT_YET: [(&str, &str); 3] = [
     ("top_up_not_found", "the door that shows a top-up; no verb names one"),
 ];
 
-#[test]
-fn every_script_plays_and_every_refusal_has_a_case() {
+fn play_all() -> Vec<(String, script::Played)> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts");
     let mut files: Vec<_> =
         std::fs::read_dir(folder).expect("the scripts").map(|file| file.expect("a file").path()).collect();
     files.sort();
     assert!(files.len() >= 10, "the scripts are gone: {files:?}");
-    let mut seen = BTreeSet::new();
-    for file in files {
-        let text = std::fs::read_to_string(&file).expect("a script");
-        seen.extend(script::play(&file.file_name().expect("named").to_string_lossy(), &text));
-    }
+    let play = |file: &std::path::PathBuf| {
+        let name = file.file_name().expect("named").to_string_lossy().into_owned();
+        let played = script::play(&name, &std::fs::read_to_string(file).expect("a script"));
+        (name, played)
+    };
+    files.iter().map(play).collect()
+}
+
+#[test]
+fn every_script_plays_and_every_refusal_has_a_case() {
+    let seen: BTreeSet<_> = play_all().into_iter().flat_map(|(_, played)| played.refused).collect();
     let all: BTreeSet<_> = Refusal::TABLE.iter().map(|(_, code)| *code).collect();
     let not_yet: BTreeSet<_> = NOT_YET.iter().map(|(code, _)| *code).collect();
     let missing: Vec<_> = all.difference(&seen).filter(|code| !not_yet.contains(*code)).collect();
     assert!(missing.is_empty(), "no script shows {missing:?}");
     let shown: Vec<_> = not_yet.intersection(&seen).collect();
     assert!(shown.is_empty(), "{shown:?} can be given by now: take them off the list");
+}
+
+/// Whatever any script does, and at whichever entry accounting begins: its invariants hold from then on, and every day
+/// passes K1 to K8. Nobody drives the calls here, which K9 would find.
+#[test]
+fn accounting_may_begin_at_any_entry_of_any_script() {
+    let logs =
+        play_all().into_iter().flat_map(|(name, played)| played.logs.into_iter().map(move |log| (name.clone(), log)));
+    for (name, (province, log)) in logs {
+        for begin in (0..log.len()).step_by(log.len() / 12 + 1) {
+            let (mut state, mut journal) = (State::new(province), Vec::new());
+            let mut apply = |state: &mut State, batch: Batch| {
+                journal.extend(state.apply(state.index() + 1, &batch).journal);
+                state
+                    .check_all()
+                    .unwrap_or_else(|broken| panic!("{name}, from entry {begin} on, after {batch:?}: {broken}"));
+            };
+            for (place, mut batch) in log.iter().cloned().enumerate() {
+                if place == begin {
+                    batch.commands.insert(
+                        0,
+                        Command::internal(Verb::RaiseVersion(RaiseVersion { to: StateVersion::ACCOUNTING })),
+                    );
+                }
+                apply(&mut state, batch);
+            }
+            let at = state.now().plus_ms(86_400_000);
+            apply(&mut state, Batch { at, commands: Vec::new() });
+            let rendered = script::accounting::rendered(&state, &journal);
+            state.apply(state.index() + 1, &Batch { at, commands: vec![Command::internal(rendered)] });
+            for day in state.days().filter(|day| day.cut.entries.0 <= day.cut.entries.1) {
+                let checks = script::accounting::checked(&state, &journal, day.cut.day).map(|told| told.report.checks);
+                let failed: Vec<_> =
+                    checks.into_iter().flatten().filter(|check| !check.ok && check.number != 9).collect();
+                assert!(failed.is_empty(), "{name}, from entry {begin} on: {failed:?}");
+            }
+        }
+    }
 }
 
 #[test]

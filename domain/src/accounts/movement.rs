@@ -70,9 +70,13 @@ impl Movement {
         match (self.step, &self.reason) {
             (Step::Credit, _) if in_cash => CashFlow::Cash(self.amount),
             (Step::PayOut, _) if in_cash => CashFlow::Cash(-self.amount),
-            (Step::Credit, PostingReason::TopUp(_) | PostingReason::Award(_) | PostingReason::Transfer(_)) => {
-                CashFlow::OtherMoney
-            }
+            (
+                Step::Credit,
+                PostingReason::TopUp(_)
+                | PostingReason::Award(_)
+                | PostingReason::Transfer(_)
+                | PostingReason::Adjustment(_),
+            ) => CashFlow::OtherMoney,
             _ => CashFlow::Unchanged,
         }
     }

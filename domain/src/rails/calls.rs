@@ -179,10 +179,10 @@ fn make_ready(state: &mut State, call: &mut Call) {
     // The original may have had its answer since this was decided.
     if let Some(original) = &mut call.original
         && let Some(row) = state.outside.calls.get(&original.call)
+        // What is given back for a call without an answer has the reference from the peer's file.
+        && !(row.reference.is_empty() && matches!(call.subject, Subject::GiveBack(_)))
     {
-        if !(row.reference.is_empty() && matches!(call.subject, Subject::GiveBack(_))) {
-            row.reference.clone_into(&mut original.reference);
-        }
+        row.reference.clone_into(&mut original.reference);
     }
     call.card = card_of(state, call.account, call);
     // Time begins when it may go: what was queued before it has had its own.

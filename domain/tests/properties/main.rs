@@ -1,5 +1,6 @@
 //! Property tests: what must hold whatever is asked, in whatever order; each property in its own file.
 
+mod accounting;
 mod awards;
 mod bank_top_ups;
 mod bill_allowance;

@@ -14,6 +14,7 @@ impl Stage {
                 Some(("sp_payable", sp)) => {
                     LedgerAccount::SpPayable(*self.sps.get(sp).ok_or("no SP has this name")?).to_string()
                 }
+                Some(("sp_reserve", sp)) => format!("sp_reserve:{}", self.sps.get(sp).ok_or("no SP has this name")?),
                 Some(("prize_pool", sp)) => {
                     LedgerAccount::PrizePool(*self.sps.get(sp).ok_or("no SP has this name")?).to_string()
                 }

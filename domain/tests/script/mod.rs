@@ -22,7 +22,7 @@
 //! bank card in `bank_top_ups.rs`, for what subscribers are asked to confirm in `confirmations.rs`,
 //! for the keys of SPs and what SPs are told by number in `sp_keys.rs`, for what becomes of texts and what subscribers
 //! send in `texts.rs`, for national goods on their way to provinces in `national_goods.rs`, for SPs that come with
-//! documents in `admission.rs`.
+//! documents in `admission.rs`, for accounting in `accounting.rs`, for counterparties' files in `files.rs`.
 //!
 //! Names (`alice`, `o1`) are given by the line that makes the thing. A step without `->` must not be
 //! refused. `password=wrong` and `password=stale` stand for a wrong password and for a verdict about
@@ -39,6 +39,7 @@ use mpss_domain::{
     TopUpId, TransferId, Verb,
 };
 
+pub(crate) mod accounting;
 mod accounts;
 mod admission;
 mod awards;
@@ -50,6 +51,7 @@ mod catalogue;
 mod confirmations;
 mod draws;
 mod effects;
+mod files;
 mod names;
 mod national_goods;
 mod orders;
@@ -95,13 +97,26 @@ pub(crate) struct Stage {
     applications: BTreeMap<String, SpApplicationId>,
     acts: BTreeMap<String, mpss_domain::ActId>,
     foreign_ids: u16,
+    journal: Vec<mpss_domain::JournalRecord>,
+    named: accounting::Named,
+    files: files::Files,
+    /// The log of every province that the script has played.
+    logs: Vec<(ProvinceId, Vec<Batch>)>,
 }
 
-/// Plays a script; gives the codes of every refusal it saw.
+/// What a script has left behind.
+pub(crate) struct Played {
+    /// The codes of every refusal it saw.
+    pub(crate) refused: BTreeSet<&'static str>,
+    /// The log of each province that it played.
+    pub(crate) logs: Vec<(ProvinceId, Vec<Batch>)>,
+}
+
+/// Plays a script.
 ///
 /// # Panics
 /// With the line, when a step does not do what is expected.
-pub(crate) fn play(name: &str, text: &str) -> BTreeSet<&'static str> {
+pub(crate) fn play(name: &str, text: &str) -> Played {
     let mut stage = Stage::new(44);
     for (number, line) in text.lines().enumerate() {
         let line = line.split('#').next().unwrap_or_default().trim();
@@ -116,7 +131,7 @@ pub(crate) fn play(name: &str, text: &str) -> BTreeSet<&'static str> {
         }
         stage.state.check_all().unwrap_or_else(|broken| panic!("{name}:{}: {line}\n    {broken}", number + 1));
     }
-    stage.refused
+    Played { refused: stage.refused, logs: stage.logs }
 }
 
 impl Stage {
@@ -142,6 +157,10 @@ impl Stage {
             applications: BTreeMap::new(),
             acts: BTreeMap::new(),
             foreign_ids: 0,
+            journal: Vec::new(),
+            named: accounting::Named::default(),
+            files: files::Files::default(),
+            logs: vec![(ProvinceId::new(code).expect("a province"), Vec::new())],
         }
     }
 
@@ -151,9 +170,10 @@ impl Stage {
         let words = Words::parse(asked.trim());
         match words.verb {
             "province" => {
-                let refused = std::mem::take(&mut self.refused);
+                let (refused, logs) = (std::mem::take(&mut self.refused), std::mem::take(&mut self.logs));
                 *self = Self::new(province(words.name(0)?)?.code());
                 self.refused = refused;
+                self.logs.splice(..0, logs);
             }
             "later" => {
                 self.at = self.at.plus_ms(duration_ms(words.name(0)?)?);
@@ -210,18 +230,23 @@ impl Stage {
                     self.state.next_timer().map_or("none".into(), |at| format!("{}s", at.ms_since(self.at) / 1_000));
                 same("the next timer", next.as_str(), words.name(0)?)?;
             }
+            _ if self.see_accounting(&words)? => {}
             _ => self.ask(&words, expected)?,
         }
-        Ok(())
+        self.match_runs()
     }
 
     fn apply(&mut self, command: Command) -> Applied {
         self.index += 1;
-        self.state.apply(self.index, &Batch { at: self.at, commands: vec![command] })
+        let batch = Batch { at: self.at, commands: vec![command] };
+        let applied = self.state.apply(self.index, &batch);
+        self.journal.extend_from_slice(&applied.journal);
+        self.logs.last_mut().expect("a stage has its log").1.push(batch);
+        applied
     }
 
     fn ask(&mut self, words: &Words<'_>, expected: &str) -> Result<(), String> {
-        let verb = staff::in_name(words, self.verb(words)?)?;
+        let verb = staff::in_name(words, accounting::with_days(words, self.verb(words)?)?)?;
         let mut content = String::new();
         write!(content, "{} {:?}", words.verb, words.names).expect("strings take text");
         for (key, value) in &words.values {
@@ -311,7 +336,7 @@ impl Stage {
                 let effects = self.state.effects_from(EffectId(0)).map(|row| row.id).collect();
                 Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })
             }
-            other => return Err(format!("nobody knows how to {other}")),
+            other => self.accounting_verb(words)?.ok_or_else(|| format!("nobody knows how to {other}"))?,
         })
     }
 }

@@ -54,7 +54,7 @@ impl Stage {
                 self.acts.insert(words.need("act")?.to_owned(), id);
             }
             Outcome::Upp(view) => self.learn_upp(name, &view),
-            _ => {}
+            other => self.learn_accounting(words, name, &other),
         }
         Ok(())
     }

@@ -145,7 +145,7 @@ impl Stage {
         }
     }
 
-    fn subject(&self, name: &str) -> Result<Subject, String> {
+    pub(super) fn subject(&self, name: &str) -> Result<Subject, String> {
         Ok(match (self.awards.get(name), self.top_ups.get(name)) {
             (Some(award), _) => Subject::Award(*award),
             (None, Some(top_up)) if self.state.bank_top_up(*top_up).is_some() => Subject::BankTopUp(*top_up),
@@ -156,8 +156,10 @@ impl Stage {
 
     /// The newest call of a step; `NAME STEP`.
     fn call(&self, words: &Words<'_>) -> Result<CallId, String> {
-        let subject = self.subject(words.name(0)?)?;
-        let step = words.name(1)?;
+        let (subject, step) = match words.name(1)? {
+            "give-back" => (Subject::GiveBack(self.difference(words.name(0)?)), "refund"),
+            step => (self.subject(words.name(0)?)?, step),
+        };
         let found = self.state.calls_about(subject).filter(|call| call.step.name() == step).last();
         found.map(|call| call.id).ok_or_else(|| {
             let steps: Vec<_> = self.state.calls_about(subject).map(|call| call.step.name()).collect();

@@ -21,6 +21,14 @@ fn named(text: &str) -> Result<Name, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
 }
 
+/// A person, or with `?` in front a name that nobody has proved.
+fn actor(text: &str) -> Result<Actor, String> {
+    match text.strip_prefix('?') {
+        Some(claimed) => Actor::claimed(claimed).map_err(|error| error.to_string()),
+        None => named(text).map(Actor::Person),
+    }
+}
+
 fn number(words: &Words<'_>, key: &str) -> Result<u64, String> {
     words.need(key)?.parse().map_err(|_| format!("{key}= is a number"))
 }
@@ -28,7 +36,7 @@ fn number(words: &Words<'_>, key: &str) -> Result<u64, String> {
 /// The command as an act, if the line names a caller.
 pub(super) fn in_name(words: &Words<'_>, verb: Verb) -> Result<Verb, String> {
     let by = match (words.get("staff"), words.get("token")) {
-        (Some(person), _) => Actor::Person(named(person)?),
+        (Some(person), _) => actor(person)?,
         (_, Some(token)) if words.verb == "top-up" => Actor::Token(named(token)?),
         _ => return Ok(verb),
     };
@@ -72,7 +80,7 @@ impl Stage {
         Ok(match words.verb {
             "second" => Verb::DecideAct(Box::new(DecideAct {
                 act: self.acts[words.name(0)?],
-                by: Actor::Person(named(words.need("by")?)?),
+                by: actor(words.need("by")?)?,
                 approved: !words.names.contains(&"no"),
                 reason: String::new(),
             })),

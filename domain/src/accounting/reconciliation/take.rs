@@ -122,7 +122,12 @@ pub(crate) fn agreement_changed(state: &mut State, new: &Agreement) {
         match_anew(state, id);
     }
     let yesterday = BusinessDay(state.open_day().0.saturating_sub(1));
-    if state.day(yesterday).is_some() {
+    if state.day(yesterday).is_none() || new.file_due.is_none() || new.valid_from > yesterday {
+        return;
+    }
+    if new.counterparty.account().is_some() {
+        expect_file(state, &new.counterparty, yesterday);
+    } else {
         expect_files(state, yesterday);
     }
 }

@@ -1,0 +1,207 @@
+//! Accounting's arithmetic and bytes: fees and shares lose no fen, and a CDR file of layout 1 is the same for ever.
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cdrs::render::{RenderError, render};
+use mpss_domain::accounting::cdrs::{Cdr, CdrFile, CdrKind, EndReason, Goods, RECORD_BYTES_MAX, Rendered, Source};
+use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
+use mpss_domain::accounting::lines::{LineKind, line_digest};
+use mpss_domain::accounting::terms::{AccountingPolicy, Agreement, Period};
+use mpss_domain::command::{RaiseVersion, RecordDeliveries, RefundOrder};
+use mpss_domain::products::Application;
+use mpss_domain::rails::funding::Billing;
+use mpss_domain::{
+    AccountKind, AnyId, BusinessDay, Channel, LogTime, Money, Outcome, RailName, Scope, SpId, StateVersion, Verb,
+};
+use proptest::prelude::*;
+
+use crate::world::{START, World, buying, msisdn, province};
+
+fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
+    text.parse().expect("well written")
+}
+
+/// The three records of the specification's sample (accounting 1.3).
+fn sample() -> (CdrFile, Vec<(LogTime, Cdr)>) {
+    let (top_up, order, reversal): (AnyId, AnyId, AnyId) =
+        (id("U20261123011500120-44-00000"), id("O20261123074210120-44-00000"), id("V20261123074212003-44-00000"));
+    let cash = Cdr {
+        number: 1041,
+        kind: CdrKind::TopUp,
+        asked_at: top_up.issued_at(),
+        msisdn: id("13300046201"),
+        other: None,
+        account: AccountKind::StoredValue,
+        source: Source::Agent,
+        amount: Money::yuan(100),
+        tax: Money::ZERO,
+        order: None,
+        payment: None,
+        event: Some(top_up),
+        goods: None,
+        of_upp: false,
+        serving: province(44),
+        billing: None,
+        call: None,
+        reference: String::new(),
+        outside: String::new(),
+        reason: "agent-17".to_owned(),
+    };
+    let (sp, product) = (id("S20261120020000000-44-00000"), id("G20261120021000000-44-00000"));
+    let charge = Cdr {
+        number: 1042,
+        kind: CdrKind::Charge,
+        asked_at: order.issued_at(),
+        source: Source::Wallet,
+        amount: Money::yuan(4),
+        order: order.as_id(),
+        payment: Some(id("P20261123074210120-44-00000")),
+        event: None,
+        goods: Some(Goods {
+            sp,
+            product,
+            quantity: 2,
+            application: Application::Lottery,
+            channel: Channel::Sms,
+            scope: Scope::Local,
+            location: province(44),
+        }),
+        reason: String::new(),
+        ..cash.clone()
+    };
+    let back = Cdr {
+        number: 1043,
+        kind: CdrKind::Reversal,
+        event: Some(reversal),
+        reason: "sp_refused".to_owned(),
+        ..charge.clone()
+    };
+    let times = Some((top_up.issued_at(), reversal.issued_at()));
+    let file = CdrFile {
+        number: 57,
+        province: province(44),
+        day: id("2026-11-23"),
+        first: 1041,
+        records: 3,
+        reason: EndReason::DayCut,
+        times,
+        layout: 1,
+    };
+    (file, vec![(top_up.issued_at(), cash), (order.issued_at(), charge), (reversal.issued_at(), back)])
+}
+
+fn text_of(file: &CdrFile, records: &[(LogTime, Cdr)]) -> Result<String, RenderError> {
+    render(file, records.iter().map(|(at, cdr)| (*at, cdr))).map(|bytes| String::from_utf8(bytes).expect("ASCII"))
+}
+
+#[test]
+fn a_file_of_layout_1_has_its_bytes_for_ever() {
+    let (file, records) = sample();
+    let text = text_of(&file, &records).expect("whole");
+    let rendered = Rendered::of(text.as_bytes());
+    assert_eq!(
+        (hex::encode(rendered.sha256).as_str(), rendered.bytes),
+        ("d1d84be619bd6dceeb19e681623dd0b60236596eacf4bc85ecfa4d4b474ed776", 798),
+        "{text}"
+    );
+    assert_eq!(file.name(), "CDR-44-20261123-0000000057.txt");
+    let empty = text_of(&CdrFile { records: 0, times: None, ..file }, &[]).expect("whole");
+    assert!(empty.starts_with("H|MPSS-CDR|1|44|57|20261123|1041|1040|0|0|||28\nT|0|0|0|"), "{empty}");
+    assert_eq!(text_of(&file, &[records[0].clone(), records[2].clone()]), Err(RenderError::Missing(1042)));
+    assert_eq!(text_of(&CdrFile { layout: 2, ..file }, &records), Err(RenderError::Layout(2)));
+}
+
+#[test]
+fn the_digest_of_a_line_is_the_documented_one() {
+    let purchase = line_digest(LineKind::Purchase, Some(id("P20261123074210120-44-00000")), Money::fen(8_000));
+    let refund = line_digest(LineKind::Refund, Some(id("R20261123080000000-44-00000")), Money::fen(1_000));
+    assert_eq!(
+        (purchase, purchase.wrapping_add(refund)),
+        (0x3178f331a675d3c538481214635e0be2, 0x6337588eac8e3464e63e759ad15e2a16)
+    );
+}
+
+#[test]
+fn each_part_of_an_order_has_the_rate_of_its_own_tier() {
+    let tiers = vec![Tier { upto: Some(Money::yuan(1_000)), ppm: 10_000 }, Tier { upto: None, ppm: 5_000 }];
+    let rule = FeeRule { tiers, fixed: Money::fen(3), max: Some(Money::yuan(20)), ..FeeRule::default() };
+    let fee = |fen, before| rule.fee(Money::fen(fen), Money::fen(before)).as_fen();
+    assert_eq!(
+        [fee(10_000, 0), fee(10_000, 95_000), fee(10_000, 100_000), fee(900_000, 0), fee(2, 0)],
+        [103, 78, 53, 2_000, 2]
+    );
+    // 0.4 and 0.4 fen are added before they are rounded.
+    assert_eq!(fee(120, 99_960), 4);
+}
+
+#[test]
+fn money_is_paid_on_working_days_after_its_period() {
+    let mut terms = Agreement::usual(Counterparty::Bank, BusinessDay(0)).settle;
+    let policy = AccountingPolicy {
+        holidays: vec![id("2027-01-01")],
+        working_days: vec![id("2027-01-03")],
+        ..AccountingPolicy::default()
+    };
+    let mut paid = |period, day: &str| {
+        terms.period = period;
+        policy.pay_day(&terms, id(day)).to_string()
+    };
+    assert_eq!(
+        [paid(Period::Daily, "2026-11-23"), paid(Period::Daily, "2026-11-27"), paid(Period::Daily, "2026-12-31")],
+        ["2026-11-24", "2026-11-30", "2027-01-03"]
+    );
+    assert_eq!(
+        [paid(Period::Weekly(3), "2026-11-26"), paid(Period::Monthly(31), "2026-11-02")],
+        ["2026-12-03", "2026-12-01"]
+    );
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
+
+    #[test]
+    fn whatever_others_say_a_record_has_28_fields_of_ascii(reference in ".{0,200}", outside in ".{0,200}", reason in ".{0,400}") {
+        let (file, mut records) = sample();
+        let (source, call) = (Source::Rail(RailName::BankPreFreeze), Some(id("C20261123074210120-44-00000")));
+        let (other, billing, amount) = (Some(id("13300046202")), Some(Billing::Prepaid), Money::REQUEST_MAX);
+        records[2].1 = Cdr { reference, outside, reason, source, call, other, billing, amount, tax: amount, ..records[2].1.clone() };
+        let text = text_of(&file, &records).expect("whole");
+        let record = text.lines().nth(3).expect("the third record");
+        prop_assert!(record.len() < RECORD_BYTES_MAX && record.bytes().all(|byte| byte.is_ascii_graphic()), "{record}");
+        prop_assert_eq!((record.split('|').count(), text.lines().count()), (28, 5));
+    }
+
+    /// However an order is refunded, the SPs and the fee have what is left of it, and in the end nobody has anything.
+    #[test]
+    fn fees_and_shares_lose_no_fen(price in 1..50_000_i64, ppm in 0..200_000_u32, cuts in (0..=1_000_000_u32, 0..=1_000_000_u32), refunds in prop::collection::vec(1..20_000_i64, 0..6)) {
+        let mut world = World::new(44);
+        world.ask(Verb::RaiseVersion(RaiseVersion { to: StateVersion::ACCOUNTING }));
+        let account = world.open(msisdn(44, 0), None);
+        world.top_up(account, 500);
+        let sps: Vec<SpId> = (0..3).map(|_| world.admit()).collect();
+        let product = world.publish(sps[0], Scope::Local, Money::fen(price));
+        let (low, high) = (cuts.0.min(cuts.1), cuts.0.max(cuts.1));
+        let shares = sps.iter().copied().zip([low, high - low, 1_000_000 - high]).collect();
+        let rules = vec![FeeRule { ppm, min: Money::fen(1), ..FeeRule::default() }];
+        let plan = FeePlan { sp: sps[0], valid_from: START.business_day().next(), refund_fee: RefundFee::Returned, rules, shares };
+        prop_assert_eq!(world.ask(Verb::SetFeePlan(Box::new(plan.clone()))), Outcome::Done);
+        world.at = START.plus_ms(86_400_000);
+        let Outcome::Order(order) = world.ask(buying(msisdn(44, 0), province(44), province(44), product, 1)) else { panic!("not sold") };
+        world.ask(Verb::RecordDeliveries(RecordDeliveries { answers: vec![(order, true)] }));
+        let mut left = price;
+        for amount in refunds.into_iter().chain([price]) {
+            let due = |sp: &SpId| world.state.settlement_preview(&Counterparty::Sp(*sp), plan.valid_from).map_or((0, 0), |row| ((row.payout + row.carried).as_fen(), row.sums.fees.as_fen()));
+            let (parts, fee): (Vec<_>, _) = (sps.iter().map(|sp| due(sp).0).collect(), due(&sps[0]).1);
+            prop_assert_eq!(parts.iter().sum::<i64>() + fee, left);
+            for (part, (_, ppm)) in parts.iter().zip(&plan.shares) {
+                prop_assert!((part * 1_000_000 - (left - fee) * i64::from(*ppm)).abs() < 1_000_000, "{parts:?} of {left} less {fee}");
+            }
+            let amount = amount.min(left);
+            world.ask(Verb::RefundOrder(RefundOrder { order, amount: Money::fen(amount), note: String::new() }));
+            left -= amount;
+            world.state.check_all().map_err(TestCaseError::fail)?;
+        }
+        for sp in sps {
+            prop_assert_eq!((world.balance(&format!("sp_payable:{sp}")), world.state.unsettled(&Counterparty::Sp(sp)).map(|(_, sums)| sums.fees).sum::<Money>()), (0, Money::ZERO));
+        }
+    }
+}

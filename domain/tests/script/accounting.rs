@@ -1,0 +1,380 @@
+//! Words for accounting. `day=0` is the day on which the script begins.
+//!
+//! ```text
+//! records 10=2 20=1 taken=9.00 given=5.00       charging records so far, by type     lines shop sale=1 refund=0
+//! cdr-policy version=1 records=2     close-file     see-file 1 records=2 reason=3     cdr-receipt 1 rejected=1,2 [hash=wrong]
+//! agreement bank [version=2 approval_from=10.00 reserve_ppm=50000 wait=0 …]           fee-plan shop from=1 ppm=6000 min=0.01
+//! adjust j1 o1 way=write_off by=mei     check-adjustment j1 by=lan [no]     undo-adjustment j1 as=j2 by=mei
+//! settle n1 with=shop upto=0 by=mei     check-settlement n1 by=lan [no]     see-settlement n1 status=approved payout=1.00
+//! payout-account shop     instruct n1     bank-says n1 returned
+//! check-day 0     positions 0 with=51 owes=1.00     certify 0     see-day 0 status=checked     alarms file_missing=1
+//! ```
+//!
+//! `named=0` and `purchase_named=0` on a line that records another province's answer are the days that the answer names.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::accounting::balancing::{Decision, Way};
+use mpss_domain::accounting::cdrs::render::render;
+use mpss_domain::accounting::cdrs::{Cdr, Rendered};
+use mpss_domain::accounting::days::Position;
+use mpss_domain::accounting::days::checks::DayChecker;
+use mpss_domain::accounting::days::repair::Unpaired;
+use mpss_domain::accounting::fees::{FeeRule, RefundFee};
+use mpss_domain::accounting::lines::{ClearingLine, LineKind};
+use mpss_domain::accounting::noted::{ClearingDays, Note};
+use mpss_domain::accounting::settlement::{PayoutAccount, PayoutFormat};
+use mpss_domain::accounting::terms::Authority;
+use mpss_domain::accounting::{AlarmCode, Counterparty};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::sealed::SealedBankAccount;
+use mpss_domain::command::*;
+use mpss_domain::sps::admission::SettlementAccount;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{
+    AdjustmentId, AnyId, BusinessDay, Command, JournalRecord, LogTime, Money, Outcome, SettlementId, State,
+};
+
+use super::words::{Words, duration_ms, money, province, same};
+use super::{START, Stage};
+
+/// Ids by the names that lines gave them.
+#[derive(Default)]
+pub(super) struct Named {
+    adjustments: BTreeMap<String, AdjustmentId>,
+    pub(super) settlements: BTreeMap<String, SettlementId>,
+}
+
+pub(super) fn number<T: std::str::FromStr>(text: &str) -> Result<T, String> {
+    text.parse().map_err(|_| format!("{text} is no number"))
+}
+
+pub(super) fn day(text: &str) -> Result<BusinessDay, String> {
+    Ok(BusinessDay(START.business_day().0 + number::<u32>(text)?))
+}
+
+fn records(journal: &[JournalRecord]) -> impl Iterator<Item = (LogTime, &Cdr)> {
+    journal.iter().filter_map(|record| {
+        if let JournalBody::Charged(cdr) = &record.body { Some((record.at, &**cdr)) } else { None }
+    })
+}
+
+pub(super) fn lines(journal: &[JournalRecord]) -> impl Iterator<Item = (LogTime, &ClearingLine)> {
+    journal.iter().filter_map(|record| {
+        if let JournalBody::Cleared(line) = &record.body { Some((record.at, &**line)) } else { None }
+    })
+}
+
+/// What the leader says of the CDR files that have ended.
+pub(crate) fn rendered(state: &State, journal: &[JournalRecord]) -> Verb {
+    let files = state.cdr_files_after(0).filter(|row| row.rendered.is_none()).map(|row| {
+        let bytes = render(&row.file, records(journal).skip_while(|(_, cdr)| cdr.number < row.file.first))
+            .expect("all records are there");
+        (row.file.number, Rendered::of(&bytes))
+    });
+    Verb::RecordCdrFiles(RecordCdrFiles { rendered: files.collect(), pushed: 0 })
+}
+
+/// What the leader says of a day that is cut.
+pub(crate) fn checked(state: &State, journal: &[JournalRecord], day: BusinessDay) -> Option<RecordDayCheck> {
+    let mut checker = DayChecker::new(state, day)?;
+    records(journal).filter(|(at, _)| at.business_day() == day).for_each(|(_, cdr)| checker.cdr(cdr));
+    lines(journal).filter(|(at, _)| at.business_day() == day).for_each(|(_, line)| checker.line(line));
+    Some(checker.finish())
+}
+
+/// The command with the days that another province's answer names, if the line gives any.
+pub(super) fn with_days(words: &Words<'_>, verb: Verb) -> Result<Verb, String> {
+    let days = ClearingDays {
+        purchase: words.get("purchase_named").map(day).transpose()?,
+        event: words.get("named").map(day).transpose()?,
+    };
+    Ok(if days == ClearingDays::default() {
+        verb
+    } else {
+        Verb::Noted(Box::new(Noted { note: Note::Days(days), verb }))
+    })
+}
+
+impl Stage {
+    pub(super) fn counterparty(&self, name: &str) -> Result<Counterparty, String> {
+        self.sps
+            .get(name)
+            .map_or_else(|| name.parse().map_err(|error| format!("{name}: {error}")), |sp| Ok(Counterparty::Sp(*sp)))
+    }
+
+    fn adjustment(&self, name: &str) -> AdjustmentId {
+        self.named.adjustments.get(name).copied().unwrap_or(AdjustmentId::from_bits(1))
+    }
+
+    fn settlement(&self, name: &str) -> SettlementId {
+        self.named.settlements.get(name).copied().unwrap_or(SettlementId::from_bits(1))
+    }
+
+    pub(super) fn learn_accounting(&mut self, words: &Words<'_>, name: String, outcome: &Outcome) {
+        match (words.verb, outcome) {
+            ("adjust" | "undo-adjustment", Outcome::Adjustment(id)) => {
+                self.named.adjustments.insert(words.get("as").map_or(name, str::to_owned), *id);
+            }
+            ("settle", Outcome::Settlement(id)) => {
+                self.named.settlements.insert(name, *id);
+            }
+            _ => {}
+        }
+    }
+
+    /// `None` when the line is none of accounting's.
+    pub(super) fn accounting_verb(&mut self, words: &Words<'_>) -> Result<Option<Verb>, String> {
+        let by = words.get("by").unwrap_or("mei").to_owned();
+        let approved = !words.names.contains(&"no");
+        Ok(Some(match words.verb {
+            "cdr-policy" | "agreement" | "fee-plan" => self.terms_verb(words)?,
+            "close-file" => Verb::CloseCdrFile,
+            "cdr-receipt" => {
+                self.apply(Command::internal(rendered(&self.state, &self.journal)));
+                let file = number(words.name(0)?)?;
+                let row = self.state.cdr_file(file);
+                let sha256 = row
+                    .and_then(|row| row.rendered)
+                    .filter(|_| words.get("hash").is_none())
+                    .map_or([0; 32], |file| file.sha256);
+                let rejected = words
+                    .get("rejected")
+                    .into_iter()
+                    .flat_map(|all| all.split(','))
+                    .map(|one| Ok((number(one)?, "E1".to_owned())));
+                let rejected = rejected.collect::<Result<Vec<_>, String>>()?;
+                let accepted = row.map_or(0, |row| row.file.records) - rejected.len() as u64;
+                Verb::RecordCdrReceipt(Box::new(RecordCdrReceipt { file, sha256, accepted, rejected }))
+            }
+            "adjust" => {
+                let way = Way::named(words.need("way")?).ok_or("there is no such way")?;
+                let sp = words.get("sp").map(|sp| self.sps[sp]);
+                let decisions = words.names[1..].iter().map(|name| Decision {
+                    difference: self.difference(name),
+                    way,
+                    note: String::new(),
+                    sp,
+                });
+                Verb::Adjust(Adjust { decisions: decisions.collect(), by })
+            }
+            "check-adjustment" => {
+                Verb::DecideAdjustment(DecideAdjustment { adjustment: self.adjustment(words.name(0)?), approved, by })
+            }
+            "undo-adjustment" => Verb::ReverseAdjustment(ReverseAdjustment {
+                adjustment: self.adjustment(words.name(0)?),
+                note: String::new(),
+                by,
+            }),
+            "settle" => Verb::Settle(Settle {
+                counterparty: self.counterparty(words.need("with")?)?,
+                upto_day: day(words.need("upto")?)?,
+                by,
+            }),
+            "check-settlement" => {
+                Verb::DecideSettlement(DecideSettlement { settlement: self.settlement(words.name(0)?), approved, by })
+            }
+            "payout-account" => {
+                let account = SettlementAccount {
+                    bank: "ICBC".into(),
+                    last_four: "1234".into(),
+                    number: SealedBankAccount::new(vec![1]),
+                };
+                let account = PayoutAccount { holder: words.name(0)?.to_owned(), account };
+                Verb::SetPayoutAccount(Box::new(SetPayoutAccount {
+                    counterparty: self.counterparty(words.name(0)?)?,
+                    account,
+                }))
+            }
+            "instruct" => {
+                let settlements = words.names.iter().map(|name| self.settlement(name)).collect();
+                Verb::InstructPayouts(InstructPayouts { settlements, format: PayoutFormat::Csv, by })
+            }
+            "bank-says" => Verb::RecordPayout(RecordPayout {
+                settlement: self.settlement(words.name(0)?),
+                paid: words.name(1)? == "paid",
+                by,
+            }),
+            "check-day" | "positions" | "certify" | "repair" => self.close_verb(words)?,
+            _ => return self.file_verb(words),
+        }))
+    }
+
+    fn terms_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
+        let version = words.get("version").map_or(Ok(1), number)?;
+        let amount = |key| Ok::<_, String>(words.maybe_money(key)?.unwrap_or_default());
+        Ok(match words.verb {
+            "cdr-policy" => Verb::SetAccountingPolicy(Box::new(AccountingPolicy {
+                version,
+                records_max: words.get("records").map_or(Ok(20_000), number)?,
+                bytes_max: words.get("bytes").map_or(Ok(10 << 20), number)?,
+                empty_every_open_ms: words.get("empty_every").map(duration_ms).transpose()?,
+                ..AccountingPolicy::default()
+            })),
+            "agreement" => {
+                let mut terms =
+                    Agreement { version, ..Agreement::usual(self.counterparty(words.name(0)?)?, BusinessDay(0)) };
+                terms.wait_files = words.get("wait").map_or(Ok(1), number)?;
+                terms.approval_from = words.maybe_money("approval_from")?.unwrap_or(terms.approval_from);
+                terms.authority = words.get("authority").and_then(Authority::named).unwrap_or(terms.authority);
+                (terms.tolerance, terms.write_off_auto) = (amount("tolerance")?, amount("write_off_auto")?);
+                terms.settle.reserve_ppm = words.get("reserve_ppm").map_or(Ok(0), number)?;
+                terms.settle.payout_min = amount("payout_min")?;
+                Verb::SetAgreement(Box::new(terms))
+            }
+            _ => {
+                let rule = FeeRule { ppm: number(words.need("ppm")?)?, min: amount("min")?, ..FeeRule::default() };
+                let shares = words
+                    .get("shares")
+                    .into_iter()
+                    .flat_map(|all| all.split(','))
+                    .filter_map(|one| one.split_once(':'));
+                Verb::SetFeePlan(Box::new(FeePlan {
+                    sp: self.sps[words.name(0)?],
+                    valid_from: day(words.need("from")?)?,
+                    refund_fee: words.get("refund_fee").and_then(RefundFee::named).unwrap_or(RefundFee::Returned),
+                    rules: vec![rule],
+                    shares: shares.map(|(sp, ppm)| Ok((self.sps[sp], number(ppm)?))).collect::<Result<_, String>>()?,
+                }))
+            }
+        })
+    }
+
+    fn close_verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
+        let (day, here) = (day(words.name(0)?)?, self.state.province());
+        let peer = words.get("with").map(province).transpose()?;
+        Ok(match words.verb {
+            "check-day" => {
+                self.apply(Command::internal(rendered(&self.state, &self.journal)));
+                Verb::RecordDayCheck(Box::new(
+                    checked(&self.state, &self.journal, day).ok_or("it is not cut, or checked")?,
+                ))
+            }
+            "positions" => {
+                let (one_owes, other_owes) =
+                    (words.maybe_money("owes")?.unwrap_or_default(), words.maybe_money("is_owed")?.unwrap_or_default());
+                let positions = peer.map(|other| Position { one: here, other, one_owes, other_owes, from_day: day });
+                Verb::PostPositions(Box::new(PostPositions {
+                    day,
+                    peers: peer.into_iter().collect(),
+                    positions: positions.into_iter().collect(),
+                }))
+            }
+            "repair" => {
+                let (peer, order) = (
+                    peer.ok_or("with= is missing")?,
+                    self.state.order(self.order(words.name(1)?)).ok_or("no such order")?,
+                );
+                let event = Unpaired {
+                    kind: LineKind::Purchase,
+                    id: AnyId::of(order.payment),
+                    amount: order.amount,
+                    is_theirs: words.name(2)? == "theirs",
+                };
+                let compared = self.state.pair_day(peer, day).map(|sums| sums.asking).unwrap_or_default();
+                Verb::RepairClearing(Box::new(RepairClearing { peer, day, compared, events: vec![event] }))
+            }
+            _ => Verb::CertifyDay(Box::new(CertifyDay {
+                day,
+                sha256: [1; 32],
+                jws: self.state.certificate_payload(day).unwrap_or_default(),
+            })),
+        })
+    }
+
+    /// False when the line is none of accounting's.
+    pub(super) fn see_accounting(&mut self, words: &Words<'_>) -> Result<bool, String> {
+        for (key, expected) in &words.values {
+            let is = match words.verb {
+                "records" => self.records_of(key),
+                "lines" => {
+                    let (party, (kind, on)) =
+                        (self.counterparty(words.name(0)?)?, key.split_once('@').unwrap_or((key, "")));
+                    let is_wanted = |line: &ClearingLine| {
+                        line.counterparty == party
+                            && line.kind.name() == kind
+                            && (on.is_empty() || day(on) == Ok(line.day))
+                    };
+                    lines(&self.journal).filter(|(_, line)| is_wanted(line)).count().to_string()
+                }
+                "see-file" => {
+                    let file = self.state.cdr_file(number(words.name(0)?)?).ok_or("there is no such file")?.file;
+                    match *key {
+                        "records" => file.records.to_string(),
+                        "day" => (file.day.0 - START.business_day().0).to_string(),
+                        _ => file.reason.name().to_owned(),
+                    }
+                }
+                "see-adjustment" => self
+                    .state
+                    .adjustment(self.adjustment(words.name(0)?))
+                    .ok_or("no such adjustment")?
+                    .status
+                    .name()
+                    .to_owned(),
+                "see-settlement" => self.settlement_field(words.name(0)?, key)?,
+                "see-day" => self.day_field(day(words.name(0)?)?, key)?,
+                "alarms" => self
+                    .state
+                    .alarms(self.at, 86_400_000)
+                    .iter()
+                    .filter(|alarm| Some(alarm.code) == AlarmCode::named(key))
+                    .count()
+                    .to_string(),
+                _ => return self.see_files(words),
+            };
+            same(key, is.as_str(), expected)?;
+        }
+        if words.values.is_empty() { self.see_files(words) } else { Ok(true) }
+    }
+
+    fn records_of(&self, key: &str) -> String {
+        let all = records(&self.journal).map(|(_, cdr)| cdr);
+        match key {
+            "taken" | "given" => {
+                all.filter(|cdr| cdr.kind.takes() == (key == "taken")).map(|cdr| cdr.amount).sum::<Money>().to_string()
+            }
+            "reason" => all.last().map_or(String::new(), |cdr| cdr.reason.clone()),
+            kind => all.filter(|cdr| cdr.kind.name() == kind).count().to_string(),
+        }
+    }
+
+    fn settlement_field(&self, name: &str, key: &str) -> Result<String, String> {
+        let row = self.state.settlement(self.settlement(name)).ok_or("there is no such settlement")?;
+        Ok(match key {
+            "status" => row.status.name().to_owned(),
+            "reference" => row.payout_reference.unwrap_or(0).to_string(),
+            "sales" => row.sums.sales.to_string(),
+            "back" => row.sums.back.to_string(),
+            "fees" => row.sums.fees.to_string(),
+            "reserve" => row.reserve.to_string(),
+            "carried" => row.carried.to_string(),
+            "payout" => row.payout.to_string(),
+            "expected" => row.expected.to_string(),
+            other => return Err(format!("a settlement has no {other}")),
+        })
+    }
+
+    fn day_field(&self, day: BusinessDay, key: &str) -> Result<String, String> {
+        let (row, custody) = self.state.day(day).zip(self.state.custody(day)).ok_or("the day is not cut")?;
+        Ok(match key {
+            "status" => row.status.name().to_owned(),
+            "failed" => row
+                .report
+                .iter()
+                .flat_map(|report| &report.checks)
+                .filter(|check| !check.ok)
+                .map(|check| format!("K{}", check.number))
+                .collect(),
+            "client" => custody.money.client.to_string(),
+            "due" => custody.money.due.to_string(),
+            "strict" => custody.strict.name().to_owned(),
+            "with_due" => custody.with_due.name().to_owned(),
+            other => return Err(format!("a day has no {other}")),
+        })
+    }
+}
+
+pub(super) fn fen(text: &str) -> Result<u64, String> {
+    Ok(money(text)?.as_fen().unsigned_abs())
+}

@@ -1,0 +1,297 @@
+//! Words for counterparties' files. A file begins as a copy of our own lines of its day; then lines are changed.
+//!
+//! ```text
+//! file bank day=0 [empty] [opening=0.00 closing=1.00]
+//! their o1 gone | twice | amount=10.01 | fee=0.05 | status=failed | kind=gift      our line of an order, by any of its calls
+//! their o1 has [step=capture]      adds it: a line of another day, or a call that has none of ours
+//! their x1 new [our_id=77] [kind=take] amount=5.66      a line that is nothing of ours, under their id x1
+//! take-file [layout_version=1]     takes it, and the leader matches whatever is to be matched
+//! see-run bank day=0 status=differs matched=191     difference o1 class=ours_only status=open item=-10.00     suspense items=6
+//! ```
+
+use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::lines::ClearingLine;
+use mpss_domain::accounting::reconciliation::matching::Matcher;
+use mpss_domain::accounting::reconciliation::their_line::TheirLine;
+use mpss_domain::accounting::reconciliation::{Run, TakenFile};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::{RecordMatch, TakeFile};
+use mpss_domain::{BusinessDay, Command, DifferenceId, Money, RunId, Verb};
+
+use super::Stage;
+use super::accounting::{day, fen, lines, number};
+use super::words::{Words, same};
+
+#[derive(Debug, Clone, Default, Hash)]
+struct Line {
+    kind: String,
+    our_id: String,
+    their_id: String,
+    amount_fen: u64,
+    fee_fen: u64,
+    status: String,
+}
+
+#[derive(Debug, Clone, Hash)]
+struct File {
+    counterparty: String,
+    day: BusinessDay,
+    lines: Vec<Line>,
+    balances: Option<(Money, Money)>,
+}
+
+/// The file being written, and those that were taken.
+#[derive(Default)]
+pub(super) struct Files {
+    writing: Option<File>,
+    papers: BTreeMap<[u8; 32], File>,
+}
+
+fn copy_of(line: &ClearingLine) -> Line {
+    let is_payout = line.counterparty == Counterparty::Custody;
+    Line {
+        kind: line.kind.name().to_owned(),
+        our_id: if is_payout { line.theirs.clone() } else { line.ours.map(|id| id.to_string()).unwrap_or_default() },
+        their_id: String::new(),
+        amount_fen: line.amount.as_fen().unsigned_abs(),
+        fee_fen: line.fee.as_fen().unsigned_abs(),
+        status: "done".to_owned(),
+    }
+}
+
+impl Stage {
+    /// Every id that a line about this order, prize, top-up or settlement can have.
+    fn ids_of(&self, name: &str) -> Vec<String> {
+        let calls = self
+            .subject(name)
+            .into_iter()
+            .flat_map(|subject| self.state.calls_about(subject))
+            .map(|call| call.id.to_string());
+        let payout = self.named.settlements.get(name).and_then(|id| self.state.settlement(*id)?.payout_reference);
+        calls
+            .chain(self.orders.get(name).map(ToString::to_string))
+            .chain(payout.map(|reference| reference.to_string()))
+            .chain([name.to_owned()])
+            .collect()
+    }
+
+    /// The newest difference about it.
+    pub(super) fn difference(&self, name: &str) -> DifferenceId {
+        let ids = self.ids_of(name);
+        let about = self.state.differences_after(None).filter(|row| {
+            row.order.is_some_and(|order| ids.contains(&order.to_string()))
+                || [&row.ours, &row.theirs].into_iter().flatten().any(|side| {
+                    ids.contains(&side.our_id) || side.their_id == name || format!("cdr-{}", side.line) == name
+                })
+        });
+        about.last().map_or(DifferenceId::from_bits(1), |row| row.id)
+    }
+
+    pub(super) fn file_verb(&mut self, words: &Words<'_>) -> Result<Option<Verb>, String> {
+        if words.verb == "match-unknown-run" {
+            let nothing = RecordMatch {
+                run: RunId::from_bits(1),
+                pass: 1,
+                digest: 0,
+                part: 0,
+                flooded: false,
+                findings: Vec::new(),
+                result: None,
+            };
+            return Ok(Some(Verb::RecordMatch(Box::new(nothing))));
+        }
+        let Some(file) = self.files.writing.clone().filter(|_| words.verb == "take-file") else { return Ok(None) };
+        let mut hasher = std::hash::DefaultHasher::new();
+        file.hash(&mut hasher);
+        let sha256 = std::array::from_fn(|place| hasher.finish().to_le_bytes()[place % 8]);
+        let taken = TakenFile {
+            sha256,
+            layout: "canonical".parse().expect("a name"),
+            layout_version: words.get("layout_version").map_or(Ok(0), number)?,
+            lines: file.lines.len() as u64,
+            sum: Money::ZERO,
+            balances: file.balances,
+            by: String::new(),
+        };
+        let take = TakeFile { counterparty: self.counterparty(&file.counterparty)?, day: file.day, file: taken };
+        self.files.papers.insert(sha256, file);
+        Ok(Some(Verb::TakeFile(Box::new(take))))
+    }
+
+    fn matched(&self, run: &Run, backwards: bool) -> Vec<RecordMatch> {
+        let mut matcher = Matcher::new(&self.state, run);
+        let (days, earlier) = (matcher.days(), matcher.earlier_lines());
+        for (at, line) in lines(&self.journal).filter(|(_, line)| line.counterparty == run.counterparty) {
+            if earlier.contains(line.number) || days.as_ref().is_some_and(|days| days.contains(&line.day)) {
+                matcher.our_line(at, line);
+            }
+        }
+        let mut theirs: Vec<_> = self.files.papers[&run.file().expect("it has a file").sha256].lines.iter().collect();
+        if backwards {
+            theirs.reverse();
+        }
+        for Line { kind, our_id, their_id, amount_fen, fee_fen, status } in theirs {
+            let (amount_fen, fee_fen) = (*amount_fen, *fee_fen);
+            matcher.their_line(&TheirLine {
+                kind,
+                our_id,
+                their_id,
+                amount_fen,
+                fee_fen,
+                status,
+                day: run.day,
+                ..TheirLine::default()
+            });
+        }
+        matcher.finish()
+    }
+
+    /// The leader's work. Each result is computed twice, from the file read both ways, and each part is proposed twice.
+    pub(super) fn match_runs(&mut self) -> Result<(), String> {
+        for _ in 0..20 {
+            let Some(run) = self.state.next_to_match() else { return Ok(()) };
+            let parts = self.matched(run, false);
+            if parts != self.matched(run, true) {
+                return Err("the result depends on the order of their lines".to_owned());
+            }
+            for part in parts.iter().flat_map(|part| [part, part]) {
+                let applied = self.apply(Command::internal(Verb::RecordMatch(Box::new(part.clone()))));
+                self.hear(&applied.journal)?;
+            }
+        }
+        Err("runs have each other matched again without end".to_owned())
+    }
+
+    fn change_file(&mut self, words: &Words<'_>) -> Result<(), String> {
+        let (name, how) = (words.name(0)?, words.name(1).unwrap_or(""));
+        let ids = self.ids_of(name);
+        let mut file = self.files.writing.take().ok_or("no file is being written")?;
+        let place = file.lines.iter().rposition(|line| ids.contains(&line.our_id) || line.their_id == name);
+        let done = |kind: &str| Line { kind: kind.to_owned(), status: "done".to_owned(), ..Line::default() };
+        let place = match (how, words.get("step"), place) {
+            ("new", ..) => {
+                file.lines.push(Line { their_id: name.to_owned(), ..done("take") });
+                None
+            }
+            ("has", Some(step), _) => {
+                let call = self
+                    .state
+                    .calls_about(self.subject(name)?)
+                    .find(|call| call.step.name() == step)
+                    .ok_or("it has no such call")?;
+                // As a bank names it: by field 37.
+                let (our_id, amount_fen) = (format!("{:012}", call.keys.serial), call.amount.as_fen().unsigned_abs());
+                file.lines.push(Line {
+                    our_id,
+                    amount_fen,
+                    their_id: name.to_owned(),
+                    ..done(if step == "undo" { "void" } else { step })
+                });
+                None
+            }
+            ("has", None, _) => {
+                let party = self.counterparty(&file.counterparty)?;
+                let ours = lines(&self.journal)
+                    .filter(|(_, line)| line.counterparty == party)
+                    .map(|(_, line)| copy_of(line))
+                    .find(|line| ids.contains(&line.our_id));
+                let order = self.state.order(self.order(name)).map(|order| Line {
+                    our_id: order.id.to_string(),
+                    amount_fen: order.amount.as_fen().unsigned_abs(),
+                    ..done("sale")
+                });
+                file.lines.push(ours.or(order).ok_or("we have no such line")?);
+                None
+            }
+            (.., None) => return Err("the file has no such line".to_owned()),
+            ("gone", _, Some(place)) => {
+                file.lines.remove(place);
+                None
+            }
+            ("twice", _, Some(place)) => {
+                file.lines.push(file.lines[place].clone());
+                None
+            }
+            (.., place) => place,
+        };
+        let place = place.unwrap_or(file.lines.len().saturating_sub(1));
+        for (key, value) in words.values.iter().filter(|(key, _)| **key != "step") {
+            let line = &mut file.lines[place];
+            match *key {
+                "amount" => line.amount_fen = fen(value)?,
+                "fee" => line.fee_fen = fen(value)?,
+                "status" => (*value).clone_into(&mut line.status),
+                "kind" => (*value).clone_into(&mut line.kind),
+                "our_id" => (*value).clone_into(&mut line.our_id),
+                other => return Err(format!("a line has no {other}")),
+            }
+        }
+        self.files.writing = Some(file);
+        Ok(())
+    }
+
+    /// False when the line is none of these.
+    pub(super) fn see_files(&mut self, words: &Words<'_>) -> Result<bool, String> {
+        match words.verb {
+            "file" => {
+                let (party, day) = (self.counterparty(words.name(0)?)?, day(words.need("day")?)?);
+                let ours = lines(&self.journal).filter(|(_, line)| {
+                    line.counterparty == party && line.day == day && !words.names.contains(&"empty")
+                });
+                let balances = words.maybe_money("opening")?.zip(words.maybe_money("closing")?);
+                self.files.writing = Some(File {
+                    counterparty: words.name(0)?.to_owned(),
+                    day,
+                    lines: ours.map(|(_, line)| copy_of(line)).collect(),
+                    balances,
+                });
+            }
+            "their" => self.change_file(words)?,
+            "every-line" => {
+                let fee_fen = fen(words.need("fee")?)?;
+                self.files.writing.iter_mut().flat_map(|file| &mut file.lines).for_each(|line| line.fee_fen = fee_fen);
+            }
+            "suspense" => same("items", self.state.suspense_items().count(), number(words.need("items")?)?)?,
+            "see-run" => {
+                let run = self
+                    .state
+                    .run_of(&self.counterparty(words.name(0)?)?, day(words.need("day")?)?)
+                    .ok_or("there is no such run")?;
+                let counts = self.state.run_counts(run);
+                for (key, expected) in words.values.iter().filter(|(key, _)| **key != "day") {
+                    let is = match *key {
+                        "status" => self.state.run_status(run).name().to_owned(),
+                        "version" => run.files.len().to_string(),
+                        class => counts
+                            .iter()
+                            .find(|(known, _)| known.name() == class)
+                            .ok_or("no such class")?
+                            .1
+                            .lines
+                            .to_string(),
+                    };
+                    same(key, is.as_str(), expected)?;
+                }
+            }
+            "difference" => {
+                let row =
+                    self.state.difference(self.difference(words.name(0)?)).ok_or("there is no such difference")?;
+                for (key, expected) in &words.values {
+                    let is = match *key {
+                        "class" => row.class.name().to_owned(),
+                        "status" => row.status.name().to_owned(),
+                        "verdict" => row.verdict.name().to_owned(),
+                        "item" => row.item.to_string(),
+                        _ => row.fen.to_string(),
+                    };
+                    same(key, is.as_str(), expected)?;
+                }
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+}
