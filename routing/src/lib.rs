@@ -13,6 +13,7 @@ pub mod dispatch;
 mod forward;
 pub mod http;
 pub mod national_plan;
+pub mod notes;
 pub mod peer;
 pub mod plan_file;
 pub mod route;

@@ -17,6 +17,8 @@
 //! document (`application/problem+json`): 429 and 503 say that nothing was done and when to come
 //! again (`Retry-After`), 504 that the outcome is unknown, other 4xx that the message was not
 //! understood.
+//!
+//! What accounting adds to messages and answers is in [`crate::notes`].
 
 use std::fmt;
 

@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use mpss_domain::accounting::noted::{Note, Noted};
 use mpss_domain::audit::SignedDebit;
 use mpss_domain::command::{AskAct, Signed};
 use mpss_domain::staff::Rights;
@@ -67,16 +68,18 @@ pub struct Caller {
     pub who: Who,
     /// [`Proof::Nothing`] when the identity is only claimed.
     pub proof: Proof,
+    /// What another province says for accounting beside its message.
+    pub note: Option<Box<Note>>,
 }
 
 impl Caller {
     /// Somebody who has proved nothing.
-    pub const ANYBODY: Self = Self { who: Who::Anybody, proof: Proof::Nothing };
+    pub const ANYBODY: Self = Self::new(Who::Anybody, Proof::Nothing);
 
     /// A caller with its proof.
     #[must_use]
     pub const fn new(who: Who, proof: Proof) -> Self {
-        Self { who, proof }
+        Self { who, proof, note: None }
     }
 
     /// The rights of a person, script or channel.
@@ -129,6 +132,10 @@ impl CallerRequest {
     /// checks the right, waits for the second person and writes the audit line.
     #[must_use]
     pub fn command(&self, verb: Verb) -> Command {
+        let verb = match self.caller.note.as_deref() {
+            Some(&note) => Verb::Noted(Box::new(Noted { note, verb })),
+            None => verb,
+        };
         if let Who::Signer(_, evidence) = &self.caller.who {
             let (debit, certificates) = (**evidence).clone();
             return Command { request: self.id, verb: Verb::Signed(Box::new(Signed { debit, certificates, verb })) };

@@ -26,7 +26,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{FromRequest, RawPathParams, Request, State};
 use axum::http::header::CONTENT_TYPE;
-use axum::http::{HeaderName, HeaderValue, Method};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method};
 use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
@@ -35,7 +35,7 @@ use mpss_core::context::Context;
 use mpss_core::home::{Home, PrizeToTake};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::checkpoints;
-use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::ids::{AnyId, IssuedId};
 use mpss_domain::base::time::IdError;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::fulfilment::payment_codes::Presenter;
@@ -44,6 +44,7 @@ use mpss_domain::{
     AccountSelector, AwardId, Money, OrderId, Outcome, PasswordVerdict, PaymentId, PaymentStatus, ProvinceId, RefundId,
     Reply, ReversalId, Scope, TransferId,
 };
+use mpss_routing::notes;
 use mpss_routing::wire::{
     self, AwardMessage, CaptureMessage, CodeMessage, CodeOwnerMessage, MESSAGE_BYTES_MAX, PaymentFate, PaymentMessage,
     PeerAnswer, PeerResult, RefundMessage, ReversalMessage, TransferMessage,
@@ -55,6 +56,7 @@ use mpss_secrets::seal::{Binding, NotOpened};
 use mpss_secrets::sp_digest::as_named_by;
 use serde::Deserialize;
 
+use self::days::{About, Dated};
 use crate::guard::{Guard, GuardParts};
 use crate::http::Rates;
 use crate::in_flight::InFlight;
@@ -63,6 +65,7 @@ use crate::pacer::Pacer;
 use crate::route_metrics::RouteMetrics;
 use crate::whole_body::{BodyBounds, whole_body};
 
+mod days;
 pub mod directory;
 pub mod forwarded;
 mod signature;
@@ -146,6 +149,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
 struct Message {
     body: Bytes,
     id: String,
+    headers: HeaderMap,
     caller: Caller,
     /// Verified, with the certificates of its key.
     signature: Option<(mpss_domain::audit::PeerSignature, String)>,
@@ -179,13 +183,17 @@ impl FromRequest<PeerDoor> for Message {
             (caller, signature) = (Caller::new(Who::Province(Some(province)), Proof::Signature), Some(signed));
         }
         caller.record();
-        Ok(Self { body, id, caller, signature })
+        Ok(Self { body, id, headers: parts.headers, caller, signature })
     }
 }
 
 impl Message {
     fn read<'a, T: Deserialize<'a>>(&'a self) -> Result<T, Problem> {
         json::parse(&self.body)
+    }
+
+    fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name)?.to_str().ok()
     }
 
     /// The payment in the path.
@@ -270,6 +278,9 @@ async fn pay(State(door): State<PeerDoor>, mut message: Message) -> Answer {
         verdict: PasswordVerdict { verifier_version: 0, matches: false },
     };
     message.keep_signature(&door.context, &ask, &pay)?;
+    message.caller.note =
+        message.header(notes::GOODS_HEADER).and_then(|goods| notes::goods_note(goods, &pay)).map(Box::new);
+    let about = About::Payment(pay.payment);
     let span = tracing::Span::current();
     span.record("order_id", tracing::field::display(pay.order));
     span.record("payment_id", tracing::field::display(pay.payment));
@@ -279,27 +290,30 @@ async fn pay(State(door): State<PeerDoor>, mut message: Message) -> Answer {
             return Err(Problem::field(EdgeCode::ConflictingFields, "confirmation", what));
         }
         let merchant = text::text("confirmation.merchant", &asked.merchant, text::TITLE_CHARS_MAX)?;
-        return door.answer(door.home.ask_confirmation(message.caller, pay, merchant, asked.reserve).await);
+        return door
+            .dated_answer(about, door.home.ask_confirmation(message.caller, pay, merchant, asked.reserve).await)
+            .await;
     }
-    match (&ask.payment_code, &ask.bill) {
+    let result = match (&ask.payment_code, &ask.bill) {
         (None, None) => {
             let password = door.password(&ask, &pay)?;
-            door.answer(door.home.pay(message.caller, pay, password).await)
+            door.home.pay(message.caller, pay, password).await
         }
         (None, Some(bill)) => {
             let customer = bill.customer.as_deref().map(|digits| bill_customer(serving, digits)).transpose()?;
             let password = ask.has_password().then(|| door.password(&ask, &pay)).transpose()?;
-            door.answer(door.home.pay_for_bill(message.caller, pay, customer, password).await)
+            door.home.pay_for_bill(message.caller, pay, customer, password).await
         }
         (Some(_), bill) if ask.has_password() || bill.is_some() => {
             let what = "neither payment_password nor bill goes with payment_code";
-            Err(Problem::field(EdgeCode::ConflictingFields, "payment_code", what))
+            return Err(Problem::field(EdgeCode::ConflictingFields, "payment_code", what));
         }
         (Some(code), _) => {
             let code = door.code(code)?;
-            door.answer(door.home.pay_by_code(message.caller, pay, code).await)
+            door.home.pay_by_code(message.caller, pay, code).await
         }
-    }
+    };
+    door.dated_answer(about, result).await
 }
 
 fn bill_customer(serving: ProvinceId, digits: &str) -> Result<BillCustomer, Problem> {
@@ -322,7 +336,7 @@ async fn whose(State(door): State<PeerDoor>, message: Message) -> Answer {
             let owner = CodeOwnerMessage { msisdn: row.msisdn.to_string(), account_id: row.account.to_string() };
             Ok(encoded(&PeerAnswer { result: PeerResult::CodeOf(owner), log_index }))
         }
-        Err(not_done) => door.answer(Err(not_done)),
+        Err(not_done) => Ok(encoded(&door.answer(Err(not_done))?)),
     }
 }
 
@@ -330,11 +344,10 @@ async fn whose(State(door): State<PeerDoor>, message: Message) -> Answer {
 /// side reverse.
 async fn fate(State(door): State<PeerDoor>, message: Message) -> Answer {
     let payment: PaymentId = message.id()?;
-    let found = door
-        .context
-        .replica
-        .read_linearizable(|state| (state.payment(payment).map(|payment| payment.status), state.index()));
-    let (status, log_index) = found.await.map_err(RequestError::from)?;
+    let found = door.context.replica.read_linearizable(|state| {
+        (state.payment(payment).map(|payment| payment.status), state.index(), About::Payment(payment).days(state))
+    });
+    let (status, log_index, days) = found.await.map_err(RequestError::from)?;
     let (fate, declined) = match status {
         // One that a rail has not answered is as open as a payment that never came.
         None | Some(PaymentStatus::Pending) => (PaymentFate::Unknown, None),
@@ -347,7 +360,7 @@ async fn fate(State(door): State<PeerDoor>, message: Message) -> Answer {
             (PaymentFate::Captured, None)
         }
     };
-    Ok(encoded(&PeerAnswer { result: PeerResult::fate(fate, declined), log_index }))
+    Ok(json_answer(&Dated { answer: PeerAnswer { result: PeerResult::fate(fate, declined), log_index }, days }))
 }
 
 /// Takes what is held for an order that was delivered elsewhere.
@@ -358,7 +371,7 @@ async fn capture(State(door): State<PeerDoor>, message: Message) -> Answer {
     let payment = issued_by("id", payment, serving)?;
     let amount = ask.amount_fen.map(|fen| positive_fen("amount_fen", fen)).transpose()?;
     tracing::Span::current().record("payment_id", tracing::field::display(payment));
-    door.answer(door.home.capture_payment(message.caller, payment, amount).await)
+    door.dated_answer(About::Payment(payment), door.home.capture_payment(message.caller, payment, amount).await).await
 }
 
 /// Reverses, even a payment never seen.
@@ -372,7 +385,8 @@ async fn reverse(State(door): State<PeerDoor>, message: Message) -> Answer {
     let span = tracing::Span::current();
     span.record("order_id", tracing::field::display(order));
     span.record("payment_id", tracing::field::display(payment));
-    door.answer(door.home.reverse_payment(message.caller, payment, reversal, order).await)
+    let result = door.home.reverse_payment(message.caller, payment, reversal, order).await;
+    door.dated_answer(About::Undoing(payment, AnyId::of(reversal)), result).await
 }
 
 /// Refunds, whole or in part.
@@ -384,7 +398,8 @@ async fn refund(State(door): State<PeerDoor>, message: Message) -> Answer {
     let refund = issued_by("refund_id", message.own_id::<RefundId>("refund_id", &ask.refund_id)?, serving)?;
     let amount = positive_fen("amount_fen", ask.amount_fen)?;
     tracing::Span::current().record("payment_id", tracing::field::display(payment));
-    door.answer(door.home.refund_payment(message.caller, payment, refund, amount).await)
+    let result = door.home.refund_payment(message.caller, payment, refund, amount).await;
+    door.dated_answer(About::Undoing(payment, AnyId::of(refund)), result).await
 }
 
 /// Credits a transfer that another province has debited.
@@ -395,11 +410,12 @@ async fn credit(State(door): State<PeerDoor>, message: Message) -> Answer {
     let payee = field::msisdn("payee", &ask.payee)?;
     let amount = positive_fen("amount_fen", ask.amount_fen)?;
     tracing::Span::current().record("transfer_id", tracing::field::display(transfer));
-    door.answer(door.home.credit_transfer(message.caller, transfer, payer, payee, amount, ask.epoch).await)
+    let result = door.home.credit_transfer(message.caller, transfer, payer, payee, amount, ask.epoch).await;
+    door.dated_answer(About::Credit(AnyId::of(transfer)), result).await
 }
 
 /// Takes a prize that another province gives to a subscriber of ours.
-async fn award(State(door): State<PeerDoor>, message: Message) -> Answer {
+async fn award(State(door): State<PeerDoor>, mut message: Message) -> Answer {
     let ask: AwardMessage = message.read()?;
     let award: AwardId = message.own_id("award_id", &ask.award_id)?;
     let serving = award.province().unwrap_or(ProvinceId::NATIONAL);
@@ -413,7 +429,8 @@ async fn award(State(door): State<PeerDoor>, message: Message) -> Answer {
     };
     let span = tracing::Span::current();
     span.record("order_id", tracing::field::display(prize.order));
-    door.answer(door.home.credit_award(message.caller, prize).await)
+    message.caller.note = message.header(notes::TAX_HEADER).and_then(|tax| notes::tax_note(tax, award)).map(Box::new);
+    door.dated_answer(About::Credit(AnyId::of(award)), door.home.credit_award(message.caller, prize).await).await
 }
 
 /// What passwords are sealed to. Not before every node of the group takes sealed ones: a node that does not would
@@ -471,7 +488,7 @@ impl PeerDoor {
         ours.ok_or_else(|| Problem::field(EdgeCode::InvalidValue, "payment_code", "no payment code of this province"))
     }
 
-    fn answer(&self, result: Result<Reply, RequestError>) -> Answer {
+    fn answer(&self, result: Result<Reply, RequestError>) -> Result<PeerAnswer, Problem> {
         let (result, log_index) = match result {
             Ok(Reply { outcome: Outcome::Held(_), index, .. }) => (PeerResult::Held, index),
             // Not a time-out of ours: we are well, and the system that holds the money has not answered. Nor is a
@@ -485,12 +502,16 @@ impl PeerDoor {
             }
             Err(not_done) => return Err(not_done.into()),
         };
-        Ok(encoded(&PeerAnswer { result, log_index }))
+        Ok(PeerAnswer { result, log_index })
     }
 }
 
 /// An answer to another province, as JSON.
 pub fn encoded(answer: &PeerAnswer) -> Response {
+    json_answer(answer)
+}
+
+fn json_answer(answer: &impl serde::Serialize) -> Response {
     let mut response = Response::new(Body::from(wire::encode(answer)));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     response

@@ -14,6 +14,7 @@
 //!  Call             see `calls.rs`
 //! ```
 
+use mpss_domain::accounting::noted::Note;
 use mpss_domain::command;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::rails::binding_request::BindingRequestStatus;
@@ -25,6 +26,7 @@ use mpss_gateways::NoAnswer;
 use mpss_gateways::bank::notices::{BindingNotice, BindingRequestNotice};
 use mpss_gateways::upp::UppNotice;
 use mpss_routing::PeerError;
+use mpss_routing::notes::Exchange;
 use mpss_routing::wire::{AwardMessage, PaymentFate};
 use mpss_secrets::card_cipher::DoesNotOpen;
 use tracing::Instrument;
@@ -78,7 +80,8 @@ pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
 
 /// Steps one row.
 pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &EffectRow) {
-    let driver = Step { context, leadership };
+    let exchange = context.dispatch.exchange(context.replica.read(|state| note_of(state, &row.effect)));
+    let driver = Step { context, leadership, exchange };
     let stepped = match row.effect {
         Effect::ResolvePayment { order, home } => driver.resolve(order, home).await,
         Effect::AskConfirmation { order, home } => driver.ask_confirmation(order, home).await,
@@ -110,9 +113,24 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
 pub(super) struct Step<'a> {
     pub(super) context: &'a Context,
     pub(super) leadership: &'a LeadershipTerm,
+    exchange: Exchange,
+}
+
+/// What the other province is told for accounting beside the message of an effect.
+fn note_of(state: &State, effect: &Effect) -> Option<Note> {
+    match *effect {
+        Effect::AskConfirmation { order, .. } => crate::serving::goods_note(state, order),
+        Effect::CreditAward { award, .. } => Some(Note::Tax(award, state.award(award)?.tax)),
+        _ => None,
+    }
 }
 
 impl Step<'_> {
+    /// Records the other province's answer, under the days that it has named.
+    async fn record_answer(&self, verb: Verb) -> Result<(), NotRecorded> {
+        self.leadership.record(self.exchange.dated(verb)).await.map(drop)
+    }
+
     async fn resolve(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
         let look = |state: &State| {
             let order = state.order(id).filter(|order| order.status == OrderStatus::Paying)?;
@@ -122,11 +140,11 @@ impl Step<'_> {
         let Some((payment, bound)) = self.context.replica.read(look) else { return Ok(()) };
         let span = tracing::info_span!("resolve", order_id = %id, payment_id = %payment, %home);
         async {
-            let fate = self.context.dispatch.fate(home, payment).await;
+            let fate = self.exchange.ask().fate(home, payment).await;
             let result = match fate {
                 Ok((PaymentFate::Captured, _)) => Ok(()),
                 Ok((PaymentFate::Held, _)) => {
-                    self.leadership.record(Verb::RecordHold(command::RecordHold { order: id })).await?;
+                    self.record_answer(Verb::RecordHold(command::RecordHold { order: id })).await?;
                     return Ok(());
                 }
                 Ok((PaymentFate::Declined, refusal)) => Err(refusal.unwrap_or(Refusal::Unresolved)),
@@ -141,7 +159,7 @@ impl Step<'_> {
                 }
             };
             tracing::info!(?result, "the payment is resolved");
-            self.leadership.record(Verb::RecordPayment(command::RecordPayment { order: id, result })).await?;
+            self.record_answer(Verb::RecordPayment(command::RecordPayment { order: id, result })).await?;
             Ok(())
         }
         .instrument(span)
@@ -156,17 +174,17 @@ impl Step<'_> {
         };
         let span = tracing::info_span!("confirmation", order_id = %id, payment_id = %message.payment_id, %home);
         async {
-            let result = match self.context.dispatch.ask_confirmation(home, &message).await? {
+            let result = match self.exchange.ask().ask_confirmation(home, &message).await? {
                 None => return Err(Again::NotSaid),
                 Some(Ok(paid)) if paid.held => {
-                    self.leadership.record(Verb::RecordHold(command::RecordHold { order: id })).await?;
+                    self.record_answer(Verb::RecordHold(command::RecordHold { order: id })).await?;
                     return Ok(());
                 }
                 Some(Err(refusal)) if refusal.is_transient() => return Err(Again::Undecided(refusal)),
                 Some(decided) => decided.map(|_| ()),
             };
             tracing::info!(?result, "the subscriber has answered, or was not asked");
-            self.leadership.record(Verb::RecordPayment(command::RecordPayment { order: id, result })).await?;
+            self.record_answer(Verb::RecordPayment(command::RecordPayment { order: id, result })).await?;
             Ok(())
         }
         .instrument(span)
@@ -231,10 +249,10 @@ impl Step<'_> {
             Some((order.payment, part.then_some(order.amount)))
         };
         let Some((payment, part)) = self.context.replica.read(look) else { return Ok(()) };
-        match self.context.dispatch.capture(home, payment, part).await? {
+        match self.exchange.ask().capture(home, payment, part).await? {
             // Of what was never seen, or is another's, there is nothing to take.
             Ok(_) | Err(Refusal::PaymentNotFound) => {
-                self.leadership.record(Verb::RecordCapture(command::RecordCapture { order: id })).await?;
+                self.record_answer(Verb::RecordCapture(command::RecordCapture { order: id })).await?;
                 Ok(())
             }
             Err(refusal) => Err(Again::Undecided(refusal)),
@@ -249,9 +267,9 @@ impl Step<'_> {
         let Some((payment, reversal)) = self.context.replica.read(look) else { return Ok(()) };
         let span = tracing::info_span!("reverse", order_id = %id, payment_id = %payment, %home);
         async {
-            match self.context.dispatch.reverse(home, payment, reversal, id).await? {
+            match self.exchange.ask().reverse(home, payment, reversal, id).await? {
                 Ok(_) => {
-                    self.leadership.record(Verb::RecordReversal(command::RecordReversal { order: id })).await?;
+                    self.record_answer(Verb::RecordReversal(command::RecordReversal { order: id })).await?;
                     Ok(())
                 }
                 Err(refusal) => Err(Again::Undecided(refusal)),
@@ -267,9 +285,9 @@ impl Step<'_> {
         };
         let span = tracing::info_span!("refund", order_id = %id, payment_id = %payment, refund_id = %refund, %home);
         async {
-            let answer = self.context.dispatch.refund(home, payment, refund, amount).await?;
+            let answer = self.exchange.ask().refund(home, payment, refund, amount).await?;
             let result = decided(answer)?;
-            self.leadership.record(Verb::RecordRefund(command::RecordRefund { order: id, refund, result })).await?;
+            self.record_answer(Verb::RecordRefund(command::RecordRefund { order: id, refund, result })).await?;
             Ok(())
         }
         .instrument(span)
@@ -282,15 +300,14 @@ impl Step<'_> {
         let span = tracing::info_span!("transfer", transfer_id = %id, %payee_home);
         async {
             let (payer, payee, amount) = (transfer.payer, transfer.payee, transfer.amount);
-            let answer = self.context.dispatch.credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
+            let answer = self.exchange.ask().credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
             let result = match answer {
                 // The payee's province keeps its first decision about a transfer, of whatever kind. Only
                 // of one that it may have forgotten does it know nothing.
                 Err(refusal @ Refusal::RequestTooOld) => return Err(Again::Undecided(refusal)),
                 answer => answer.map(|_| ()),
             };
-            self.leadership
-                .record(Verb::RecordTransferCredit(command::RecordTransferCredit { transfer: id, result }))
+            self.record_answer(Verb::RecordTransferCredit(command::RecordTransferCredit { transfer: id, result }))
                 .await?;
             Ok(())
         }
@@ -315,7 +332,7 @@ impl Step<'_> {
         let Some(message) = self.context.replica.read(look) else { return Ok(()) };
         let span = tracing::info_span!("award", award_id = %id, %home);
         async {
-            let result = match self.context.dispatch.credit_award(home, &message).await? {
+            let result = match self.exchange.ask().credit_award(home, &message).await? {
                 // As with a transfer: every decision but these is kept there. A copy of this message that
                 // comes once home has the newer rules would be taken.
                 Err(refusal @ (Refusal::RequestTooOld | Refusal::NotYet)) => {
@@ -323,7 +340,7 @@ impl Step<'_> {
                 }
                 answer => answer.map(|_| ()),
             };
-            self.leadership.record(Verb::RecordAward(command::RecordAward { award: id, result })).await?;
+            self.record_answer(Verb::RecordAward(command::RecordAward { award: id, result })).await?;
             Ok(())
         }
         .instrument(span)

@@ -41,7 +41,7 @@ pub use bills::BillStanding;
 pub use by_code::OrderByCode;
 pub use charges::AskCharge;
 use payment::Proof;
-pub(crate) use payment::confirmation_message;
+pub(crate) use payment::{confirmation_message, goods_note};
 
 /// How long the answer to a reversal or refund waits for the home province's acknowledgement, so that
 /// the usual answer is final.

@@ -14,6 +14,7 @@
 
 use std::time::Duration;
 
+use mpss_domain::accounting::noted::Note;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::OrderEvent;
@@ -147,7 +148,8 @@ async fn ask_and_record(
     home: ProvinceId,
     message: PaymentMessage,
 ) -> Option<(u64, Option<Refusal>)> {
-    let verb = match context.dispatch.pay(home, message).await {
+    let exchange = context.dispatch.exchange(context.replica.read(|state| goods_note(state, order)));
+    let verb = match exchange.ask().pay(home, message).await {
         Ok(Ok(Paid { held: true, .. })) => {
             if !context.replica.read(State::version).has_outside_rails() {
                 // Not known here yet how to have it taken: in the end it is given up.
@@ -167,6 +169,7 @@ async fn ask_and_record(
             Verb::GiveUpPayment(command::GiveUpPayment { order })
         }
     };
+    let verb = exchange.dated(verb);
     for _ in 0..RECORD_TRIES_MAX {
         // Recording twice does no harm: the order's status decides.
         match context.replica.propose(Command::internal(verb.clone())).await {
@@ -231,6 +234,12 @@ pub(crate) fn confirmation_message(state: &State, id: OrderId) -> Option<Payment
     let confirmation =
         ConfirmationMessage { merchant: state.sp(order.sp)?.name.clone(), reserve: state.is_reservation(id) };
     Some(PaymentMessage { confirmation: Some(confirmation), ..message(state, order)? })
+}
+
+/// What the home province is told of the goods of an order, for its charging records (accounting 1.1.5).
+pub(crate) fn goods_note(state: &State, id: OrderId) -> Option<Note> {
+    let order = state.order(id)?;
+    Some(Note::Goods(order.payment, state.goods_of(order)?))
 }
 
 fn hex(customer: BillCustomer) -> String {
