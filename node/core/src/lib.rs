@@ -7,6 +7,7 @@
 //!
 //! Nothing here listens on a socket: channels bring requests, and a node's program puts the parts together.
 
+pub mod accounting;
 pub mod actors;
 pub mod amount;
 pub mod caller;

@@ -30,6 +30,7 @@ use crate::route_metrics::RouteMetrics;
 
 mod access;
 mod account_body;
+mod accounting;
 mod accounts;
 mod answer;
 mod api_request;
@@ -258,6 +259,7 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     bill_policy::routes,
     trial_balance::routes,
     clearing::routes,
+    accounting::routes,
     cluster::routes,
     staff::routes,
     health::routes,

@@ -53,6 +53,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "sp", description = "Direct SP interface, signed (RFC 9421), and the platform's public keys"),
         (name = "awards", description = "Prizes for bets (派奖): prize pools, awards, batch files"),
         (name = "transfers", description = "Transfers between subscribers (手机转账)"),
+        (name = "accounting", description = "CDR files, reconciliation, balancing, settlement and the day-end close"),
         (name = "number plan", description = "Number ranges, home provinces and ported numbers"),
         (name = "staff", description = "Sessions, people, tokens, the second person and the audit log; where callers are proved"),
         (name = "operation", description = "Health, metrics, cluster and trial balance of a node"),
