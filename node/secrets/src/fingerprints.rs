@@ -22,7 +22,10 @@ pub fn of(settings: &Settings) -> BTreeMap<String, String> {
         all.extend(versions.keys.iter().map(|(version, digits)| (name(version), digits)));
         all.extend(versions.digest_key.as_ref().map(|digits| (format!("{} or digest_key", key.setting()), digits)));
     }
-    all.extend(Some(("audit.key".to_owned(), &settings.audit.key)).filter(|(_, digits)| !digits.is_empty()));
+    let single = [("audit.key", &settings.audit.key), ("accounting.sign_key", &settings.accounting.sign_key)];
+    all.extend(
+        single.into_iter().filter(|(_, digits)| !digits.is_empty()).map(|(name, digits)| (name.to_owned(), digits)),
+    );
     all.into_iter().map(|(name, digits)| (name.clone(), one(&name, digits))).collect()
 }
 

@@ -5,6 +5,7 @@
 //! Nothing here asks for the time or for chance itself: both are handed in.
 
 pub mod card_cipher;
+pub mod certificate;
 pub mod checkpoint;
 pub mod code_digits;
 pub mod fingerprints;

@@ -11,6 +11,7 @@ mod bench;
 mod ca;
 mod clearing;
 pub(super) mod staff;
+mod verify_close;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
 pub use bench::{BenchArguments, BenchTarget};
@@ -19,6 +20,7 @@ pub use ca::{
     RootArguments,
 };
 pub use clearing::ClearingArguments;
+pub use verify_close::VerifyCloseArguments;
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -120,6 +122,11 @@ pub enum Subcommand {
     /// Names each order, transfer and award that two provinces have booked differently, as after a restore. Changes nothing.
     /// Exits 1 when anything is open or a province does not answer.
     Clearing(ClearingArguments),
+    /// Verify certificates of the day-end close, offline
+    ///
+    /// Checks signatures, the chain from day to day, sums, and that two provinces have signed the same position.
+    /// Exits 1 when a file is not as it must be, and names it.
+    VerifyClose(VerifyCloseArguments),
     /// Simulate an external system (SP, SMS centre, bank …)
     #[command(visible_alias = "outside")]
     Simulate(SimulateArguments),
@@ -164,9 +171,9 @@ pub struct DemoArguments {
     #[arg(long, value_name = "FILTER", default_value = "warn")]
     pub log: String,
 
-    /// Inject a deliberate fault, which --once must detect and exit 1 (needs a build with the cargo
-    /// feature `mutants`)
-    #[arg(long = "break", value_name = "WHAT", requires = "once")]
+    /// Inject a deliberate fault, which the scripted day must detect and exit 1; with --ready-file alone it stays up
+    /// (needs a build with the cargo feature `mutants`)
+    #[arg(long = "break", value_name = "WHAT")]
     pub breakage: Option<Breakage>,
 }
 

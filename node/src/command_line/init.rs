@@ -60,6 +60,7 @@ struct Secrets {
     sessions: String,
     notices: String,
     audit: String,
+    accounting: String,
     /// Hash of the reviewer's password.
     reviewer: String,
 }
@@ -85,6 +86,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
         sessions: pepper(),
         notices: pepper(),
         audit: pepper(),
+        accounting: pepper(),
         reviewer: long_password::hash(&password, &OsRandom),
     };
     let is_local = arguments.hosts.is_empty();

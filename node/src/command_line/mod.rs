@@ -25,13 +25,14 @@ mod staff;
 mod staff_link;
 mod status;
 pub(crate) mod stop_signal;
+pub(crate) mod verify_close;
 mod waiting;
 
 pub use arguments::{
     Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, CaSubcommand, CheckSubcommand,
     ClearingArguments, ClientArguments, ConformanceArguments, CrlSubcommand, DemoArguments, JoinGroupArguments,
     JoinSubcommand, KeysSubcommand, PointArguments, RestoreArguments, RootArguments, SandboxArguments, ServeArguments,
-    SimulateArguments, Simulator, StatusArguments, Subcommand, VerifyArguments,
+    SimulateArguments, Simulator, StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments,
 };
 pub use exit::{Exit, Failure};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
@@ -60,6 +61,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::put_back(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
+        Subcommand::VerifyClose(arguments) => verify_close::run(&arguments, &mut printer),
         Subcommand::Simulate(arguments) => simulate::run(&arguments, &mut printer),
     };
     match done {

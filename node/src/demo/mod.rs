@@ -112,11 +112,13 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
         Box::pin(secure::open(&nation, file, printer)).await?;
         return serve(nation, stop, printer).await;
     }
-    if !arguments.once {
+    // Broken books are nothing to stay up with, unless a tester drives them.
+    let once = arguments.once || arguments.breakage.is_some() && arguments.ready_file.is_none();
+    if !once {
         // The scripted day has SPs of its own, and nobody who looks at pages.
         nation.admit_portal_sp(&settings).await?;
     }
-    if arguments.once || arguments.ready_file.is_some() {
+    if once || arguments.ready_file.is_some() {
         introduce(&nation, printer, begun.elapsed());
     } else {
         let provinces = nation::PROVINCES.len() - 1;
@@ -125,7 +127,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
     if let Some(path) = &arguments.ready_file {
         ready_file::write(path, &nation.urls())?;
     }
-    if arguments.once {
+    if once {
         return play(nation, printer).await;
     }
     if arguments.ready_file.is_none() {
@@ -261,9 +263,13 @@ async fn play(nation: Nation, printer: &mut Printer) -> Result<(), Failure> {
         why = fatal => Err(Failure::check(why)),
         played = day::play(&mut stage) => played,
     };
-    let mut wrong = stage.wrong().to_vec();
-    wrong.extend(played.err().map(|failure| failure.what));
-    wrong.extend(books::prove(&mut stage).await?);
+    let mut found: Vec<_> = played.err().map(|failure| failure.what).into_iter().collect();
+    let is_played = found.is_empty();
+    found.extend(books::prove(&mut stage).await?);
+    if is_played && stage.nation.fatal().is_none() {
+        day::day_end::play(&mut stage).await?;
+    }
+    let mut wrong = [stage.wrong(), &found].concat();
     wrong.dedup();
     let steps = stage.steps();
     let printer = stage.printer();

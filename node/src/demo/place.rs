@@ -365,6 +365,11 @@ impl Map {
         line(format!("tls.dir = {:?}", super::certificates::dir(folder).display().to_string()));
         line(format!("outbox.sms_url = \"{}/messages\"", self.sms_url()));
         line(format!("password.peppers.1 = \"{}\"", self.peppers[&place.province]));
+        if !more.iter().any(|set| set.starts_with("accounting.sign_key")) {
+            // Derived, so that a folder from before there were certificates has one too, and keeps it.
+            let seed = mpss_secrets::staff_keys::digest(&format!("accounting {}", self.peppers[&place.province]));
+            line(format!("accounting.sign_key = \"{}\"", hex::encode(seed)));
+        }
         for founder in self.of(place.province()) {
             line(format!("founders.{}.raft_address = \"{}\"", founder.number, founder.raft));
             line(format!("founders.{}.public_url = \"{}\"", founder.number, founder.url()));

@@ -86,7 +86,10 @@ pub(super) async fn play_in(caller: &Caller, nodes: &[String], url: &str) -> Res
         }
         subscribers.insert(answer, those);
     }
-    let platform_keys = must("GET /v1/keys", caller.get(nodes, "/v1/keys").await?)?.body["keys"].clone();
+    let shown = must("GET /v1/keys", caller.get(nodes, "/v1/keys").await?)?.body;
+    // An SP needs those of notices.
+    let platform_keys =
+        shown["keys"].as_array().into_iter().flatten().filter(|key| key["status"] != "certifies").cloned().collect();
     Ok(Cast { sp, key_id, secret, product, subscribers, platform_keys })
 }
 

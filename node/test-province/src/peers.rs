@@ -260,6 +260,10 @@ impl PeerTransport for FakeHome {
             if call.path.starts_with("/v1/national-goods") || call.path.starts_with("/v1/catalogue") {
                 return Err(PeerError::Unreachable(province));
             }
+            // Nor is the close of a day.
+            if call.header(mpss_core::accounting::close::ASKING_HEADER).is_some() {
+                return Err(PeerError::Unreachable(province));
+            }
             if call.path == "/peer/v1/seal-key" {
                 return self.key(province);
             }

@@ -4,8 +4,9 @@
 use axum::extract::State;
 use mpss_cluster::history::HistoryError;
 use mpss_core::amount::Yuan;
+use mpss_domain::accounting::balancing::Difference;
 use mpss_domain::ledger::LedgerAccount;
-use mpss_domain::state::journal::JournalBody;
+use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{JournalRecord, LogTime, ProvinceId};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -49,7 +50,7 @@ pub(crate) struct PostingBody {
     /// The other province.
     #[schema(value_type = String, example = "51")]
     province: Shown<ProvinceId>,
-    /// The order, transfer or award; the other province books it under the same reference.
+    /// The order, transfer or award, or `positions:DAY`; the other province books it under the same reference.
     #[schema(example = "O20260101120000000-44-00001")]
     reference: String,
     /// Change of the claim on the other province, in yuan; negative for a debt.
@@ -61,13 +62,20 @@ pub(crate) struct PostingBody {
 
 impl PostingBody {
     /// The posting of a record against another province, when it has one.
-    fn of(record: &JournalRecord) -> Option<Self> {
+    fn of(state: &mpss_domain::State, record: &JournalRecord) -> Option<Self> {
         let JournalBody::Posted { reason, postings, .. } = &record.body else { return None };
         let (province, amount) = postings.iter().find_map(|(account, amount)| match account {
             LedgerAccount::DueTo(province) | LedgerAccount::DueFrom(province) => Some((*province, *amount)),
             _ => None,
         })?;
-        let (_, reference, _) = reason_in_words(reason)?;
+        let reference = match *reason {
+            PostingReason::Positions(day) => Some(format!("positions:{day}")),
+            // A repair makes good what the other province has booked under the event's own reference.
+            PostingReason::Parked(id) => {
+                Some(state.difference(id).and_then(repaired).unwrap_or_else(|| id.to_string()))
+            }
+            _ => reason_in_words(reason)?.1,
+        };
         Some(Self {
             at: Shown(record.at),
             province: Shown(province),
@@ -99,11 +107,22 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
         None => history.position_before(from).map_err(unavailable)?,
     };
     let page = history.page(first, RECORDS_MAX).map_err(unavailable)?;
+    let state = api.context.replica.read(mpss_domain::State::clone);
     Ok(answer::found(&PageBody {
-        postings: page.records.iter().filter(|record| record.at >= from).filter_map(PostingBody::of).collect(),
+        postings: page
+            .records
+            .iter()
+            .filter(|record| record.at >= from)
+            .filter_map(|record| PostingBody::of(&state, record))
+            .collect(),
         next_cursor: page.next.number().to_string(),
         log_index: page.next.index().saturating_sub(1),
     }))
+}
+
+fn repaired(difference: &Difference) -> Option<String> {
+    let side = difference.ours.as_ref().or(difference.theirs.as_ref())?;
+    Some(difference.order.map_or_else(|| side.our_id.clone(), |order| order.to_string()))
 }
 
 fn unavailable(error: HistoryError) -> Problem {

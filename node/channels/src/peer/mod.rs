@@ -11,6 +11,10 @@
 //! | `POST /peer/v1/awards` | take a prize for a winner | done, refused |
 //! | `POST /peer/v1/payment-codes` | whose is a code that somebody presents | code_of, refused |
 //! | `GET /peer/v1/seal-key` | what are passwords sealed to | seal_key |
+//! | `GET /peer/v1/clearing/{day}`, `…/buckets/{n}` | the lines that the caller asked for | digests, lines |
+//! | `GET /peer/v1/position-reports/{day}` | what is unposted; for the national platform | sums |
+//! | `GET /peer/v1/positions/{day}` | at the platform: what is the caller to post | positions, `null` |
+//! | `POST /peer/v1/certificates` | at the platform: countersign | a signature |
 //!
 //! Under mutual TLS a province speaks for itself alone: `serving` and the issuer of every id must be the province of its
 //! certificate, else 403 `not_your_province`.
@@ -30,6 +34,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method};
 use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
+use mpss_core::accounting::close::certify;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::context::Context;
 use mpss_core::home::{Home, PrizeToTake};
@@ -65,6 +70,7 @@ use crate::pacer::Pacer;
 use crate::route_metrics::RouteMetrics;
 use crate::whole_body::{BodyBounds, whole_body};
 
+mod close;
 mod days;
 pub mod directory;
 pub mod forwarded;
@@ -107,6 +113,11 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (AWARDS, Method::POST),
         (CODES, Method::POST),
         (SEAL_KEY, Method::GET),
+        (close::CLEARING, Method::GET),
+        (close::BUCKETS, Method::GET),
+        (close::REPORT, Method::GET),
+        (close::POSITIONS, Method::GET),
+        (certify::PATH, Method::POST),
         (checkpoints::PATH, Method::POST),
         (directory::LIST_PATH, Method::POST),
         (directory::PATH, Method::POST),
@@ -134,6 +145,11 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(AWARDS, post(award))
         .route(CODES, post(whose))
         .route(SEAL_KEY, get(seal_key))
+        .route(close::CLEARING, get(close::clearing))
+        .route(close::BUCKETS, get(close::buckets))
+        .route(close::REPORT, get(close::report))
+        .route(close::POSITIONS, get(close::positions))
+        .route(certify::PATH, post(close::countersign))
         .route(checkpoints::PATH, post(witness::cosign))
         .route(directory::LIST_PATH, post(directory::import_list))
         .route(directory::PATH, post(directory::announce))
@@ -164,7 +180,8 @@ impl FromRequest<PeerDoor> for Message {
         let params = RawPathParams::from_request_parts(&mut parts, &()).await;
         let params = params.map_err(|_| Problem::field(EdgeCode::InvalidId, "id", "not UTF-8"))?;
         let id = params.iter().next().map_or_else(String::new, |(_, value)| value.to_owned());
-        let bounds = BodyBounds { bytes_max: MESSAGE_BYTES_MAX, deadline: door.body_deadline };
+        let bytes_max = if parts.uri.path() == certify::PATH { certify::BYTES_MAX } else { MESSAGE_BYTES_MAX };
+        let bounds = BodyBounds { bytes_max, deadline: door.body_deadline };
         let body = whole_body(&parts.headers, body, &bounds, &*door.context.seams.clock).await?;
         let mut caller = match parts.extensions.get::<NodeName>() {
             Some(node) => {

@@ -41,7 +41,7 @@ fn what_can_not_be_used_is_exit_code_two_and_names_the_flag() {
         ("mpss", "Usage"),
         ("mpss serve", "--config"),
         ("mpss status", "--url"),
-        ("mpss demo --break books", "--once"),
+        ("mpss verify-close", "FILE"),
         ("mpss demo --once --break glass", "--break"),
         ("mpss bench --connections 0", "--connections"),
         ("mpss bench --seconds ten", "--seconds"),

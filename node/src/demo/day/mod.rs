@@ -11,6 +11,7 @@ mod applications;
 mod asked;
 mod awards;
 mod crash;
+pub(super) mod day_end;
 mod goods;
 mod outside;
 mod purchases;

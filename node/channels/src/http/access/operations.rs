@@ -57,6 +57,7 @@ const OPERATIONS: &[(&[Act], &str)] = &[
     (&[BooksRead], "show_trial_balance list_clearing_postings"),
     (&[BooksRead], "show_policy show_act_policy show_bill_policy show_award_policy show_sp_admission_policy"),
     (&[PolicySet], "set_policy set_act_policy set_bill_policy set_award_policy set_sp_admission_policy"),
+    (&[DayRead], "list_accounting_days show_accounting_day show_day_certificate show_positions show_custody"),
     (&[PlanInstall], "install_number_plan"),
     (&[NumberPort], "port_number"),
     (&[GroupLook], "show_cluster show_node_keys page"),

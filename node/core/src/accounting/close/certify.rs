@@ -1,0 +1,103 @@
+//! A day's certificate (轧账证书, accounting 6.4): signed by the province, countersigned by the national platform.
+
+use std::time::Duration;
+
+use mpss_domain::accounting::days::DayStatus;
+use mpss_domain::accounting::days::close::CertifyDay;
+use mpss_domain::{ProvinceId, Refusal, State, Verb};
+use mpss_routing::PeerCall;
+use mpss_secrets::certificate::{AccountingKey, Certificate, JwsSignature};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use super::{Closer, Stage, Stepped, Waits};
+use crate::context::Context;
+use crate::request_error::RequestError;
+
+/// Where the national platform countersigns.
+pub const PATH: &str = "/peer/v1/certificates";
+/// Largest certificate that it reads, in bytes: Ed25519 signs the whole text, which lists every CDR file of the day.
+pub const BYTES_MAX: usize = 1 << 20;
+
+/// The stage from `netted` to `certified`.
+#[derive(Default)]
+pub(super) struct Certifying {
+    has_warned: bool,
+}
+
+impl Stage for Certifying {
+    const NAME: &'static str = "certify";
+    const PAUSE_MAX: Duration = Duration::from_secs(5);
+
+    async fn step(&mut self, closer: &Closer) -> Result<Stepped, Waits> {
+        let state = closer.read(State::clone);
+        let next = state.first_day_before(DayStatus::Certified).filter(|row| row.status == DayStatus::Netted);
+        let Some(day) = next.map(|row| row.cut.day) else { return Ok(Stepped::Idle) };
+        let Some(key) = AccountingKey::of(&closer.context.settings) else {
+            if !std::mem::replace(&mut self.has_warned, true) {
+                tracing::warn!("without accounting.sign_key days stay netted, and get no certificate");
+            }
+            return Ok(Stepped::Idle);
+        };
+        let payload = closer.context.on_thread("certificate", move || state.certificate_payload(day)).await?;
+        let payload = payload.ok_or(Waits::For("the day has no report to certify"))?;
+        let mut certificate = Certificate::new(payload.as_bytes(), &key);
+        if !closer.context.province.is_national() && !closer.is_alone() {
+            let mut call = PeerCall {
+                method: "POST".to_owned(),
+                body: certificate.to_json().into(),
+                ..closer.question(PATH.to_owned())
+            };
+            call.headers.push(("content-type".to_owned(), "application/json".to_owned()));
+            certificate.signatures.push(closer.ask(ProvinceId::NATIONAL, call).await?);
+            if !certificate.verify().is_ok_and(|signed| signed.keys[1].province.is_national()) {
+                return Err(Waits::NotUnderstood(ProvinceId::NATIONAL));
+            }
+        }
+        let told = CertifyDay { day, sha256: Sha256::digest(&payload).into(), jws: certificate.to_json() };
+        let stepped = closer.record(Verb::CertifyDay(Box::new(told))).await?;
+        tracing::info!(%day, "the day is certified");
+        Ok(stepped)
+    }
+}
+
+/// At the national platform: countersigns the certificate of `province` when its positions are those of the netting.
+///
+/// # Errors
+/// In this order: [`RequestError::Malformed`] unless `province` alone has signed it, and it is of that province and of a day;
+/// [`RequestError::Unavailable`] without a key; [`Refusal::DayOutOfOrder`] when the province is not netted for that day;
+/// [`Refusal::PositionsDiffer`].
+pub async fn countersign(
+    context: &Context,
+    province: ProvinceId,
+    certificate: &Certificate,
+) -> Result<JwsSignature, RequestError> {
+    let malformed = |field, what: &str| RequestError::Malformed { code: "invalid_value", field, what: what.to_owned() };
+    let signed = certificate.verify().map_err(|fault| malformed("signatures", &fault.to_string()))?;
+    let payload: Value = serde_json::from_slice(&signed.payload).map_err(|_| malformed("payload", "not JSON"))?;
+    let is_its_own = matches!(signed.keys[..], [key] if key.province == province)
+        && payload["province"] == province.to_string().as_str()
+        && province != context.province;
+    if !is_its_own {
+        return Err(malformed("payload", "must be of the province that asks, and signed by it alone"));
+    }
+    let day = payload["day"].as_str().and_then(|day| day.parse().ok()).ok_or_else(|| malformed("payload", "no day"))?;
+    let key = AccountingKey::of(&context.settings)
+        .ok_or_else(|| RequestError::Unavailable("accounting.sign_key is not set".to_owned()))?;
+
+    let netted = context.replica.read_linearizable(|state| state.positions_for(province, day)).await?;
+    let netted = netted.ok_or(RequestError::refused(Refusal::DayOutOfOrder))?;
+    let (mut positions, mut net) = (Vec::new(), 0);
+    for pair in &netted.positions {
+        let Some((peer, owes, is_owed)) = pair.seen_by(province) else { continue };
+        net += (is_owed - owes).as_fen();
+        positions.push(json!({
+            "province": peer.to_string(), "due_to_fen": owes.as_fen(), "due_from_fen": is_owed.as_fen(),
+            "from_day": pair.from_day.to_string(),
+        }));
+    }
+    if payload["positions"].as_array() != Some(&positions) || payload["net_fen"] != net {
+        return Err(RequestError::refused(Refusal::PositionsDiffer));
+    }
+    Ok(key.sign(certificate))
+}

@@ -1,0 +1,73 @@
+//! `mpss verify-close`: signatures, chain and sums of certificates, from the files alone (accounting 6.4).
+
+mod closed_day;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+
+use mpss_secrets::certificate::PublicKey;
+use serde_json::Value;
+
+use super::arguments::VerifyCloseArguments;
+use super::{Failure, Printer};
+use crate::demo::yuan;
+use closed_day::ClosedDay;
+
+/// Prints one line for each file, and fails when any is not as it must be.
+pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let read =
+        |path: &Path| std::fs::read(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())));
+    let mut trusted = Vec::new();
+    for path in &arguments.keys {
+        let keys = keys_in(&read(path)?);
+        if keys.is_empty() {
+            return Err(Failure::usage(format!("--keys {}: it has no accounting key", path.display())));
+        }
+        trusted.extend(keys);
+    }
+    let files = arguments.files.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
+    let mut bad = Vec::new();
+    for (path, verdict) in arguments.files.iter().zip(verify(&files, &trusted)) {
+        match verdict {
+            Ok(told) => printer.line(format!("✓ {}: {told}", path.display())),
+            Err(fault) => {
+                printer.line(format!("✗ {}: {fault}", path.display()));
+                bad.push(path.display().to_string());
+            }
+        }
+    }
+    if bad.is_empty() { Ok(()) } else { Err(Failure::check(format!("not verified: {}", bad.join(", ")))) }
+}
+
+/// For each file one sentence on a good certificate, or its first fault.
+pub(crate) fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, String>> {
+    let days: Vec<_> = files.iter().map(|bytes| ClosedDay::read(bytes, trusted)).collect();
+    let sound: Vec<_> = days.iter().flatten().collect();
+    let verdict = |day: &Result<ClosedDay, String>| {
+        let day = day.as_ref().map_err(Clone::clone)?;
+        day.follows(&sound, sound.len() == days.len())?;
+        day.agrees_with(&sound)?;
+        let signer = |key: &PublicKey| {
+            format!("{}{}", key.province, if trusted.contains(key) { "" } else { " (by a key that it names itself)" })
+        };
+        let signers = day.keys.iter().map(signer).collect::<Vec<_>>().join(" and ");
+        Ok(format!("{} of province {}, net {}, signed by {signers}", day.day, day.province, yuan(day.net_fen())))
+    };
+    days.iter().map(verdict).collect()
+}
+
+/// The accounting keys in one or more JSON documents, wherever they stand.
+pub(crate) fn keys_in(bytes: &[u8]) -> Vec<PublicKey> {
+    let mut open: Vec<Value> = serde_json::Deserializer::from_slice(bytes).into_iter().map_while(Result::ok).collect();
+    let mut keys = Vec::new();
+    while let Some(value) = open.pop() {
+        keys.extend(value["kid"].as_str().zip(value["x"].as_str()).and_then(|(kid, x)| PublicKey::named(kid, x)));
+        match value {
+            Value::Array(all) => open.extend(all),
+            Value::Object(all) => open.extend(all.into_iter().map(|(_, value)| value)),
+            _ => {}
+        }
+    }
+    keys
+}
