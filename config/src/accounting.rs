@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::number;
+use crate::check::{Checked, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -64,5 +64,19 @@ fn bytes_of(key: &str) -> Option<Zeroizing<[u8; 32]>> {
 impl std::fmt::Debug for AccountingSettings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("AccountingSettings").field("cdr_folder", &self.cdr_folder).finish_non_exhaustive()
+    }
+}
+
+pub(crate) fn check(checked: &mut Checked) {
+    let is_set = |key| checked.text(key).is_some_and(|text| !text.is_empty());
+    if is_set("accounting.cdr_push_url") && checked.text("accounting.cdr_push_key") == Some("") {
+        checked.add("accounting.cdr_push_key", "must be set with accounting.cdr_push_url".to_owned());
+    }
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    if checked
+        .text("accounting.cdr_done_suffix")
+        .is_some_and(|suffix| suffix.len() > 16 || !suffix.bytes().all(is_plain))
+    {
+        checked.add("accounting.cdr_done_suffix", "must be at most 16 letters, digits, '.', '_' or '-'".to_owned());
     }
 }

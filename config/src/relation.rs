@@ -16,6 +16,7 @@ pub(crate) fn check(checked: &mut Checked) {
     peppers(checked);
     crate::tls::check(checked);
     crate::access::check(checked);
+    crate::accounting::check(checked);
     crate::nation::check(checked);
     crate::rails::check(checked);
     crate::recharge::check(checked);

@@ -200,6 +200,7 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_other_key_requests_total", "Requests signed with another version of a key than the one in use."),
     ("mpss_tls_revocation_list", "Number of the root's revocation list in force; 0 for none"),
     ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the former ones stay in force"),
+    ("mpss_accounting_alarm", "Alarms of accounting that hold now, by code; GET /v1/accounting/alarms names them"),
     ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
     ("mpss_rows", "Rows of the state, by table"),
     ("mpss_state_version", "The state version in force: the rules the log is decided by"),

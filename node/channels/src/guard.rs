@@ -102,7 +102,8 @@ where
             return Box::pin(std::future::ready(Ok(response)));
         }
         let lease = place.map(|place| Lease::new(place, &parts.in_flight, request.body_mut()));
-        let deadline = parts.deadline_of(request.headers());
+        let of_file = crate::http::file_deadline(request.uri().path());
+        let deadline = of_file.unwrap_or_else(|| parts.deadline_of(request.headers()));
         let span = request_span(&method, route.as_ref(), request.headers());
         // Handlers own what they work on and leave it behind when they panic; what is shared is
         // guarded by locks that do not poison.

@@ -17,6 +17,7 @@ use mpss_secrets::password::PasswordJudge;
 use mpss_secrets::seal::SealKeys;
 use mpss_secrets::ticket_signer::TicketSigner;
 
+use crate::accounting::desk::Desk;
 use crate::caller::CallerRequest;
 use crate::home_keys::HomeKeys;
 use crate::isag_sps::KeyedSps;
@@ -77,6 +78,8 @@ pub struct Context {
     pub tickets: Option<TicketSigner>,
     /// `None` without `tls.dir`.
     pub certificates: Option<Arc<dyn Certificates>>,
+    /// Progress and alarms of this node's work for accounting.
+    pub desk: Desk,
     /// Clock, randomness, tasks.
     pub seams: Seams,
     /// Settings the node was started with.
@@ -199,6 +202,7 @@ pub async fn context(
         pins,
         tickets,
         certificates: outside.certificates.clone(),
+        desk: Desk::default(),
         seams,
         settings,
     })

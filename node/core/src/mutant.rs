@@ -14,15 +14,18 @@ pub enum Mutant {
     PasswordInTheClear,
     /// The province that a message names is not compared with the certificate.
     ClaimedProvinceBelieved,
+    /// The first CDR file that a replica writes after a change of leader lacks a record.
+    CdrLostAtLeaderChange,
 }
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Self; 4] = [
+    pub const ALL: [Self; 5] = [
         Self::SmsDroppedOnCrash,
         Self::ReversalLostOnLeaderChange,
         Self::PasswordInTheClear,
         Self::ClaimedProvinceBelieved,
+        Self::CdrLostAtLeaderChange,
     ];
 
     /// The word for it on a command line.
@@ -33,6 +36,7 @@ impl Mutant {
             Self::ReversalLostOnLeaderChange => "reversal-lost-on-leader-change",
             Self::PasswordInTheClear => "password-in-the-clear",
             Self::ClaimedProvinceBelieved => "claimed-province-believed",
+            Self::CdrLostAtLeaderChange => "cdr-lost-at-leader-change",
         }
     }
 

@@ -197,7 +197,7 @@ fn meaningless(at: u64, line: &Line<'_>) -> Option<Fault> {
         Some(Fault::not(at, "kind", line.kind, "a kind of line"))
     } else if line.status == Status::Unknown {
         Some(Fault::new(at, "status", "the status is none of done, failed and open"))
-    } else if line.our_id.is_empty() && line.their_id.is_empty() && line.kind != "opening" {
+    } else if line.our_id.is_empty() && line.their_id.is_empty() && !matches!(line.kind, "opening" | "opening_back") {
         Some(Fault::new(at, "our_id", "the line has neither our id nor theirs"))
     } else {
         None

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub mod bank;
+pub mod cdr_push;
 pub mod isag;
 pub mod isag_sps;
 pub mod isag_texts;

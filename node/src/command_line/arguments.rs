@@ -10,6 +10,7 @@ mod backup;
 mod bench;
 mod ca;
 mod clearing;
+mod recon;
 pub(super) mod staff;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
@@ -19,6 +20,7 @@ pub use ca::{
     RootArguments,
 };
 pub use clearing::ClearingArguments;
+pub use recon::ReconArguments;
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -120,6 +122,11 @@ pub enum Subcommand {
     /// Names each order, transfer and award that two provinces have booked differently, as after a restore. Changes nothing.
     /// Exits 1 when anything is open or a province does not answer.
     Clearing(ClearingArguments),
+    /// Send a counterparty's file to be reconciled, and show the result
+    ///
+    /// Counterparty and day are read from its total line or its name, unless they are given. Exits 1 when the file is refused;
+    /// differences are a result, not a failure.
+    Recon(ReconArguments),
     /// Simulate an external system (SP, SMS centre, bank …)
     #[command(visible_alias = "outside")]
     Simulate(SimulateArguments),

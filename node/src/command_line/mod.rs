@@ -18,6 +18,7 @@ mod known_secrets;
 mod portal_password;
 mod printer;
 pub(crate) mod ready_file;
+mod recon;
 mod secrets;
 mod serve;
 mod simulate;
@@ -30,8 +31,8 @@ mod waiting;
 pub use arguments::{
     Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, CaSubcommand, CheckSubcommand,
     ClearingArguments, ClientArguments, ConformanceArguments, CrlSubcommand, DemoArguments, JoinGroupArguments,
-    JoinSubcommand, KeysSubcommand, PointArguments, RestoreArguments, RootArguments, SandboxArguments, ServeArguments,
-    SimulateArguments, Simulator, StatusArguments, Subcommand, VerifyArguments,
+    JoinSubcommand, KeysSubcommand, PointArguments, ReconArguments, RestoreArguments, RootArguments, SandboxArguments,
+    ServeArguments, SimulateArguments, Simulator, StatusArguments, Subcommand, VerifyArguments,
 };
 pub use exit::{Exit, Failure};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
@@ -60,6 +61,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::put_back(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
+        Subcommand::Recon(arguments) => recon::run(&arguments, &mut printer),
         Subcommand::Simulate(arguments) => simulate::run(&arguments, &mut printer),
     };
     match done {

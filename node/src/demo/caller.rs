@@ -178,6 +178,24 @@ impl Caller {
         self.ask(urls, &ask).await
     }
 
+    /// Sends a file as it is, once; gives the status and the body of the answer.
+    pub(crate) async fn post_file(
+        &self,
+        url: &str,
+        path: &str,
+        bytes: Vec<u8>,
+        deadline: Duration,
+    ) -> Result<(u16, Value), Failure> {
+        let headers = vec![("content-type".to_owned(), "application/octet-stream".to_owned())];
+        let call =
+            mpss_routing::PeerCall { method: "POST".to_owned(), path: path.to_owned(), headers, body: bytes.into() };
+        let link = self.link.clone().unwrap_or_else(mpss_routing::http::sockets);
+        let reply = link.ask(url, &call, deadline).await;
+        let reply =
+            reply.map_err(|_| Failure::check(format!("{url} does not answer; sending the file again does no harm")))?;
+        Ok((reply.status, serde_json::from_slice(&reply.body).unwrap_or_default()))
+    }
+
     /// Sets something.
     pub(crate) async fn put(&self, url: &str, path: &str, body: &Value) -> Result<Answer, Failure> {
         self.ask(&[url.to_owned()], &Ask { method: Method::PUT, body: Some(body), ..Ask::get(path) }).await

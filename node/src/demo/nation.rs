@@ -141,11 +141,25 @@ impl Nation {
         json!({
             "national": self.map.urls(ProvinceId::NATIONAL),
             "provinces": all,
+            "cdr_folders": self.folders(|settings| &settings.cdr_folder),
+            "inboxes": self.folders(|settings| &settings.inbox),
             "portals": self.portals(),
             "portal_people": self.portal_people(),
             "simulators": self.simulators(),
             "door_keys": { "bank": self.map.bank_key(), "upp": self.map.upp_key(), "sms": self.map.words_key() },
         })
+    }
+
+    /// One of accounting's folders of each running node, by province.
+    pub(crate) fn folders(&self, which: fn(&mpss_config::AccountingSettings) -> &String) -> Value {
+        let of_node = |place| {
+            let settings = self.context(place)?.settings;
+            let folder = settings.node.data_dir.join(which(&settings.accounting));
+            Some(std::path::absolute(&folder).unwrap_or(folder).display().to_string())
+        };
+        let of_province =
+            |province: ProvinceId| (province.to_string(), self.map.of(province).map(of_node).collect::<Value>());
+        self.map.places.iter().map(|place| of_province(place.province)).collect()
     }
 
     /// Portal staff accounts.

@@ -117,6 +117,8 @@ async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printe
     };
     sandbox.cast.lock()["simulators"] = json!(nation.simulators());
     sandbox.cast.lock()["provinces"] = json!({ cast::home().to_string(): nodes });
+    sandbox.cast.lock()["cdr_folders"] = nation.folders(|settings| &settings.cdr_folder);
+    sandbox.cast.lock()["inboxes"] = nation.folders(|settings| &settings.inbox);
     tokio::spawn(sandbox.subscribers.clone().answer(sms));
     let (end, ended) = watch::channel(false);
     tokio::spawn(mpss_simulators::serve(listener, sandbox.router(), ended));

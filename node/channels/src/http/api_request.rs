@@ -56,7 +56,7 @@ impl FromRequest<ApiState> for ApiRequest {
                 PLAN_PATH => PLAN_BYTES_MAX,
                 super::product_files::PATH | super::sp::goods::FILES_PATH => PRODUCT_FILE_BYTES_MAX,
                 path if path.ends_with(FILE_PATH_END) => FILE_BYTES_MAX,
-                _ => api.options.body_bytes_max,
+                path => super::accounting::uploads::body_bytes_max(path).unwrap_or(api.options.body_bytes_max),
             };
             let bounds = BodyBounds { bytes_max, deadline: api.options.body_deadline };
             whole_body(&parts.headers, body, &bounds, &*api.context.seams.clock).await?

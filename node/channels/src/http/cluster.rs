@@ -241,7 +241,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(answer::found(&ClusterBody::new(&api)))
 }
 
-fn leader_elsewhere(status: &ReplicaStatus) -> Option<&Member> {
+pub(super) fn leader_elsewhere(status: &ReplicaStatus) -> Option<&Member> {
     status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
 }
 

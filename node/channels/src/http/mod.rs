@@ -94,6 +94,7 @@ mod webhooks;
 mod tests;
 
 pub use access::{Door, with_browser_headers};
+pub(crate) use accounting::uploads::deadline as file_deadline;
 pub use api_state::{HttpOptions, MetricsText};
 pub use in_process_client::{ApiProblem, InProcessClient, encoded};
 pub use leader::TO_LEADER;

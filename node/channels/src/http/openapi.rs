@@ -176,7 +176,15 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     parameters.push(RefOr::T(traceparent()));
     if changes {
         let key = "Idempotency key: the same key with the same content gets the same answer";
-        parameters.push(RefOr::T(header_parameter("Idempotency-Key", key, Required::True)));
+        // An operation whose body is its own key says so itself.
+        let is_key = |parameter: &RefOr<Parameter>| matches!(parameter, RefOr::T(own) if own.name == "Idempotency-Key");
+        let own = parameters.iter().position(is_key).map(|place| parameters.remove(place));
+        parameters.push(RefOr::T(match &own {
+            Some(RefOr::T(own)) => {
+                header_parameter(&own.name, own.description.as_deref().unwrap_or(key), Required::False)
+            }
+            _ => header_parameter("Idempotency-Key", key, Required::True),
+        }));
         for (status, response) in &mut operation.responses.responses {
             if let RefOr::T(response) = response
                 && status.starts_with('2')

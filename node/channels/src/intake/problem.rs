@@ -36,6 +36,8 @@ pub struct Problem {
     order: Option<OrderId>,
     /// The act that waits, and its log index: the handler ends early, and nothing is wrong.
     waiting: Option<Box<(ActId, u64)>>,
+    /// The place in a file that is to blame.
+    place: Option<Box<mpss_formats::Fault>>,
     retry_after_s: Option<u32>,
     replayed: bool,
 }
@@ -92,6 +94,15 @@ pub(crate) struct ProblemBody<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "roaming_is_for_visitors")]
     because: Option<&'a str>,
+    /// With a file that is refused: the first line that is wrong; the header is 1, and 0 is the file as a whole.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    line: Option<u64>,
+    /// The name of the column there; may be empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    column: Option<&'a str>,
+    /// What is wrong there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<&'a str>,
 }
 
 /// The problem's type, written out.
@@ -116,6 +127,7 @@ impl Problem {
             field: None,
             order: None,
             waiting: None,
+            place: None,
             retry_after_s,
             replayed: false,
         }
@@ -148,6 +160,7 @@ impl Problem {
             field: None,
             order: None,
             waiting: None,
+            place: None,
             retry_after_s: (refusal == Refusal::SpBusy).then_some(RETRY_AFTER_S),
             replayed: false,
         }
@@ -178,6 +191,12 @@ impl Problem {
     pub fn blaming(mut self, field: &'static str) -> Self {
         self.field = Some(Cow::Borrowed(field));
         self
+    }
+
+    /// The place in a file that the refusal is about.
+    #[must_use]
+    pub fn at(self, place: mpss_formats::Fault) -> Self {
+        Self { detail: Some(place.to_string().into()), place: Some(Box::new(place)), ..self }
     }
 
     /// Sets the `Retry-After` header.
@@ -254,6 +273,9 @@ impl Problem {
             until,
             checked_at,
             because,
+            line: self.place.as_ref().map(|place| place.line),
+            column: self.place.as_ref().map(|place| place.column.as_str()),
+            reason: self.place.as_ref().map(|place| place.reason.as_str()),
         };
         serde_json::to_vec(&body).expect("a struct of texts and numbers can be written as JSON")
     }

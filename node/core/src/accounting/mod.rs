@@ -1,4 +1,47 @@
 //! The work of accounting around the log. What moves money is decided in `apply`; here files are written and read, and the
 //! results of long work are proposed.
+//!
+//! ```text
+//!  every replica   cdr_files/folder   inbox ─▶ take   papers   alarms
+//!  the leader      cdr_files/leader   matcher
+//! ```
 
+use self::worker::worker;
+use crate::actors::leadership::LeadershipTerm;
+use crate::context::Context;
+use crate::supervision::Child;
+
+pub mod alarms;
+pub mod cdr_files;
+pub mod desk;
+pub mod inbox;
 pub mod journal;
+mod matcher;
+mod papers;
+pub mod take;
+pub(crate) mod worker;
+
+/// Workers that run on every replica.
+pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
+    let mut all = vec![worker("paper keeper", context, papers::keep), worker("alarm watch", context, alarms::watch)];
+    if !context.province.is_national() {
+        all.push(worker("CDR writer", context, cdr_files::folder::write_on));
+    }
+    if !context.settings.accounting.inbox.is_empty() {
+        all.push(worker("inbox", context, inbox::take_on));
+    }
+    all
+}
+
+/// Workers that run on the leader only.
+pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Child> {
+    let [matching, recording, pushing] = [term.clone(), term.clone(), term.clone()];
+    let mut all = vec![
+        worker("matcher", context, move |context| matcher::match_on(context, matching.clone())),
+        worker("CDR digests", context, move |context| cdr_files::leader::record_on(context, recording.clone())),
+    ];
+    if !context.settings.accounting.cdr_push_url.is_empty() {
+        all.push(worker("CDR push", context, move |context| cdr_files::leader::push_on(context, pushing.clone())));
+    }
+    all
+}

@@ -3,10 +3,12 @@
 //! ```text
 //! NodeSupervisor                   starts again what fails; what does not help is fatal to the node
 //! ├── RaftWatch                    does this replica lead?
+//! ├── replica                      workers of accounting: CDR folder, inbox, papers, alarms
 //! └── leader (while it leads)
 //!     ├── OrderDriver              orders, refunds and transfers that wait for another province
 //!     ├── SmsRelay                 texts to subscribers; or
 //!     │   TextDesk                 the same, with a centre that tells what becomes of them, and their words
+//!     ├── Worker                   of accounting: matcher, digests and push of CDR files
 //!     ├── GoodsPuller              copies of national goods; in provinces
 //!     └── NoticeDesk               sorts notices by SP
 //!         └── SpNotice[sp]         tells one SP; one that is slow or dead delays no other
@@ -39,8 +41,7 @@ mod restarts;
 mod supervisor;
 
 use node_supervisor::{NodeMessage, NodeSupervisor};
-use supervisor::Child;
-pub(crate) use supervisor::ended;
+pub(crate) use supervisor::{Child, ended};
 
 /// Timeout for all actors to stop.
 const STOP_DEADLINE: Duration = Duration::from_secs(5);
@@ -101,6 +102,7 @@ fn leader_children(context: &Context, outside: &Outside, leadership: &Leadership
         })
     };
     let mut children = vec![driver, sms, notices];
+    children.extend(crate::accounting::leader_workers(context, leadership));
     if !context.province.is_national() {
         let (context, leadership) = (context.clone(), leadership.clone());
         children.push(Child::new("goods puller", move || (GoodsPuller, (context.clone(), leadership.clone()))));

@@ -37,6 +37,7 @@ pub(crate) struct NodeSupervisor {
 /// The actors that run now.
 pub(crate) struct Roots {
     watch: ActorCell,
+    workers: ActorCell,
     leading: Option<(LeadershipTerm, ActorCell)>,
     restarts: Restarts,
 }
@@ -48,7 +49,8 @@ impl Actor for NodeSupervisor {
 
     async fn pre_start(&self, myself: ActorRef<NodeMessage>, (): ()) -> Result<Roots, ActorProcessingErr> {
         let watch = self.start_watch(&myself).await?;
-        Ok(Roots { watch, leading: None, restarts: Restarts::new(RESTARTS_MAX, RESTART_WINDOW) })
+        let workers = self.start_workers(&myself).await?;
+        Ok(Roots { watch, workers, leading: None, restarts: Restarts::new(RESTARTS_MAX, RESTART_WINDOW) })
     }
 
     async fn handle(
@@ -82,7 +84,8 @@ impl Actor for NodeSupervisor {
         let is = |cell: &ActorCell| -> bool { ActorId::eq(&cell.get_id(), &who) };
         let watch_ended = is(&state.watch);
         let leader_ended = state.leading.as_ref().is_some_and(|(_, actors)| is(actors));
-        if !watch_ended && !leader_ended {
+        let workers_ended = is(&state.workers);
+        if !watch_ended && !leader_ended && !workers_ended {
             return Ok(());
         }
         tracing::error!(%why, leader = leader_ended, "a supervisor ended and is started again");
@@ -92,6 +95,8 @@ impl Actor for NodeSupervisor {
         }
         if watch_ended {
             state.watch = self.start_watch(&myself).await?;
+        } else if workers_ended {
+            state.workers = self.start_workers(&myself).await?;
         } else if let Some((leadership, _)) = state.leading.take() {
             let actors = self.start_leader(&myself, &leadership).await?;
             state.leading = Some((leadership, actors));
@@ -105,6 +110,12 @@ impl NodeSupervisor {
         let (replica, seams) = (self.context.replica.clone(), self.context.seams.clone());
         let watch = RaftWatch { replica, seams, tell: myself.clone() };
         Ok(Actor::spawn_linked(None, watch, (), myself.get_cell()).await?.0.get_cell())
+    }
+
+    async fn start_workers(&self, myself: &ActorRef<NodeMessage>) -> Result<ActorCell, ActorProcessingErr> {
+        let children = crate::accounting::replica_workers(&self.context);
+        let workers = Supervisor::new("replica", self.context.seams.clone(), children);
+        Ok(Actor::spawn_linked(None, workers, (), myself.get_cell()).await?.0.get_cell())
     }
 
     async fn start_leader(

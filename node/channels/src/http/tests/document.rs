@@ -150,7 +150,9 @@ fn every_operation_describes_its_parameters_answers_and_problems() {
         }
         let change = method != "get";
         let key = parameters.iter().find(|parameter| parameter["name"] == "Idempotency-Key");
-        assert_eq!(key.is_some_and(|key| key["required"] == true), change, "{what}");
+        let is_own_key =
+            ["send_reconciliation_file", "send_cdr_receipt"].iter().any(|id| operation["operationId"] == *id);
+        assert_eq!(key.map(|key| key["required"] == true), change.then_some(!is_own_key), "{what}");
         let responses = operation["responses"].as_object().unwrap();
         assert!(responses.keys().any(|status| status.starts_with('2')), "{what}");
         let wanted: &[&str] = match (path.starts_with("/v1/"), change) {

@@ -1,0 +1,82 @@
+//! What the leader does with CDR files: it records their digests, and pushes them to billing in order (accounting 1.5.4).
+
+use std::time::Duration;
+
+use mpss_domain::Verb;
+use mpss_domain::command::RecordCdrFiles;
+use mpss_gateways::cdr_push::CdrPush;
+use ractor::ActorProcessingErr;
+
+use crate::accounting::worker::{Changes, RETRY};
+use crate::actors::backoff::Backoff;
+use crate::actors::leadership::LeadershipTerm;
+use crate::context::Context;
+
+/// Digests in one command.
+const BATCH_MAX: usize = 16;
+/// Time that billing has to take one file.
+const PUSH_DEADLINE: Duration = Duration::from_secs(60);
+const PUSH_BACKOFF: Backoff = Backoff { min: Duration::from_millis(200), max: Duration::from_secs(30) };
+
+pub(in crate::accounting) async fn record_on(context: Context, term: LeadershipTerm) {
+    let (mut changes, mut recorded) = (Changes::of(&context), 0);
+    loop {
+        let (numbers, last) = context.replica.read(|state| {
+            let lacking = state.cdr_files_after(recorded).filter(|row| row.rendered.is_none());
+            (lacking.take(BATCH_MAX).map(|row| row.file.number).collect::<Vec<_>>(), state.last_cdr_file())
+        });
+        if numbers.is_empty() {
+            recorded = last;
+            changes.next().await;
+        } else if let Err(error) = record(&context, &term, numbers).await {
+            tracing::info!(%error, "the digests of CDR files wait");
+            context.seams.clock.sleep(RETRY).await;
+        }
+    }
+}
+
+async fn record(context: &Context, term: &LeadershipTerm, numbers: Vec<u64>) -> Result<(), ActorProcessingErr> {
+    let mut rendered = Vec::new();
+    for number in numbers {
+        rendered.push((number, super::digest(context, number).await?));
+    }
+    tell(term, RecordCdrFiles { rendered, pushed: 0 }).await
+}
+
+async fn tell(term: &LeadershipTerm, done: RecordCdrFiles) -> Result<(), ActorProcessingErr> {
+    let reply = crate::request_error::accepted(term.record(Verb::RecordCdrFiles(done)).await?)?;
+    Ok(term.after(&reply, |_| ()).await?)
+}
+
+pub(in crate::accounting) async fn push_on(context: Context, term: LeadershipTerm) {
+    let settings = &context.settings.accounting;
+    let key = settings.cdr_push_key_bytes().map(|key| key.to_vec()).unwrap_or_default();
+    let billing = match CdrPush::new(&settings.cdr_push_url, key, PUSH_DEADLINE) {
+        Ok(billing) => billing,
+        Err(error) => return tracing::error!(%error, "an HTTP client cannot be made"),
+    };
+    let (mut changes, random, mut failures) = (Changes::of(&context), context.seams.random.fork("CDR push"), 0);
+    loop {
+        let (pushed, last) = context.replica.read(|state| (state.last_cdr_file_pushed(), state.last_cdr_file()));
+        if pushed >= last {
+            changes.next().await;
+        } else if let Err(error) = push(&context, &term, &billing, pushed + 1).await {
+            failures += 1;
+            tracing::warn!(%error, file = pushed + 1, failures, "billing has not taken a CDR file");
+            context.seams.clock.sleep(PUSH_BACKOFF.pause(failures, &*random)).await;
+        } else {
+            failures = 0;
+        }
+    }
+}
+
+async fn push(
+    context: &Context,
+    term: &LeadershipTerm,
+    billing: &CdrPush,
+    number: u64,
+) -> Result<(), ActorProcessingErr> {
+    let (file, bytes) = super::rendered(context, number).await?;
+    billing.put(&file.name(), bytes.into(), context.seams.clock.real_ms()).await?;
+    tell(term, RecordCdrFiles { rendered: Vec::new(), pushed: number }).await
+}

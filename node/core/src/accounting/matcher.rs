@@ -1,0 +1,171 @@
+//! The leader's matcher (accounting 3.5): one run at a time, as long work.
+//!
+//! It keeps nothing: a run stays to be matched until the last part of its result is in the log, so the next leader begins it
+//! again and gets the same result.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use mpss_cluster::History;
+use mpss_cluster::papers::PaperReader;
+use mpss_domain::accounting::reconciliation::matching::Matcher;
+use mpss_domain::accounting::reconciliation::their_line::TheirLine;
+use mpss_domain::accounting::reconciliation::{Run, line_set::LineSet};
+use mpss_domain::base::ids::RunId;
+use mpss_domain::command::RecordMatch;
+use mpss_domain::{State, Verb};
+use mpss_formats::{Bounds, Expected};
+use parking_lot::Mutex;
+use ractor::ActorProcessingErr;
+
+use super::desk::{Phase, Progress};
+use super::worker::{Changes, RETRY};
+use super::{journal, take};
+use crate::actors::backoff::Backoff;
+use crate::actors::leadership::LeadershipTerm;
+use crate::context::Context;
+use crate::request_error::accepted;
+
+/// Pauses of a run that fails; others are matched meanwhile.
+const BACKOFF: Backoff = Backoff { min: RETRY, max: Duration::from_secs(60) };
+
+/// A pass of a run that has failed.
+struct Failed {
+    pass: u32,
+    times: u32,
+    again_at: Duration,
+}
+
+pub(super) async fn match_on(context: Context, term: LeadershipTerm) {
+    let (clock, mut changes) = (&context.seams.clock, Changes::of(&context));
+    let (random, mut failed) = (context.seams.random.fork("matcher"), BTreeMap::<RunId, Failed>::new());
+    let mut last = None;
+    loop {
+        let now = clock.monotonic();
+        let is_due =
+            |run: &&Run| failed.get(&run.id).is_none_or(|known| known.pass != run.pass || known.again_at <= now);
+        let next = context.replica.read(|state| {
+            let others = || state.runs().filter(|run| state.is_to_match(run)).filter(is_due).min_by_key(|run| run.day);
+            state.next_to_match().map(|first| Some(first).filter(is_due).or_else(others).map(|run| (run.id, run.pass)))
+        });
+        match next {
+            None => {
+                failed.clear();
+                changes.next().await;
+            }
+            Some(None) => clock.sleep(RETRY).await,
+            Some(Some((run, pass))) => {
+                // A call that ends has the same pass matched again: that must never become a busy loop.
+                if last.replace((run, pass)) == last {
+                    changes.next_within(RETRY).await;
+                }
+                let Err(error) = Box::pin(match_run(&context, &term, run)).await else {
+                    failed.remove(&run);
+                    continue;
+                };
+                let times = failed.get(&run).map_or(1, |known| known.times + 1);
+                tracing::warn!(%run, %error, times, "a run was not matched, and is tried again");
+                failed
+                    .insert(run, Failed { pass, times, again_at: clock.monotonic() + BACKOFF.pause(times, &*random) });
+            }
+        }
+    }
+}
+
+async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Result<(), ActorProcessingErr> {
+    // With everything that an earlier leader has recorded of it.
+    let state = context.replica.read_linearizable(State::clone).await?;
+    let Some(run) = state.run(id).filter(|run| state.is_to_match(run)).cloned() else { return Ok(()) };
+    let meter = context.desk.begin(id);
+    let paper = context.replica.papers().open(run.file().ok_or("it has no file")?.sha256).await?;
+    journal::wait_for(context, run.counterparty.key().0, journal::last_line(&state, &run.counterparty)).await?;
+
+    let (history, shown) = (context.replica.history().clone(), Meter(Arc::downgrade(&meter)));
+    let work = context.seams.spawner.long_work("matching", move || result_of(&state, &run, &history, paper, &shown));
+    let parts = work.await.ok_or("matching has ended early")??;
+    let of = parts.len() as u64;
+    for (done, part) in (0..).zip(parts) {
+        meter.lock().1 = Progress { phase: Phase::Recording, done, of };
+        let reply = accepted(term.record(Verb::RecordMatch(Box::new(part))).await?)?;
+        term.after(&reply, |_| ()).await?;
+    }
+    Ok(())
+}
+
+/// Where long work shows its progress, for as long as somebody waits for it.
+struct Meter(Weak<Mutex<(RunId, Progress)>>);
+
+impl Meter {
+    fn show(&self, phase: Phase, done: u64, of: u64) {
+        if let Some(meter) = self.0.upgrade() {
+            meter.lock().1 = Progress { phase, done, of };
+        }
+    }
+}
+
+/// A paper that can not be read on once the leader's term is over.
+struct WhileWanted<'a>(PaperReader, &'a Meter);
+
+impl Read for WhileWanted<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.1.0.strong_count() == 0 { Err(io::Error::other("nobody waits for it")) } else { self.0.read(buffer) }
+    }
+}
+
+impl Seek for WhileWanted<'_> {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        self.0.seek(to)
+    }
+}
+
+/// Our side from the journal, then their file past it. Blocks.
+fn result_of(
+    state: &State,
+    run: &Run,
+    history: &History,
+    paper: PaperReader,
+    meter: &Meter,
+) -> Result<Vec<RecordMatch>, ActorProcessingErr> {
+    let (mut matcher, party) = (Matcher::new(state, run), &run.counterparty);
+    let last = journal::last_line(state, party);
+    let of_days =
+        matcher.days().map(|days| journal::numbers_of_days(history, party.key().0, last, &days)).transpose()?;
+    let of_days = of_days.filter(|numbers| !numbers.is_empty()).map(std::ops::RangeInclusive::into_inner);
+    let ours = LineSet::of_ranges(matcher.earlier_lines().ranges().iter().copied().chain(of_days));
+    let (mut done, of) = (0, ours.ranges().iter().map(|(first, last)| last - first + 1).sum());
+    for (first, last) in ours.ranges() {
+        journal::each_line(history, party, *first..=*last, |at, line| {
+            matcher.our_line(at, &line);
+            done += 1;
+            meter.show(Phase::Reading, done, of);
+        })?;
+    }
+
+    let file = run.file().ok_or("it has no file")?;
+    let layout =
+        take::layout_of(state, file.layout, file.layout_version).ok_or("its layout is not known to this program")?;
+    let expected = Expected { counterparty: &party.to_string(), day: run.day, last_closing_fen: None };
+    let mut done = 0;
+    // The widest bounds: the node that took the file may have other settings.
+    mpss_formats::read(&layout, WhileWanted(paper, meter), &expected, Bounds::default(), |line| {
+        let unreadable = line.unreadable.map(|fault| format!("{}: {}", fault.column, fault.reason));
+        matcher.their_line(&TheirLine {
+            number: line.number,
+            kind: line.kind,
+            our_id: line.our_id,
+            their_id: line.their_id,
+            time: line.time,
+            amount_fen: line.amount_fen,
+            fee_fen: line.fee_fen,
+            status: line.status.word(),
+            day: line.day,
+            party: line.party,
+            unreadable: unreadable.as_deref(),
+        });
+        done += 1;
+        meter.show(Phase::Matching, done, file.lines);
+    })?;
+    Ok(matcher.finish())
+}

@@ -1,0 +1,138 @@
+//! `mpss recon`: sends a counterparty's file, shows the progress of its matching, and prints the result (accounting 3.4.3).
+
+use std::time::Duration;
+
+use indicatif::{ProgressBar, ProgressStyle};
+use mpss_channels::http::encoded;
+use mpss_core::accounting::inbox::parse_name;
+use mpss_domain::BusinessDay;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::reconciliation::Class;
+use serde_json::Value;
+
+use super::arguments::ReconArguments;
+use super::{Align, Failure, Printer, Table};
+use crate::demo::{Caller, yuan};
+
+/// Time for the node to take the file.
+const SEND_DEADLINE: Duration = Duration::from_secs(3_600);
+/// Between two looks at the run.
+const PAUSE: Duration = Duration::from_millis(200);
+
+pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let (url, file) = (arguments.node.trim_end_matches('/'), arguments.file.display());
+    super::status::check_url(url)?;
+    let bytes = std::fs::read(&arguments.file).map_err(|error| Failure::usage(format!("{file}: {error}")))?;
+    let by_name = || parse_name(arguments.file.file_name()?.to_str()?).map(|(party, day, _)| (party, day));
+    let (party, day) = by_total_line(&bytes).or_else(by_name).unzip();
+    let (Some(party), Some(day)) = (arguments.counterparty.clone().or(party), arguments.day.or(day)) else {
+        return Err(Failure::usage(format!(
+            "{file} does not say whose it is and of which day: give --counterparty and --day"
+        )));
+    };
+    let layout = arguments.layout.as_ref().map(|name| format!("&layout={}", encoded(name))).unwrap_or_default();
+    let path = format!(
+        "/v1/reconciliations/{}/files?day={day}&check={}{layout}",
+        encoded(&party.to_string()),
+        arguments.check
+    );
+    let caller = super::staff_link::caller(url, None)?;
+
+    let bar = ProgressBar::new_spinner().with_message("sending");
+    bar.enable_steady_tick(PAUSE);
+    let done = super::client_runtime()?.block_on(async {
+        let (status, body) = caller.post_file(url, &path, bytes, SEND_DEADLINE).await?;
+        if !(200..300).contains(&status) {
+            return Err(Failure::check(format!(
+                "{file} was not taken: {}: {}",
+                text(&body["code"]),
+                text(&body["detail"])
+            )));
+        }
+        let run = if arguments.check { Value::Null } else { follow(&caller, url, text(&body["run_id"]), &bar).await? };
+        Ok((body, run))
+    });
+    bar.finish_and_clear();
+    let (answer, run) = done?;
+    if arguments.check { print_check(&answer, printer) } else { print_run(&answer, &run, printer) }
+}
+
+/// Counterparty and day in the last line of a canonical file.
+fn by_total_line(bytes: &[u8]) -> Option<(Counterparty, BusinessDay)> {
+    let last = std::str::from_utf8(bytes.trim_ascii_end().rsplit(|byte| *byte == b'\n').next()?).ok()?;
+    let [_, "total", party, .., day] = last.split(',').map(|field| field.trim_matches('"')).collect::<Vec<_>>()[..]
+    else {
+        return None;
+    };
+    Some((party.parse().ok()?, day.parse().ok()?))
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn in_yuan(fen: &Value) -> String {
+    yuan(fen.as_i64().unwrap_or_default().into())
+}
+
+/// The run, once it is matched.
+async fn follow(caller: &Caller, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
+    bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a template of ours"));
+    loop {
+        let answer = caller.get(&[url.to_owned()], &format!("/v1/reconciliations/{run}")).await?;
+        if !answer.is_done() {
+            return Err(Failure::check(format!("the file was taken, but run {run} cannot be read: {}", answer.told())));
+        }
+        if !matches!(answer.text("status"), "reading" | "matching") {
+            return Ok(answer.body);
+        }
+        let progress = &answer.body["progress"];
+        bar.set_message(text(&progress["phase"]).to_owned());
+        bar.set_length(progress["of"].as_u64().unwrap_or_default());
+        bar.set_position(progress["done"].as_u64().unwrap_or_default());
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+fn print_check(checked: &Value, printer: &mut Printer) -> Result<(), Failure> {
+    let (amount, fees) = (in_yuan(&checked["sums"]["amount_fen"]), in_yuan(&checked["sums"]["fee_fen"]));
+    printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was kept", checked["lines"]));
+    for place in checked["unreadable"].as_array().into_iter().flatten() {
+        printer.line(format!("line {} {}: {}", place["line"], text(&place["column"]), text(&place["reason"])));
+    }
+    checked["refusal"].as_str().map_or(Ok(()), |code| Err(Failure::check(format!("it would be refused: {code}"))))
+}
+
+fn print_run(taken: &Value, run: &Value, printer: &mut Printer) -> Result<(), Failure> {
+    let [id, party, day, status] = ["run_id", "counterparty", "day", "status"].map(|name| text(&run[name]));
+    if taken["repeated"] == true {
+        printer.line(format!("these bytes were taken before, as version {}", taken["version"]));
+    }
+    printer.line(format!("run {id}: {party} {day}, version {}, {status}", run["version"]));
+    let mut table = Table::new(&[("class", Align::Left), ("lines", Align::Right), ("yuan", Align::Right)]);
+    for class in Class::ALL.iter().map(|class| class.name()).filter(|class| run["counts"][class].as_u64() > Some(0)) {
+        table.row([class.to_owned(), run["counts"][class].to_string(), in_yuan(&run["sums_fen"][class])]);
+    }
+    printer.table(&table);
+    if run["too_many_differences"] == true {
+        printer.line("too much differs, so nothing is posted: is it the right file and layout?");
+    } else if run["no_agreement"] == true {
+        printer.line("there is no agreement, so nothing is posted");
+    } else if run["posted"] == true {
+        printer.line(format!("parked in suspense: {} yuan", in_yuan(&run["parked_fen"])));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_total_line_says_whose_file_it_is() {
+        let file = b"line,kind\r\n1,total,bank,,2026-11-24T01:00:00+08:00,0,0,done,2026-11-23\r\n";
+        assert_eq!(by_total_line(file), "2026-11-23".parse().ok().map(|day| (Counterparty::Bank, day)));
+        assert_eq!(by_total_line(&file[..40]), None);
+        assert_eq!(by_total_line(b""), None);
+    }
+}
