@@ -223,13 +223,4 @@ async fn has_happened(closer: &Closer, peer: ProvinceId, event: &Unpaired, all: 
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn buckets_are_read_in_two_questions_at_most_and_each_answer_fits() {
-        assert_eq!(pages((0..=u8::MAX).map(|bucket| (bucket, 250))), [(0..=u8::MAX).collect::<Vec<_>>()]);
-        let large = (0..=u8::MAX).map(|bucket| (bucket, LINES_MAX / 2));
-        assert_eq!(pages(large), [[0, 1], [2, 3]]);
-    }
-}
+mod tests;
