@@ -201,7 +201,7 @@ async fn repair(
         tracing::error!(%peer, %day, id = %event.id, kind = event.kind.name(), amount = %event.amount, whose, "a line is on one side only");
         // An event of 0 fen moves no money, and the domain takes none.
         if events.len() < REPAIRS_MAX
-            && event.amount.check_request().is_ok()
+            && event.amount.is_positive()
             && !has_happened(closer, peer, event, unpaired).await?
         {
             events.push(*event);
