@@ -24,6 +24,7 @@ use tower::ServiceExt;
 use super::{HttpOptions, router_with};
 use crate::proposals::proposals;
 
+mod accounting_files;
 mod answers;
 mod awards;
 mod bank_balance;

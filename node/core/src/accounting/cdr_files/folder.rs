@@ -79,7 +79,11 @@ pub(in crate::accounting) async fn write_on(context: Context) {
     loop {
         let last = context.replica.read(State::last_cdr_file);
         let served = writer.serve(last).await;
-        let failure = if let Err(Waits::Disk(error)) = &served { Some(error.to_string()) } else { None };
+        let failure = match &served {
+            // A folder that goes while it is written to is made again by the next look.
+            Err(Waits::Disk(error)) if error.kind() != io::ErrorKind::NotFound => Some(error.to_string()),
+            _ => None,
+        };
         alarms::hold(&context, AlarmCode::DiskFailed, "CDR folder", failure);
         if let Err(why) = served {
             tracing::info!(%why, "CDR files wait");
@@ -117,7 +121,6 @@ impl Writer {
                     mark.differing.insert(number);
                 }
             }
-            self.has_compared = true;
         }
         for number in mark.differing.clone() {
             if self.is_as_rendered(&folder, number).await? != Some(false) && self.write(&folder, number).await? {
@@ -139,6 +142,7 @@ impl Writer {
                 .await?;
                 stored = mark.clone();
             }
+            self.has_compared = true;
             if mark.written >= last {
                 return Ok(());
             }
