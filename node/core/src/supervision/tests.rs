@@ -28,7 +28,7 @@ async fn the_leaders_actors_run_while_this_replica_leads_and_not_after() {
     trial.until("told", |state| (texts(state) == 0).then_some(())).await;
 
     tree.root.send_message(NodeMessage::Leads(None)).unwrap();
-    eventually("only the watcher is left", || tree.root.get_children().len() == 1).await;
+    eventually("only what every replica has is left", || tree.root.get_children().len() == 2).await;
     trial.open(local(2), Money::ZERO).await;
     let tries = *trial.smsc.tries.lock();
 

@@ -562,3 +562,15 @@ async fn an_sp_uploads_its_own_goods_and_nobody_elses() {
     assert_eq!((of_file(&told), count()), (expected, before), "the same file makes nothing twice");
     shop.ask(send("unsigned")).await.problem(401, "signature_missing");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_sp_sends_its_own_file_of_a_day_and_nobody_elses() {
+    let shop = Shop::open_newest().await;
+    let (own, other) = (shop.partner(SpKeyAlgorithm::Ed25519, 1).await, shop.partner(SpKeyAlgorithm::Ed25519, 2).await);
+    let day = shop.trial.context.replica.read(mpss_domain::State::open_day);
+    let file = shop.get(&format!("/v1/reconciliations/sp:{}/lines?day={day}", own.sp)).await.is(200).bytes;
+    let asking = Asking::post(format!("/v1/sp/reconciliation-files/{day}"), "file", &Value::Null);
+    let asking = asking.header("content-type", "text/csv").body(file);
+    shop.as_sp(&other, asking.clone()).await.problem(422, "file_not_this_one");
+    assert_eq!(shop.as_sp(&own, asking).await.is(202).json()["version"], 1);
+}
