@@ -131,7 +131,6 @@ async fn files_are_pushed_in_order_and_signed_until_billing_takes_them() {
         }
     });
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    listener.set_nonblocking(true).unwrap();
     let url = format!("http://{}/cdr", listener.local_addr().unwrap());
     let (_end, ended) = tokio::sync::watch::channel(false);
     tokio::spawn(mpss_simulators::serve(listener, billing, ended));
