@@ -177,10 +177,10 @@ mod tests {
 
     #[test]
     fn no_byte_of_a_certificate_can_be_changed() {
-        let keys = [44, 0].map(|code| AccountingKey::new(ProvinceId::new(code).unwrap(), &[code; 32]));
+        let keys = [44, 0].map(|code| AccountingKey::new(ProvinceId::new(code).expect("a province"), &[code; 32]));
         let mut certificate = Certificate::new(br#"{"day":"2026-11-23"}"#, &keys[0]);
         certificate.signatures.push(keys[1].sign(&certificate));
-        assert_eq!(certificate.verify().unwrap().keys, keys.map(|key| key.public));
+        assert_eq!(certificate.verify().expect("whole").keys, keys.map(|key| key.public));
         let jws = certificate.to_json().into_bytes();
         for place in 0..jws.len() {
             let mut changed = jws.clone();

@@ -159,7 +159,7 @@ impl Nation {
         };
         let of_province =
             |province: ProvinceId| (province.to_string(), self.map.of(province).map(of_node).collect::<Value>());
-        self.map.places.iter().map(|place| of_province(place.province)).collect()
+        self.map.places.iter().map(|place| of_province(place.province())).collect()
     }
 
     /// Portal staff accounts.

@@ -1,3 +1,5 @@
+#![allow(clippy::unwrap_used, reason = "tests")]
+
 use mpss_domain::ProvinceId;
 use mpss_secrets::certificate::{AccountingKey, Certificate};
 use serde_json::{Value, json};

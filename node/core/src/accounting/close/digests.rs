@@ -209,7 +209,7 @@ mod tests {
     fn lines_have_the_digests_of_the_specification() {
         let mut buckets = Buckets::new();
         for text in ["purchase|P20261123074210120-44-00000|8000", "refund|R20261123080000000-44-00000|1000"] {
-            let event = Event::parse(text).unwrap();
+            let event = Event::parse(text).expect("a line");
             assert_eq!((event.to_string(), event.bucket()), (text.to_owned(), 0x31));
             buckets.add(event);
         }
