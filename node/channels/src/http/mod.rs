@@ -30,6 +30,7 @@ use crate::route_metrics::RouteMetrics;
 
 mod access;
 mod account_body;
+mod accounting;
 mod accounts;
 mod answer;
 mod api_request;
@@ -93,6 +94,7 @@ mod webhooks;
 mod tests;
 
 pub use access::{Door, with_browser_headers};
+pub(crate) use accounting::uploads::deadline as file_deadline;
 pub use api_state::{HttpOptions, MetricsText};
 pub use in_process_client::{ApiProblem, InProcessClient, encoded};
 pub use leader::TO_LEADER;
@@ -258,6 +260,7 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     bill_policy::routes,
     trial_balance::routes,
     clearing::routes,
+    accounting::routes,
     cluster::routes,
     staff::routes,
     health::routes,

@@ -150,7 +150,9 @@ fn every_operation_describes_its_parameters_answers_and_problems() {
         }
         let change = method != "get";
         let key = parameters.iter().find(|parameter| parameter["name"] == "Idempotency-Key");
-        assert_eq!(key.is_some_and(|key| key["required"] == true), change, "{what}");
+        let is_own_key =
+            ["send_reconciliation_file", "send_cdr_receipt"].iter().any(|id| operation["operationId"] == *id);
+        assert_eq!(key.map(|key| key["required"] == true), change.then_some(!is_own_key), "{what}");
         let responses = operation["responses"].as_object().unwrap();
         assert!(responses.keys().any(|status| status.starts_with('2')), "{what}");
         let wanted: &[&str] = match (path.starts_with("/v1/"), change) {
@@ -225,7 +227,9 @@ fn fields_are_described(name: &str, schema: &Value) {
         fields_are_described(name, part);
     }
     for (field, property) in schema["properties"].as_object().into_iter().flatten() {
-        let described = property["description"].as_str().is_some_and(|text| !text.is_empty());
+        // An object that may be null has its description beside the reference.
+        let mut forms = property["oneOf"].as_array().into_iter().flatten().chain([property]);
+        let described = forms.any(|form| form["description"].as_str().is_some_and(|text| !text.is_empty()));
         assert!(described || property.get("$ref").is_some(), "{name}.{field} is not described");
         let shaped = ["type", "$ref", "oneOf", "allOf", "anyOf"].iter().any(|key| property.get(*key).is_some());
         assert!(shaped, "{name}.{field} has no type");
