@@ -159,7 +159,7 @@ impl Nation {
         };
         let of_province =
             |province: ProvinceId| (province.to_string(), self.map.of(province).map(of_node).collect::<Value>());
-        self.map.places.iter().map(|place| of_province(place.province)).collect()
+        provinces().into_iter().filter(|province| self.map.of(*province).next().is_some()).map(of_province).collect()
     }
 
     /// Portal staff accounts.
