@@ -26,7 +26,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("portal.lock_ms", 1_000, 86_400_000, "ms"),
     number("portal.hashes_at_once_max", 1, 64, "passwords"),
     Key { path: "portal_people.*.password_hash", kind: Kind::PasswordHash },
-    Key { path: "portal_people.*.role", kind: Kind::OneOf(&["reviewer", "sp"]) },
+    Key { path: "portal_people.*.role", kind: Kind::OneOf(&["reviewer", "sp", "finance", "auditor"]) },
     Key { path: "portal_people.*.sp", kind: Kind::AnyText },
 ];
 
@@ -108,14 +108,14 @@ impl Drop for PortalSettings {
 pub struct PersonSettings {
     /// The password, by argon2id: a PHC string.
     pub password_hash: String,
-    /// `reviewer` or `sp`.
+    /// `reviewer`, `sp`, `finance` or `auditor`.
     pub role: String,
-    /// Id of the SP that an `sp` user belongs to; empty for a reviewer.
+    /// Id of the SP that an `sp` user belongs to; empty for the others.
     pub sp: String,
 }
 
 impl PersonSettings {
-    /// Id of the SP that the user belongs to; `None` for a reviewer.
+    /// Id of the SP that the user belongs to; `None` for the other roles.
     ///
     /// # Panics
     /// When the settings were put together by hand with something that is no SP; loaded ones are checked.
@@ -140,7 +140,7 @@ pub(crate) fn is_person(name: &str) -> bool {
         && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'-' | b'_'))
 }
 
-/// A portal needs its key; an `sp` needs an SP, a reviewer has none.
+/// A portal needs its key; an `sp` needs an SP, the others have none.
 pub(crate) fn check(checked: &mut Checked) {
     let is_set = |checked: &Checked, key: &str| checked.text(key).is_some_and(|text| !text.is_empty());
     if is_set(checked, "portal.listen") && checked.text("portal.session_key").is_some_and(str::is_empty) {
@@ -160,6 +160,7 @@ pub(crate) fn check(checked: &mut Checked) {
         match checked.text(&format!("portal_people.{person}.role")) {
             Some("sp") if !crate::isag::is_sp(&sp) => checked.add(&key, Kind::Sp.expected()),
             Some("reviewer") if !sp.is_empty() => checked.add(&key, "must be empty for a reviewer".to_owned()),
+            Some("finance" | "auditor") if !sp.is_empty() => checked.add(&key, "must be empty for staff".to_owned()),
             _ => {}
         }
     }

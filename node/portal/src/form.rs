@@ -4,7 +4,7 @@ use mpss_domain::{Msisdn, half_width, without_grouping};
 use zeroize::Zeroizing;
 
 /// Fields of one form at most.
-const FIELDS_MAX: usize = 64;
+pub(crate) const FIELDS_MAX: usize = 64;
 
 /// Fields by name; the first of several counts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -42,9 +42,20 @@ impl Fields {
         Some(self.get(name)).filter(|text| !text.is_empty())
     }
 
+    /// Every value of a field that stands several times.
+    pub(crate) fn all(&self, name: &str) -> Vec<&str> {
+        self.0.iter().filter(|(known, _)| known == name).map(|(_, value)| value.trim()).collect()
+    }
+
     /// All but `name`, in order.
     pub(crate) fn without<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.0.iter().filter(move |(known, _)| known != name).map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+}
+
+impl FromIterator<(String, String)> for Fields {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(fields: I) -> Self {
+        Self(fields.into_iter().collect())
     }
 }
 

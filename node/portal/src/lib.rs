@@ -1,5 +1,5 @@
-//! The portals: pages for subscribers at `/`, for reviewers at `/desk`, for SPs at `/sp`. They work without any script, on
-//! 240 pixels as on a desk.
+//! The portals: pages for subscribers at `/`, for reviewers at `/desk`, for SPs at `/sp`, for finance at `/finance`. They work
+//! without any script, on 240 pixels as on a desk.
 //!
 //! ```text
 //!  guard ─▶ route ─▶ Visit (language, session, whole form, is the form ours?) ─▶ page ─▶ the public API, in process
@@ -31,6 +31,7 @@ use mpss_core::context::Context;
 use tower::ServiceExt;
 
 mod answer;
+mod finance;
 mod form;
 mod lockout;
 mod merchant;
@@ -42,8 +43,10 @@ mod products;
 mod qr;
 mod reviewer;
 mod session;
+mod sheet;
 mod subscriber;
 mod table;
+mod upload;
 mod view;
 mod visit;
 mod words;
@@ -122,9 +125,11 @@ pub(crate) enum Site {
 
 fn pages(site: Site) -> Pages {
     let groups = match site {
-        Site::Everybody => vec![subscriber::pages(), people::pages(), reviewer::pages(), merchant::pages()],
+        Site::Everybody => {
+            vec![subscriber::pages(), people::pages(), reviewer::pages(), merchant::pages(), finance::pages()]
+        }
         Site::Subscribers => vec![subscriber::pages()],
-        Site::Staff => vec![operator::pages(), reviewer::pages(), merchant::pages()],
+        Site::Staff => vec![operator::pages(), reviewer::pages(), merchant::pages(), finance::pages()],
     };
     groups.into_iter().flatten().chain([("/portal.css", get(style), GET)]).collect()
 }
@@ -144,7 +149,7 @@ pub fn operator_door(context: Context, api: &InProcessClient) -> Router {
     Router::new().fallback(async move |request: Request| {
         let is_page = match request.uri().path().split('/').nth(1) {
             Some("") => !request.headers().contains_key(AUTHORIZATION),
-            first => matches!(first, Some("operator" | "desk" | "sp" | "people" | "portal.css")),
+            first => matches!(first, Some("operator" | "desk" | "sp" | "finance" | "people" | "portal.css")),
         };
         if is_page { pages } else { door }.oneshot(request).await
     })

@@ -33,6 +33,10 @@ pub(crate) struct Page {
     pub(crate) is_people: bool,
     pub(crate) is_reviewer: bool,
     pub(crate) is_sp: bool,
+    /// Has the role of finance or of an auditor.
+    pub(crate) keeps_books: bool,
+    /// The finance pages that they may read, with their names.
+    pub(crate) finance: Vec<(&'static str, &'static str)>,
     pub(crate) site: Site,
     /// Name of the signed-in user.
     pub(crate) who: Option<String>,
@@ -60,7 +64,10 @@ impl Page {
     /// The navigation of whoever looks at the page.
     pub(crate) fn ways(&self) -> Vec<Way> {
         let w = self.w;
+        let is_at_finance = !self.finance.is_empty()
+            && (self.here.starts_with(crate::finance::TODAY) || self.keeps_books && !self.is_reviewer);
         let mut all = match (self.is_reviewer, self.is_sp, self.is_people, self.who.is_some()) {
+            _ if is_at_finance => self.finance.clone(),
             (true, ..) => vec![("/desk", w.desk), ("/desk/applications", w.applications), ("/desk/sps", w.sps)],
             (_, true, ..) => vec![
                 ("/sp", w.own_goods),
@@ -75,6 +82,9 @@ impl Page {
         };
         if self.site == Site::Staff && self.who.is_some() {
             all.push((crate::operator::WAITING, w.waiting_acts));
+        }
+        if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
+            all.push((path, w.finance));
         }
         let leads = |path: &str| self.here == path || self.here.starts_with(&format!("{path}/"));
         let here = all.iter().map(|(path, _)| *path).filter(|path| leads(path)).max_by_key(|path| path.len());
@@ -194,7 +204,7 @@ fn sentence(text: &str) -> String {
     if text.is_ascii() || text.ends_with(['。', '！', '？']) { text.to_owned() } else { format!("{text}。") }
 }
 
-fn yuan(amount: &str) -> String {
+pub(crate) fn yuan(amount: &str) -> String {
     let (sign, amount) = amount.strip_prefix('-').map_or(("", amount), |amount| ("-", amount));
     let (whole, places) = amount.split_once('.').unwrap_or((amount, "00"));
     let mut grouped = String::with_capacity(amount.len() + 4);
@@ -207,7 +217,7 @@ fn yuan(amount: &str) -> String {
     format!("{sign}¥{grouped}.{places}")
 }
 
-fn moment(time: &str, chars: usize) -> String {
+pub(crate) fn moment(time: &str, chars: usize) -> String {
     let Ok(time) = mpss_channels::intake::field::time("time", time) else { return time.to_owned() };
     let mut text = time.plus_ms(EIGHT_HOURS_MS).to_string().replace('T', " ");
     text.truncate(chars);

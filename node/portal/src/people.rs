@@ -1,11 +1,11 @@
-//! Sign-in by name and password: reviewers and users of SPs.
+//! Sign-in by name and password: reviewers, finance, auditors and users of SPs.
 
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
 use mpss_domain::SpId;
-use mpss_domain::staff::Role;
+use mpss_domain::staff::{Act, Role};
 use mpss_secrets::long_password;
 use zeroize::Zeroizing;
 
@@ -27,14 +27,28 @@ pub(crate) fn pages() -> Pages {
 }
 
 impl Visit {
-    pub(super) fn is_reviewer(&self) -> bool {
+    /// True when whoever has signed in has one of `roles`: by the state, or by the settings where callers are not proved.
+    fn has_any(&self, roles: &[Role]) -> bool {
         match &self.rights {
-            Some(rights) => rights.has_any(&[Role::Reviewer]),
+            Some(rights) => rights.has_any(roles),
             None => self
                 .person_name()
                 .and_then(|name| self.portal.person(name))
-                .is_some_and(|person| person.role == "reviewer"),
+                .is_some_and(|person| roles.iter().any(|role| role.name() == person.role)),
         }
+    }
+
+    pub(super) fn is_reviewer(&self) -> bool {
+        self.has_any(&[Role::Reviewer])
+    }
+
+    pub(super) fn keeps_books(&self) -> bool {
+        self.has_any(&[Role::Finance, Role::Auditor])
+    }
+
+    /// True when the table of acts lets whoever has signed in begin `act`.
+    pub(super) fn may(&self, act: Act) -> bool {
+        self.has_any(act.rule().begins)
     }
 
     pub(super) fn own_sp(&self) -> Option<SpId> {
@@ -61,8 +75,11 @@ impl Visit {
 
     /// The start page after signing in by name.
     fn begins_at(&self, name: &str) -> &'static str {
-        let is_reviewer = self.portal.person(name).is_some_and(|person| person.role == "reviewer");
-        if is_reviewer { "/desk" } else { "/sp" }
+        match self.portal.person(name).map(|person| person.role.as_str()) {
+            Some("reviewer") => "/desk",
+            Some("finance" | "auditor") => crate::finance::TODAY,
+            _ => "/sp",
+        }
     }
 }
 

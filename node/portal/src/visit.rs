@@ -25,6 +25,7 @@ use super::form::Fields;
 use super::page::{Message, Page, Plain, Trouble, status_of};
 use super::session::{Session, Who as SignedIn, drawn_id};
 use super::table::Lang;
+use super::upload::{self, Upload};
 use super::words::Words;
 
 /// The field of a form that says which page it is from.
@@ -77,6 +78,8 @@ pub(crate) struct Visit {
     pub(crate) area: Area,
     pub(crate) query: Fields,
     pub(crate) form: Fields,
+    /// The file of the form, when it has one.
+    pub(crate) upload: Option<Upload>,
     pub(crate) address: String,
     id: String,
     subscriber: Option<Session>,
@@ -113,7 +116,7 @@ impl FromRequest<Portal> for Visit {
             return Err(visit.message(StatusCode::TOO_MANY_REQUESTS, visit.w.too_many, "too_many_requests"));
         }
         if is_change(&parts.method) {
-            visit.take_form(&parts.headers, body).await?;
+            visit.take_form(&parts, body).await?;
         }
         if let Some(Session { who: SignedIn::Staff { name, begun }, .. }) = &visit.person {
             let rights = portal.api.look(|state| rights_in_session(state, name.parse().ok()?, *begun)).await;
@@ -152,7 +155,7 @@ impl Visit {
             .unwrap_or(Lang::Chinese);
         let begins = |area: &str| path == area || path.strip_prefix(area).is_some_and(|rest| rest.starts_with('/'));
         let people = match portal.site {
-            Site::Everybody => ["/desk", "/sp", "/people"].into_iter().any(begins),
+            Site::Everybody => ["/desk", "/sp", "/finance", "/people"].into_iter().any(begins),
             site => site == Site::Staff,
         };
         let new_guest = guest.is_none();
@@ -163,6 +166,7 @@ impl Visit {
             area: if people { Area::People } else { Area::Subscribers },
             query,
             form: Fields::default(),
+            upload: None,
             address: String::new(),
             id: String::new(),
             subscriber,
@@ -209,15 +213,25 @@ impl Visit {
         }
     }
 
-    async fn take_form(&mut self, headers: &HeaderMap, body: axum::body::Body) -> Result<(), Response> {
-        let media = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let media = media.split(';').next().unwrap_or_default().trim();
-        if !media.eq_ignore_ascii_case("application/x-www-form-urlencoded") || !is_ours(headers) {
+    async fn take_form(&mut self, parts: &Parts, body: axum::body::Body) -> Result<(), Response> {
+        let headers = &parts.headers;
+        let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let media = content_type.split(';').next().unwrap_or_default().trim();
+        let has_file = self.area == Area::People && parts.uri.path().ends_with(upload::PATH_END);
+        let wanted = if has_file { "multipart/form-data" } else { "application/x-www-form-urlencoded" };
+        if !media.eq_ignore_ascii_case(wanted) || !is_ours(headers) {
             return Err(self.message(StatusCode::FORBIDDEN, self.w.form_not_ours, "form_not_ours"));
         }
-        let read = whole_body(headers, body, &self.portal.body, &*self.portal.context.seams.clock).await;
-        let bytes = read.map_err(|problem| self.refused(&problem.into()))?;
-        self.form = Fields::read(&String::from_utf8_lossy(&bytes));
+        if has_file {
+            // What can not be read has no token, and is refused for that.
+            if let Some((form, upload)) = upload::read(content_type, body, self.portal.body.bytes_max).await {
+                (self.form, self.upload) = (form, Some(upload));
+            }
+        } else {
+            let read = whole_body(headers, body, &self.portal.body, &*self.portal.context.seams.clock).await;
+            let bytes = read.map_err(|problem| self.refused(&problem.into()))?;
+            self.form = Fields::read(&String::from_utf8_lossy(&bytes));
+        }
         // Whoever fills in a form was given a cookie with it: trying again would not bring it back.
         if self.without_cookies && !self.form.get(TOKEN).is_empty() {
             return Err(self.message(StatusCode::FORBIDDEN, self.w.cookies_needed, "cookies_needed"));
@@ -370,6 +384,8 @@ impl Visit {
             is_people: self.area == Area::People,
             is_reviewer: self.is_reviewer(),
             is_sp: self.own_sp().is_some(),
+            keeps_books: self.keeps_books(),
+            finance: crate::finance::ways(self),
             site: self.portal.site,
             who,
             form_token: self.portal.seal.form_token(self.session()),
@@ -417,7 +433,7 @@ impl Visit {
         self.with_cookies(response)
     }
 
-    fn with_cookies(&self, mut response: Response) -> Response {
+    pub(crate) fn with_cookies(&self, mut response: Response) -> Response {
         for cookie in &self.cookies {
             response.headers_mut().append(SET_COOKIE, cookie.clone());
         }

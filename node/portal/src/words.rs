@@ -96,7 +96,6 @@ words! {
     refund_means: "款项将退回买家的付款账户，退款后无法撤销。", "The money goes back to the account it was paid from. A refund can't be undone.";
     refund_reason: "退款原因", "Reason for the refund";
     as_file: "导出为 CSV 文件", "Export as CSV";
-    as_table: "数据表", "Figures";
     sold_by_day: "近14天销售额", "Sales of the last 14 days";
     notice_url: "通知地址", "Notice URL";
     keys_why: "用于验证商户接口请求的签名。私钥请自行保管。", "Used to verify the signatures of your API requests. Keep the private key to yourself.";
@@ -234,7 +233,7 @@ words! {
     resume: "恢复商户", "Resume merchant";
     own_goods: "我的商品", "My products";
     orders: "订单", "Orders";
-    settlement: "待结算", "Pending settlement";
+    settlement: "结算", "Settlement";
     payable: "待结算金额", "Amount payable";
     prize_pool: "奖池余额", "Prize pool balance";
     keys: "密钥", "Keys";
@@ -242,6 +241,7 @@ words! {
     change: "修改", "Edit";
     day: "日期", "Date";
     all: "全部", "All";
+    finance: "财务", "Finance";
     national: "全国平台", "National platform";
 }
 

@@ -114,6 +114,8 @@ pub(crate) const CLEAR_BETWEEN_PROVINCES: &str = "tls.provinces = \"optional\"";
 const BANK_DOOR: &str = "bank-door";
 /// Portal name of each province's reviewer.
 const REVIEWER: &str = "reviewer";
+/// Portal names of each province's two people in finance: one makes, the other checks.
+const FINANCE: [&str; 2] = ["maker", "checker"];
 /// Portal name of the SP's user, and the province of the SP.
 const SP_PERSON: &str = "seller";
 /// The province of that SP.
@@ -220,8 +222,8 @@ impl Map {
         for name in provinces.chain([BANK_DOOR, UPP_DOOR, WORDS_DOOR].map(str::to_owned)).collect::<Vec<_>>() {
             self.secrets.entry(name).or_insert_with(pepper);
         }
-        if !self.secrets.contains_key(REVIEWER) {
-            for person in [REVIEWER, SP_PERSON] {
+        for person in [REVIEWER, SP_PERSON].into_iter().chain(FINANCE) {
+            if !self.secrets.contains_key(person) {
                 let mut password = pepper();
                 password.truncate(20);
                 self.secrets.insert(format!("{person}-hash"), mpss_secrets::long_password::hash(&password, &OsRandom));
@@ -236,7 +238,8 @@ impl Map {
     pub(crate) fn people(&self) -> Vec<(&'static str, &str, Option<u8>)> {
         let person = |name, place| Some((name, self.secrets.get(name)?.as_str(), place));
         let sp = self.portal_sp().and_then(|_| person(SP_PERSON, Some(SP_PROVINCE)));
-        person(REVIEWER, None).into_iter().chain(sp).collect()
+        let finance = FINANCE.into_iter().filter_map(|name| person(name, None));
+        person(REVIEWER, None).into_iter().chain(sp).chain(finance).collect()
     }
 
     /// The SP whose person signs in, once it is admitted.
@@ -257,6 +260,7 @@ impl Map {
                 .map(|(key, value)| format!("portal_people.{name}.{key} = \"{value}\""))
         };
         let mut lines = person(REVIEWER, "reviewer", "").to_vec();
+        lines.extend(FINANCE.into_iter().flat_map(|name| person(name, "finance", "")));
         if let Some(sp) = self.portal_sp().filter(|_| place.province == SP_PROVINCE) {
             lines.extend(person(SP_PERSON, "sp", sp));
         }

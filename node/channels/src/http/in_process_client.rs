@@ -3,7 +3,7 @@
 
 use axum::Router;
 use axum::body::Body;
-use axum::http::header::{CONTENT_TYPE, LOCATION};
+use axum::http::header::{ACCEPT, CONTENT_TYPE, LOCATION};
 use axum::http::request::Builder;
 use axum::http::{Request, StatusCode};
 use axum::response::Response;
@@ -14,7 +14,7 @@ use mpss_core::staff::Staff;
 use mpss_domain::staff::Name;
 use mpss_domain::{Msisdn, Refusal};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use tower::ServiceExt;
 
@@ -80,12 +80,33 @@ impl InProcessClient {
     /// # Errors
     /// The body of a successful answer, read as `T`.
     pub async fn get<T: DeserializeOwned>(&self, path: &[&str], query: &[(&str, &str)]) -> Result<T, ApiProblem> {
-        let mut target = target_of(path);
-        for (place, (name, value)) in query.iter().enumerate() {
-            let sign = if place == 0 { '?' } else { '&' };
-            target.push_str(&format!("{sign}{name}={}", encoded(value)));
+        self.ask(Request::get(target_with(path, query)), None).await
+    }
+
+    /// The same for a file: the answer as it is, its body still to come.
+    ///
+    /// # Errors
+    /// What the API refuses.
+    pub async fn download(&self, path: &[&str], query: &[(&str, &str)]) -> Result<Response, ApiProblem> {
+        let response = self.send(Request::get(target_with(path, query)), Body::empty()).await?;
+        if response.status().is_success() {
+            return Ok(response);
         }
-        self.ask(Request::get(target), None).await
+        told::<IgnoredAny>(response).await.and(Err(EdgeCode::Internal.into()))
+    }
+
+    /// Sends a file of the media type `media` as it comes, under the request id `key`.
+    ///
+    /// # Errors
+    /// What the API refuses.
+    pub async fn upload<T: DeserializeOwned>(
+        &self,
+        (path, query): (&[&str], &[(&str, &str)]),
+        key: &str,
+        (media, file): (&str, Body),
+    ) -> Result<T, ApiProblem> {
+        let request = Request::post(target_with(path, query)).header(IDEMPOTENCY_KEY, key).header(CONTENT_TYPE, media);
+        told(self.send(request, file).await?).await
     }
 
     /// Has something done once under the request id `key`, with this body where the operation takes one.
@@ -125,14 +146,18 @@ impl InProcessClient {
     async fn ask<T: DeserializeOwned>(&self, mut request: Builder, body: Option<&Value>) -> Result<T, ApiProblem> {
         let mut bytes = Body::empty();
         if let Some(body) = body {
-            request = request.header(CONTENT_TYPE, "application/json");
+            request = request.header(CONTENT_TYPE, "application/json").header(ACCEPT, "application/json");
             bytes = serde_json::to_vec(body).expect("a value can be written as JSON").into();
         }
-        let request = request.extension(self.caller.clone()).body(bytes);
+        told(self.send(request, bytes).await?).await
+    }
+
+    async fn send(&self, request: Builder, body: Body) -> Result<Response, ApiProblem> {
+        let request = request.extension(self.caller.clone()).body(body);
         let request = request.map_err(|_| ApiProblem::from(EdgeCode::InvalidId))?;
         // Purchases wait for other provinces: on the heap, so that no page has room for them.
         let Ok(response) = Box::pin(self.router.clone().oneshot(request)).await;
-        told(response).await
+        Ok(response)
     }
 
     /// Proves who a subscriber of this province is. Gives the number, and the version of the password that was right.
@@ -170,6 +195,16 @@ impl InProcessClient {
 /// The path with these parts, of which none can name another.
 fn target_of(path: &[&str]) -> String {
     path.iter().fold("/v1".to_owned(), |target, part| format!("{target}/{}", encoded(part)))
+}
+
+/// The same with these parameters.
+fn target_with(path: &[&str], query: &[(&str, &str)]) -> String {
+    let mut target = target_of(path);
+    for (place, (name, value)) in query.iter().enumerate() {
+        let sign = if place == 0 { '?' } else { '&' };
+        target.push_str(&format!("{sign}{name}={}", encoded(value)));
+    }
+    target
 }
 
 /// Decodes the body of an answer.

@@ -11,6 +11,8 @@ mod products;
 mod settlement;
 mod terms;
 
+pub(crate) const SETTLEMENT: &str = "/sp/settlement";
+
 pub(crate) fn pages() -> Pages {
     vec![
         ("/sp", get(products::show), GET),
@@ -22,7 +24,10 @@ pub(crate) fn pages() -> Pages {
         ("/sp/orders.csv", get(orders::file), GET),
         ("/sp/orders/{id}", get(orders::show_one), GET),
         ("/sp/orders/{id}/refund", post(orders::refund), POST),
-        ("/sp/settlement", get(settlement::show), GET),
+        (SETTLEMENT, get(settlement::show), GET),
+        ("/sp/settlement/upload", post(settlement::take_file), POST),
+        ("/sp/settlement/{id}", get(settlement::show_one), GET),
+        ("/sp/settlement/{id}/file", get(settlement::file), GET),
         ("/sp/keys", get(keys::show).post(keys::add), BOTH),
         ("/sp/keys/end", post(keys::end), POST),
     ]

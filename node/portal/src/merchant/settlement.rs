@@ -1,75 +1,145 @@
-//! What is to be settled with a merchant, and what was sold day by day.
+//! A merchant's settlement (accounting 5.5.3): what it is paid next and when, each payout down to the order, its fees, and where
+//! its own files differ from our books.
 
-use askama::Template;
-use axum::http::StatusCode;
-use mpss_core::amount::{Yuan, YuanSum};
-use mpss_domain::{BusinessDay, LedgerAccount, LogTime, Money, SpId, State};
+use axum::response::Response;
+use mpss_channels::http::ApiProblem;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::reconciliation::RunStatus;
+use mpss_domain::accounting::settlement::Settlement;
+use mpss_domain::staff::Act;
+use mpss_domain::{BusinessDay, Money, SpId, State};
 
-use crate::page::Page;
-use crate::visit::{Shown, Visit};
+use super::SETTLEMENT;
+use crate::finance::desk::Desk;
+use crate::finance::upload::{self, Taken};
+use crate::finance::{differences, run, standing, statement, terms};
+use crate::sheet::{Cell, Field, Form, Plot, ROWS, Sheet, Table};
+use crate::visit::{Refused, Shown, Visit};
 
-/// Days in the chart.
+/// Days in the plot, and files in the list.
 const DAYS: u32 = 14;
-/// Width of a bar with its margin, in units of the drawing.
-const BAR: u32 = 24;
-/// Height of the highest bar, in units of the drawing.
-const HIGHEST: i64 = 100;
 
-#[derive(Template)]
-#[template(path = "portal/merchant/settlement.html")]
-struct Settlement {
-    p: Page,
-    payable: String,
-    prize_pool: String,
-    days: Vec<Day>,
-}
-
-/// Sales of one day.
-struct Day {
-    /// Month and day, such as `12-23`.
-    name: String,
-    amount: String,
-    /// Place and height of the bar.
-    x: u32,
-    height: i64,
-    /// Its name stands below; there is no room for all.
-    is_labelled: bool,
+async fn open(visit: &Visit) -> Result<(Desk<'_>, SpId), Refused> {
+    let (_, sp) = visit.must_be_of_sp()?;
+    Ok((Desk::open(visit, Act::SpOwn).await?, sp))
 }
 
 pub(super) async fn show(visit: Visit) -> Shown {
     let (_, sp) = visit.must_be_of_sp()?;
     let state = visit.told(visit.portal.api.look(State::clone).await)?;
-    let lines = state.trial_balance().lines;
-    let owed = |account: LedgerAccount| {
-        let line = lines.iter().find(|line| line.name == account.to_string());
-        YuanSum(line.map_or(0, |line| line.credit - line.debit)).to_string()
-    };
-    let (payable, prize_pool) = (owed(LedgerAccount::SpPayable(sp)), owed(LedgerAccount::PrizePool(sp)));
-    let days = days(&state, sp, LogTime(visit.portal.now_ms()).business_day());
-    let p = visit.page(visit.w.settlement, "/sp/settlement");
-    Ok(visit.shows(StatusCode::OK, &Settlement { p, payable, prize_pool, days }))
+    if state.version().has_accounting() {
+        return Ok(page(&open(&visit).await?.0, sp, None));
+    }
+
+    // While a province is being upgraded there are the books, and no more.
+    let mut sheet = Sheet::new(&visit, visit.w.settlement, SETTLEMENT);
+    let (lines, name) = (state.trial_balance().lines, mpss_domain::LedgerAccount::SpPayable(sp).to_string());
+    let payable = lines.iter().find(|line| line.name == name).map_or(0, |line| line.credit - line.debit);
+    sheet.figures(vec![(visit.w.payable, Cell::fen(payable))]);
+    show_sales(&visit, &mut sheet, &state, sp);
+    Ok(sheet.shown(None))
 }
 
-/// Sales less refunds of each of the last [`DAYS`] days, the oldest first.
-fn days(state: &State, sp: SpId, today: BusinessDay) -> Vec<Day> {
-    let first = today.0.saturating_sub(DAYS - 1);
+fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {
+    let (with, mut sheet) = (Counterparty::Sp(sp), desk.sheet(desk.visit.w.settlement, SETTLEMENT));
+    upload::explain(desk, &mut sheet, why);
+    if desk.visit.query.said("repeated").is_some() {
+        sheet.note(desk.t("该文件此前已上传，未作任何更改。", "This file was uploaded before. Nothing has changed."));
+    }
+    if desk.state.runs_of(&with).any(|run| desk.state.run_status(run) == RunStatus::Matching) {
+        sheet.progress(
+            desk.t("正在核对您的文件，本页会自动刷新。", "Matching your file. This page refreshes automatically.")
+                .to_owned(),
+            None,
+        );
+    }
+    standing::show_figures(desk, &mut sheet, &with);
+    standing::show_lists(desk, &mut sheet, &with);
+    show_sales(desk.visit, &mut sheet, &desk.state, sp);
+    terms::show_plans(desk, &mut sheet, sp);
+    show_reconciliation(desk, &mut sheet, &with);
+    sheet.shown(why)
+}
+
+/// Sales less refunds of each of the last [`DAYS`] days.
+fn show_sales(visit: &Visit, sheet: &mut Sheet<'_>, state: &State, sp: SpId) {
+    let first = BusinessDay(mpss_domain::LogTime(visit.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
     let mut sums = vec![Money::ZERO; DAYS as usize];
     let is_sale = |order: &&mpss_domain::Order| {
         order.sp == sp && matches!(order.status.name(), "delivered" | "partly_refunded" | "refunded")
     };
-    for order in state.orders_since(BusinessDay(first).start()).filter(is_sale) {
+    for order in state.orders_since(first.start()).filter(is_sale) {
         let day = order.timeline.first().map_or(0, |entry| entry.at.business_day().0);
-        if let Some(sum) = day.checked_sub(first).and_then(|place| sums.get_mut(place as usize)) {
-            *sum = *sum + order.amount - order.refunded;
+        if let Some(sum) = day.checked_sub(first.0).and_then(|place| sums.get_mut(place as usize)) {
+            *sum += order.amount - order.refunded;
         }
     }
-    let most = sums.iter().copied().max().unwrap_or(Money::ZERO).as_fen().max(1);
-    let drawn = (0..).zip(sums).map(|(place, sum)| Day {
-        name: BusinessDay(first + place).start().plus_ms(28_800_000).to_string().chars().skip(5).take(5).collect(),
-        amount: Yuan(sum).to_string(),
-        x: place * BAR,
-        is_labelled: (DAYS - 1 - place).is_multiple_of(3),
-        height: sum.as_fen() * HIGHEST / most,
-    });
-    drawn.collect()
+    sheet.heading(visit.w.sold_by_day);
+    let name = visit.lang.pick("销售额（已扣退款）", "Sales less refunds");
+    sheet.plot(Plot::by_day(visit.lang, first, &[(name, sums.into_iter().map(Some).collect())]));
+}
+
+fn show_reconciliation(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterparty) {
+    let mut table = Table::new(differences::heads(desk));
+    for row in desk.state.open_differences().filter(|row| row.counterparty == *with).take(ROWS) {
+        let [what, rest @ ..] = differences::cells(desk, row);
+        let sides = row.theirs.iter().chain(&row.ours).flat_map(|side| [&side.our_id, &side.their_id]);
+        let id = sides.into_iter().find(|id| !id.is_empty()).map_or("", String::as_str);
+        // A file may name anybody's order.
+        let own = row.order.and_then(|id| desk.state.order(id)).filter(|order| Counterparty::Sp(order.sp) == *with);
+        let what = own.map(|order| format!("/sp/orders/{}", order.id)).into_iter().fold(what, Cell::to);
+        table.row([what.over(format!("{} · {id}", row.day))].into_iter().chain(rest));
+    }
+    sheet.section(desk.t("请核查的差错", "Differences to look at"), table);
+
+    let mut files = Table::new([
+        desk.t("账务日期", "Day"),
+        desk.t("笔数", "Lines"),
+        desk.t("金额", "Amount"),
+        desk.t("结果", "Result"),
+    ]);
+    let runs: Vec<_> = desk.state.runs_of(with).collect();
+    for run in runs.into_iter().rev().take(DAYS as usize) {
+        let [lines, sum] = run.file().map(|file| [Cell::count(file.lines), Cell::money(file.sum)]).unwrap_or_default();
+        files.row([Cell::day(run.day), lines, sum, run::status(desk, run)]);
+    }
+    sheet.heading(desk.t("对账", "Reconciliation"));
+    sheet.hint(desk.t(
+        "上传您自己的日交易文件，与平台记录逐笔核对。",
+        "Upload your own file of a day to have it matched against our records, line by line.",
+    ));
+    let form = Form::post(format!("{SETTLEMENT}/upload")).field(upload::day_field(desk));
+    sheet.form(form.field(Field::file(desk.t("文件", "File"))).button(desk.t("上传", "Upload")));
+    if !files.is_empty() {
+        sheet.table(files);
+    }
+}
+
+pub(super) async fn take_file(mut visit: Visit) -> Shown {
+    let file = visit.upload.take();
+    let (desk, sp) = open(&visit).await?;
+    let with = Counterparty::Sp(sp).to_string();
+    Ok(match upload::pass_on(&desk, file, &["reconciliations", &with, "files"], &["day"]).await {
+        Ok(Taken { repeated: true, .. }) => visit.goes_to(&format!("{SETTLEMENT}?repeated=true")),
+        Ok(_) => visit.goes_to(SETTLEMENT),
+        Err(why) => page(&desk, sp, Some(&why)),
+    })
+}
+
+/// The settlement in the path, when it is the merchant's.
+fn own<'a>(desk: &'a Desk<'_>, sp: SpId) -> Result<&'a Settlement, Refused> {
+    desk.named(|state, id| state.settlement(id).filter(|row| row.counterparty == Counterparty::Sp(sp)))
+}
+
+pub(super) async fn show_one(visit: Visit) -> Shown {
+    let (desk, sp) = open(&visit).await?;
+    let row = own(&desk, sp)?;
+    let mut sheet = statement::head(&desk, row);
+    statement::show_lines(&desk, &mut sheet, row).await?;
+    Ok(sheet.shown(None))
+}
+
+pub(super) async fn file(visit: Visit) -> Shown {
+    let (desk, sp) = open(&visit).await?;
+    statement::download(&desk, own(&desk, sp)?).await
 }

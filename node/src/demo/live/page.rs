@@ -216,7 +216,7 @@ async fn be(State(site): State<Site>, Path(who): Path<String>) -> Response {
         |name: &str| people.iter().find(|(known, ..)| *known == name).map_or("", |(_, password, _)| password);
     let done = match who.as_str() {
         "subscriber" => site.signs_in_subscriber().await,
-        "seller" | "reviewer" => {
+        "seller" | "reviewer" | "maker" | "checker" => {
             let fields = [("name", who.as_str()), ("password", password(&who))];
             site.signs_in("/people/sign-in", &fields).await.map_err(|unable| unable.why)
         }

@@ -135,7 +135,7 @@ impl ActBody {
         };
         let mut decision = state.check_decision(row, caller, true);
         if row.status == ActStatus::Waiting {
-            body.changes = changes([&case.before, &case.after]);
+            body.changes = ActChange::between([&case.before, &case.after]);
             decision = decision.and(body.foresee(state, &row.verb()));
         }
         Self { refusal: decision.err().map(|refusal| refusal.code().to_owned()), ..body }
@@ -158,35 +158,38 @@ impl ActBody {
     }
 }
 
-/// The leaves in which two values differ.
-fn changes(sides: [&Value; 2]) -> Vec<ActChange> {
-    let mut leaves = BTreeMap::<String, [String; 2]>::new();
-    for (side, whole) in sides.into_iter().enumerate() {
-        let mut open = vec![(String::new(), whole)];
-        while let Some((path, value)) = open.pop() {
-            match value {
-                Value::Null => {}
-                Value::Object(fields) => {
-                    open.extend(fields.iter().map(|(name, value)| (format!("{path}.{name}"), value)))
-                }
-                Value::Array(all) if all.iter().all(Value::is_string) => {
-                    leaves.entry(path).or_default()[side] =
-                        all.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(", ");
-                }
-                Value::Array(all) => {
-                    open.extend(all.iter().enumerate().map(|(place, value)| (format!("{path}.{place}"), value)))
-                }
-                _ => {
-                    leaves.entry(path).or_default()[side] =
-                        value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+impl ActChange {
+    /// The leaves in which two values differ.
+    #[must_use]
+    pub fn between(sides: [&Value; 2]) -> Vec<Self> {
+        let mut leaves = BTreeMap::<String, [String; 2]>::new();
+        for (side, whole) in sides.into_iter().enumerate() {
+            let mut open = vec![(String::new(), whole)];
+            while let Some((path, value)) = open.pop() {
+                match value {
+                    Value::Null => {}
+                    Value::Object(fields) => {
+                        open.extend(fields.iter().map(|(name, value)| (format!("{path}.{name}"), value)))
+                    }
+                    Value::Array(all) if all.iter().all(Value::is_string) => {
+                        leaves.entry(path).or_default()[side] =
+                            all.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(", ");
+                    }
+                    Value::Array(all) => {
+                        open.extend(all.iter().enumerate().map(|(place, value)| (format!("{path}.{place}"), value)))
+                    }
+                    _ => {
+                        leaves.entry(path).or_default()[side] =
+                            value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+                    }
                 }
             }
         }
+        let changed = leaves.into_iter().filter(|(_, [before, after])| before != after);
+        changed
+            .map(|(path, [before, after])| ActChange { field: path.trim_start_matches('.').to_owned(), before, after })
+            .collect()
     }
-    let changed = leaves.into_iter().filter(|(_, [before, after])| before != after);
-    changed
-        .map(|(path, [before, after])| ActChange { field: path.trim_start_matches('.').to_owned(), before, after })
-        .collect()
 }
 
 fn may_see(caller: &Rights, row: &AskedAct) -> bool {

@@ -1,0 +1,108 @@
+//! The finance desk, at `/finance` (accounting 7.1): reconciliation, balancing, settlement and the day's close.
+//!
+//! A page reads one copy of the state. Every change goes to the public API in the name of whoever has signed in, so that maker
+//! and checker, rights and the audit log are the same as at the doors. The table of acts says who sees a page, and who a form.
+
+use axum::routing::{get, post};
+use mpss_domain::staff::Act;
+
+use crate::visit::Visit;
+use crate::{BOTH, GET, POST, Pages};
+
+mod adjustment;
+mod approvals;
+mod cdr_files;
+mod custody;
+mod days;
+pub(crate) mod desk;
+mod difference;
+pub(crate) mod differences;
+pub(crate) mod names;
+mod order;
+mod payouts;
+mod positions;
+mod reports;
+pub(crate) mod run;
+mod settlements;
+pub(crate) mod standing;
+pub(crate) mod statement;
+mod suspense;
+pub(crate) mod terms;
+mod today;
+pub(crate) mod upload;
+
+pub(crate) const TODAY: &str = "/finance";
+const RUNS: &str = "/finance/runs";
+const DIFFERENCES: &str = "/finance/differences";
+const ADJUSTMENTS: &str = "/finance/differences/adjustments";
+const ORDERS: &str = "/finance/differences/orders";
+const APPROVALS: &str = "/finance/approvals";
+const SUSPENSE: &str = "/finance/suspense";
+const SETTLEMENTS: &str = "/finance/settlements";
+const STANDING: &str = "/finance/settlements/with";
+const DAYS: &str = "/finance/days";
+const CDR_FILES: &str = "/finance/cdr-files";
+const CUSTODY: &str = "/finance/custody";
+const TERMS: &str = "/finance/terms";
+const REPORTS: &str = "/finance/reports";
+
+/// The navigation: path, the act that it takes, and the name in Chinese and English.
+const WAYS: [(&str, Act, &str, &str); 10] = [
+    (TODAY, Act::AccountingRead, "今日", "Today"),
+    (DIFFERENCES, Act::AccountingRead, "差错", "Differences"),
+    (APPROVALS, Act::AccountingRead, "财务复核", "To approve"),
+    (SUSPENSE, Act::AccountingRead, "挂账", "Suspense"),
+    (SETTLEMENTS, Act::AccountingRead, "结算", "Settlements"),
+    (DAYS, Act::DayRead, "轧账", "Day-end close"),
+    (CDR_FILES, Act::CdrRead, "话单", "CDR files"),
+    (CUSTODY, Act::DayRead, "备付金", "Custody"),
+    (TERMS, Act::AccountingRead, "协议", "Terms"),
+    (REPORTS, Act::AccountingRead, "报表", "Reports"),
+];
+
+/// The pages that whoever has signed in may read, with their names.
+pub(crate) fn ways(visit: &Visit) -> Vec<(&'static str, &'static str)> {
+    let open = WAYS.into_iter().filter(|(_, act, ..)| visit.area == crate::visit::Area::People && visit.may(*act));
+    open.map(|(path, _, zh, en)| (path, visit.lang.pick(zh, en))).collect()
+}
+
+pub(crate) fn pages() -> Pages {
+    vec![
+        (TODAY, get(today::show), GET),
+        ("/finance/upload", post(upload::take), POST),
+        ("/finance/runs/{id}", get(run::show), GET),
+        ("/finance/runs/{id}/ours", get(run::ours), GET),
+        ("/finance/runs/{id}/theirs", get(run::theirs), GET),
+        (DIFFERENCES, get(differences::show).post(differences::decide), BOTH),
+        ("/finance/differences.csv", get(differences::file), GET),
+        ("/finance/differences/upload", post(differences::take_file), POST),
+        ("/finance/differences/{id}", get(difference::show).post(difference::decide), BOTH),
+        (ADJUSTMENTS, get(adjustment::list), GET),
+        ("/finance/differences/adjustments/{id}", get(adjustment::show).post(adjustment::decide), BOTH),
+        ("/finance/differences/adjustments/{id}/reversal", post(adjustment::reverse), POST),
+        ("/finance/differences/orders/{id}", get(order::show), GET),
+        (APPROVALS, get(approvals::show), GET),
+        ("/finance/approvals/adjustments", post(approvals::adjustments), POST),
+        ("/finance/approvals/settlements", post(approvals::settlements), POST),
+        ("/finance/approvals/terms", post(approvals::terms), POST),
+        (SUSPENSE, get(suspense::show), GET),
+        (SETTLEMENTS, get(settlements::show), GET),
+        ("/finance/settlements/with/{id}", get(standing::show).post(standing::draw), BOTH),
+        ("/finance/settlements/payouts", post(payouts::instruct), POST),
+        ("/finance/settlements/payouts/{id}", get(payouts::show), GET),
+        ("/finance/settlements/payouts/{id}/file", get(payouts::file), GET),
+        ("/finance/settlements/{id}", get(statement::show).post(statement::decide), BOTH),
+        ("/finance/settlements/{id}/payout", post(statement::record_payout), POST),
+        ("/finance/settlements/{id}/file", get(statement::file), GET),
+        (DAYS, get(days::list), GET),
+        ("/finance/days/{id}", get(days::show), GET),
+        ("/finance/days/{id}/certificate", get(days::certificate), GET),
+        (CDR_FILES, get(cdr_files::show).post(cdr_files::close), BOTH),
+        ("/finance/cdr-files/{id}", get(cdr_files::file), GET),
+        (CUSTODY, get(custody::show), GET),
+        (TERMS, get(terms::list), GET),
+        ("/finance/terms/{id}", get(terms::show), GET),
+        (REPORTS, get(reports::show), GET),
+        ("/finance/reports/file", get(reports::file), GET),
+    ]
+}

@@ -1,0 +1,258 @@
+//! Terms to look at: agreements, fee plans, payout accounts and the accounting policy (accounting 4.1, 5.1). They are changed at
+//! the API, and approved here.
+
+use mpss_channels::http::ActChange;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::balancing::Way;
+use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::accounting::terms::{Authority, Period};
+use mpss_domain::staff::Act;
+use mpss_domain::{Money, SpId};
+use serde_json::Value;
+
+use super::TERMS;
+use super::desk::Desk;
+use super::names::Named;
+use crate::sheet::{Cell, Sheet, Table, say};
+use crate::visit::{Shown, Visit};
+
+/// The fields of terms as the API names them, in the order in which they are shown.
+const FIELDS: &[(&str, &str, &str)] = &[
+    ("version", "版本", "Version"),
+    ("valid_from", "生效日期", "Valid from"),
+    ("authority", "以谁为准", "Whose books prevail"),
+    ("layout", "文件格式", "File layout"),
+    ("their_cut", "对方日切时间", "Their cut-off time"),
+    ("file_due", "文件时限（次日）", "File due, next day"),
+    ("wait_files", "待对等待文件数", "Further files a line waits for"),
+    ("tolerance_fen", "金额容差", "Tolerance"),
+    ("differences_max_ppm", "差错率上限", "Nothing is posted above"),
+    ("park", "差错自动挂账", "Differences go to suspense"),
+    ("auto_max_fen", "自动处理上限", "Decided automatically up to"),
+    ("approval_from_fen", "复核起点", "Checker needed from"),
+    ("write_off_auto_fen", "自动核销上限", "Written off automatically up to"),
+    ("suspense_days", "挂账期限（天）", "Days allowed in suspense"),
+    ("pays_late_acceptance", "逾期受理仍予结算", "Late acceptances are paid"),
+    ("payer", "付款户名", "Their name as payer"),
+    ("settle.period", "结算周期", "Settlement period"),
+    ("settle.day", "周期截止日", "Last day of a period"),
+    ("settle.delay_days", "付款延后（工作日）", "Working days until payment"),
+    ("settle.reserve_ppm", "准备金比例", "Reserve rate"),
+    ("settle.reserve_days", "准备金留存（天）", "Days a reserve is kept"),
+    ("settle.payout_min_fen", "起付额", "Minimum payout"),
+    ("settle.debt_days", "欠款期限（天）", "Days allowed in debt"),
+    ("refund_fee", "退款手续费", "Fee of a refunded order"),
+    ("product_id", "商品", "Product"),
+    ("application", "业务类型", "Application"),
+    ("ppm", "比例", "Rate"),
+    ("upto_fen", "当月累计至", "Up to, in a month"),
+    ("fixed_fen", "每笔加收", "Plus, per order"),
+    ("min_fen", "每笔最低", "At least"),
+    ("max_fen", "每笔封顶", "At most"),
+    ("sp_id", "商户", "Merchant"),
+    ("rules", "规则", "Rule"),
+    ("tiers", "档", "Tier"),
+    ("shares", "分成", "Share"),
+    ("name", "户名", "Account holder"),
+    ("bank", "开户行", "Bank"),
+    ("last_four", "账号末四位", "Last four digits"),
+    ("records_max", "话单文件条数上限", "Records in a CDR file at most"),
+    ("bytes_max", "话单文件字节上限", "Bytes in a CDR file at most"),
+    ("open_ms_max", "话单文件时长上限（毫秒）", "A CDR file stays open for (ms)"),
+    ("holidays", "节假日", "Bank holidays"),
+    ("working_days", "调休工作日", "Weekend working days"),
+    ("net_debit_cap_fen", "省际净应付限额", "Net debit cap"),
+    ("positions_due", "省际头寸时限（次日）", "Positions due, next day"),
+];
+
+/// The name of a field; the API's own where it has none.
+pub(super) fn name(desk: &Desk<'_>, field: &str) -> Cell {
+    if let Some(class) = field.strip_prefix("auto.").and_then(Class::named) {
+        return Cell::text(format!("{}{}", desk.t("自动处理：", "Automatic: "), class.called(desk.lang)));
+    }
+    let known =
+        |field: &str| FIELDS.iter().find(|(known, ..)| *known == field).map(|(_, zh, en)| desk.t(zh, en).to_owned());
+    // Such as `rules.0.ppm`.
+    let part = |part: &str| match part.parse::<u32>() {
+        Ok(place) => format!("{} ·", u64::from(place) + 1),
+        Err(_) => known(part).unwrap_or_else(|| part.to_owned()),
+    };
+    Cell::text(known(field).unwrap_or_else(|| field.split('.').map(part).collect::<Vec<_>>().join(" ")))
+}
+
+/// The value of a field, in yuan, in per cent or in words.
+pub(super) fn value(desk: &Desk<'_>, field: &str, value: &str) -> Cell {
+    let word = match (field, value) {
+        (_, "true") => Some(desk.t("是", "Yes")),
+        (_, "false") => Some(desk.t("否", "No")),
+        ("settle.period", "daily") => Some(desk.t("按日", "Daily")),
+        ("settle.period", "weekly") => Some(desk.t("按周", "Weekly")),
+        ("settle.period", "monthly") => Some(desk.t("按月", "Monthly")),
+        _ if field.ends_with("sp_id") => value.parse().ok().and_then(|sp| desk.state.sp(sp)).map(|sp| sp.name.as_str()),
+        ("authority", _) => Authority::named(value).map(|authority| authority.called(desk.lang)),
+        _ if field.ends_with("refund_fee") => RefundFee::named(value).map(|fee| refund_fee(desk, fee)),
+        _ if field.starts_with("auto.") => Way::named(value).map(|way| way.called(desk.lang)),
+        _ => None,
+    };
+    match value.parse() {
+        Ok(fen) if field.ends_with("_fen") => Cell::fen(fen),
+        Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
+        _ => Cell::text(word.unwrap_or(value)),
+    }
+}
+
+fn per_cent(ppm: i128) -> String {
+    let text = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
+    format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
+}
+
+fn refund_fee(desk: &Desk<'_>, fee: RefundFee) -> &'static str {
+    if fee == RefundFee::Returned {
+        desk.t("按比例退还", "Returned in proportion")
+    } else {
+        desk.t("不退还", "Not returned")
+    }
+}
+
+/// One version of the account that `with` is paid into, without its number.
+pub(super) fn account(desk: &Desk<'_>, with: &Counterparty, version: u32) -> Option<String> {
+    let (holder, account) = desk.state.payout_account(with, version)?;
+    Some(format!("{holder} · {} ****{}", account.bank, account.last_four))
+}
+
+/// Every field of terms that says something.
+fn fields(desk: &Desk<'_>, terms: &Value) -> Table {
+    let mut all = ActChange::between([&Value::Null, terms]);
+    all.retain(|change| change.field != "counterparty");
+    all.sort_by_key(|change| FIELDS.iter().take_while(|(known, ..)| *known != change.field).count());
+    let mut table = Table::new([desk.t("条款", "Term"), desk.t("内容", "Value")]).side_by_side();
+    all.iter().for_each(|change| table.row([name(desk, &change.field), value(desk, &change.field, &change.after)]));
+    table
+}
+
+pub(super) async fn list(visit: Visit) -> Shown {
+    let desk = Desk::open(&visit, Act::AccountingRead).await?;
+    let mut sheet = desk.main_sheet(TERMS);
+    sheet.hint(desk.t(
+        "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），在“财务复核”中由另一人复核后生效。",
+        "Agreements, fee plans and payout accounts are submitted at the API (such as PUT /v1/agreements/bank), and count once a second person has approved them under “To approve”.",
+    ));
+    let sps = desk.state.sps().map(|sp| Counterparty::Sp(sp.id));
+    let agreed = desk.state.agreements().map(|terms| terms.counterparty.clone());
+    let (parties, paged) =
+        sheet.part_of(agreed.filter(|with| !matches!(with, Counterparty::Sp(_))).chain(sps).collect());
+    let mut table = Table::new([
+        desk.t("对方", "Counterparty"),
+        desk.t("生效日期", "Valid from"),
+        desk.t("以谁为准", "Whose books prevail"),
+        desk.t("结算周期", "Settlement"),
+        desk.t("复核起点", "Checker from"),
+    ]);
+    for with in parties {
+        let terms = desk.state.agreement_on(&with, desk.today()).or(desk.state.agreement_versions(&with).last());
+        let none =
+            || [Cell::text(desk.t("未签协议", "No agreement")), Cell::default(), Cell::default(), Cell::default()];
+        let cells = terms.map_or_else(none, |terms| {
+            let days = terms.settle.delay_days;
+            let period = match terms.settle.period {
+                Period::Daily => say!(desk.lang, "按日，T+{days}", "Daily, T+{days}"),
+                Period::Weekly(_) => say!(desk.lang, "按周，T+{days}", "Weekly, T+{days}"),
+                Period::Monthly(_) => say!(desk.lang, "按月，T+{days}", "Monthly, T+{days}"),
+            };
+            let class = if terms.counterparty == with { "" } else { desk.t("通用协议", "standard terms") };
+            [
+                Cell::day(terms.valid_from).over(class),
+                Cell::text(terms.authority.called(desk.lang)),
+                Cell::text(period),
+                Cell::money(terms.approval_from),
+            ]
+        });
+        table.row([desk.party_at(TERMS, &with)].into_iter().chain(cells));
+    }
+    sheet.table_or(table, desk.t("暂无协议。", "No agreements yet."));
+    sheet.pages(paged);
+    // Whole account numbers are for the payout file alone.
+    let mut policy = desk.state.accounting_policy().to_json();
+    policy["custody_account"] = Value::Null;
+    sheet.section(desk.t("账务策略", "Accounting policy"), fields(&desk, &policy));
+    Ok(sheet.shown(None))
+}
+
+pub(super) async fn show(visit: Visit) -> Shown {
+    let desk = Desk::open(&visit, Act::AccountingRead).await?;
+    let (state, today) = (&desk.state, desk.today());
+    let with = desk.named(|state, with: Counterparty| state.check_counterparty(&with).is_ok().then_some(with))?;
+    let here = format!("{TERMS}/{}", mpss_channels::http::encoded(visit.id()));
+    let mut sheet = desk.sheet(&format!("{} · {}", desk.t("协议", "Terms"), desk.party(&with)), &here);
+    if let Some(account) = account(&desk, &with, state.payout_account_version(&with)) {
+        sheet.facts(vec![(desk.t("收款账户", "Payout account"), Cell::text(account))]);
+    }
+    if let Counterparty::Sp(sp) = with {
+        show_plans(&desk, &mut sheet, sp);
+    }
+    sheet.heading(desk.t("现行协议", "Agreement in force"));
+    let now = state.agreement_on(&with, today).map(|terms| fields(&desk, &terms.to_json()));
+    sheet.table_or(now.unwrap_or_default(), desk.t("未签协议。", "There is no agreement."));
+    for terms in state.agreement_versions(&with).iter().filter(|terms| terms.valid_from > today) {
+        let from = terms.valid_from;
+        sheet.section(&say!(desk.lang, "自 {from} 起的协议", "Agreement from {from}"), fields(&desk, &terms.to_json()));
+    }
+    Ok(sheet.shown(None))
+}
+
+/// A merchant's fee plan in force, and those to come.
+pub(crate) fn show_plans(desk: &Desk<'_>, sheet: &mut Sheet<'_>, sp: SpId) {
+    sheet.heading(desk.t("现行费率", "Fees in force"));
+    match desk.state.fee_plan_on(sp, desk.today()) {
+        Some(plan) => show_plan(desk, sheet, plan),
+        None => sheet.nothing(desk.t("不收取手续费。", "No fees are charged.")),
+    }
+    let coming = desk.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > desk.today());
+    // Of two plans from the same day, one has replaced the other.
+    for from in coming.collect::<std::collections::BTreeSet<_>>() {
+        sheet.heading(&say!(desk.lang, "自 {from} 起的费率", "Fees from {from}"));
+        desk.state.fee_plan_on(sp, from).into_iter().for_each(|plan| show_plan(desk, sheet, plan));
+    }
+}
+
+fn show_plan(desk: &Desk<'_>, sheet: &mut Sheet<'_>, plan: &FeePlan) {
+    let mut table = Table::new([
+        desk.t("适用范围", "Applies to"),
+        desk.t("费率", "Rate"),
+        desk.t("每笔加收", "Plus, per order"),
+        desk.t("每笔最低", "At least"),
+        desk.t("每笔封顶", "At most"),
+        desk.t("退款手续费", "On refunds"),
+    ]);
+    for rule in &plan.rules {
+        let product = rule
+            .product
+            .map(|id| desk.state.product(id).map_or(id.to_string(), |product| product.terms().title.clone()));
+        let application =
+            rule.application.map(|application| crate::words::named(desk.lang, application.name()).to_owned());
+        table.row([
+            Cell::text(product.or(application).unwrap_or_else(|| desk.t("全部商品", "All products").to_owned())),
+            Cell::text(rate(desk, rule)),
+            Cell::money_if_any(rule.fixed),
+            Cell::money_if_any(rule.min),
+            rule.max.map(Cell::money).unwrap_or_default(),
+            Cell::text(refund_fee(desk, rule.refund_fee.unwrap_or(plan.refund_fee))),
+        ]);
+    }
+    sheet.table_or(table, desk.t("不收取手续费。", "No fees are charged."));
+    if !plan.shares.is_empty() {
+        let shares = plan.shares.iter().map(|(sp, ppm)| format!("{} {}", desk.sp_name(*sp), per_cent((*ppm).into())));
+        let shares = shares.collect::<Vec<_>>().join(" · ");
+        sheet.hint(&say!(desk.lang, "扣除手续费后分成：{shares}", "Revenue shares after fees: {shares}"));
+    }
+}
+
+fn rate(desk: &Desk<'_>, rule: &FeeRule) -> String {
+    let tier = |upto: Option<Money>, rate: String| match upto.map(|upto| Cell::money(upto).words()) {
+        Some(upto) => say!(desk.lang, "当月 {upto} 以内 {rate}", "{rate} up to {upto} a month"),
+        None => say!(desk.lang, "超出部分 {rate}", "{rate} beyond"),
+    };
+    let tiers: Vec<_> = rule.tiers.iter().map(|one| tier(one.upto, per_cent(one.ppm.into()))).collect();
+    if tiers.is_empty() { per_cent(rule.ppm.into()) } else { tiers.join(desk.t("；", "; ")) }
+}

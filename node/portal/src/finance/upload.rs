@@ -1,0 +1,118 @@
+//! A counterparty's file, sent from a page: taken, or only checked (accounting 3.4).
+
+use mpss_channels::http::ApiProblem;
+use mpss_channels::intake::EdgeCode;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::staff::Act;
+use mpss_formats::Layout;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::desk::Desk;
+use super::{RUNS, TODAY, today};
+use crate::sheet::{Cell, Field, Form, Sheet, Table, say};
+use crate::table::Lang;
+use crate::upload::Upload;
+use crate::visit::{Shown, Visit};
+
+/// A file that was taken.
+#[derive(Deserialize)]
+pub(crate) struct Taken {
+    run_id: String,
+    pub(crate) repeated: bool,
+}
+
+/// What would be read of a file.
+#[derive(Deserialize)]
+struct Checked {
+    lines: u64,
+    unreadable: Vec<Fault>,
+}
+
+#[derive(Deserialize)]
+struct Fault {
+    line: u64,
+    column: String,
+    reason: String,
+}
+
+pub(super) fn form(desk: &Desk<'_>) -> Form {
+    use Counterparty::{Agent, Bank, Custody, Ismp, Recharge, Sp, Upp, UppAccounts};
+    let (state, sent) = (&desk.state, &desk.visit.form);
+    let agents = state.parties().map(|party| party.counterparty.clone()).filter(|party| matches!(party, Agent(_)));
+    let all = [Bank, Ismp, Recharge, Upp, UppAccounts, Custody]
+        .into_iter()
+        .chain(state.sps().map(|sp| Sp(sp.id)))
+        .chain(agents);
+    let parties = all.map(|party| (party.to_string(), desk.party(&party)));
+    let own = state.layouts().map(|name| name.to_string());
+    let layouts =
+        Layout::BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).chain(own).map(|name| (name.clone(), name));
+    let layouts = [(String::new(), desk.t("按协议", "As agreed").to_owned())].into_iter().chain(layouts);
+    Form::post("/finance/upload")
+        .field(Field::choice("counterparty", desk.t("对方", "Counterparty"), parties).filled(sent.get("counterparty")))
+        .field(day_field(desk))
+        .field(Field::choice("layout", desk.t("文件格式", "Layout"), layouts).filled(sent.get("layout")))
+        .field(Field::tick("check", desk.t("仅校验，不入库", "Check only")).filled(sent.get("check")))
+        .field(Field::file(desk.t("文件", "File")))
+        .button(desk.t("上传", "Upload"))
+}
+
+/// The day of a file: yesterday, unless another was filled in.
+pub(crate) fn day_field(desk: &Desk<'_>) -> Field {
+    let day = desk.visit.form.said("day").map_or_else(|| desk.days_ago(1).to_string(), str::to_owned);
+    Field::day("day", desk.t("账务日期", "Day of the file")).filled(day).required()
+}
+
+/// Says where a refused file is wrong, which the refusal's Chinese sentence does not.
+pub(crate) fn explain(desk: &Desk<'_>, sheet: &mut Sheet<'_>, why: Option<&ApiProblem>) {
+    if let Some(why) = why.filter(|why| desk.lang == Lang::Chinese && why.code.starts_with("file_")) {
+        sheet.hint(&why.detail);
+    }
+}
+
+/// Passes the form's file on to `path`, with those of its `fields` that say something.
+pub(crate) async fn pass_on<T: DeserializeOwned>(
+    desk: &Desk<'_>,
+    upload: Option<Upload>,
+    path: &[&str],
+    fields: &[&str],
+) -> Result<T, ApiProblem> {
+    let file = upload.ok_or(EdgeCode::BodyIncomplete)?.into_body();
+    let said = fields.iter().filter_map(|name| Some((*name, desk.visit.form.said(name)?)));
+    let query: Vec<_> = said.chain([("by", desk.name.as_str())]).collect();
+    desk.visit.api().upload((path, &query), &desk.key(path)?, ("text/csv", file)).await
+}
+
+pub(super) async fn take(mut visit: Visit) -> Shown {
+    let upload = visit.upload.take();
+    let desk = Desk::open(&visit, Act::AccountingRead).await?;
+    if !visit.may(Act::ReconUpload) {
+        return Err(visit.nowhere().into());
+    }
+    let (path, fields) = (["reconciliations", visit.form.get("counterparty"), "files"], ["day", "layout", "check"]);
+    let answer = if visit.form.said("check").is_some() {
+        pass_on(&desk, upload, &path, &fields).await.map(|checked| show_checked(&desk, checked))
+    } else {
+        pass_on(&desk, upload, &path, &fields).await.map(|Taken { run_id, repeated }| {
+            visit.goes_to(&format!("{RUNS}/{run_id}{}", if repeated { "?repeated=true" } else { "" }))
+        })
+    };
+    Ok(answer.unwrap_or_else(|why| today::page(&desk, Some(&why))))
+}
+
+fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable }: Checked) -> axum::response::Response {
+    let mut sheet = desk.sheet(desk.t("文件校验结果", "File check"), TODAY);
+    sheet.note(&say!(
+        desk.lang,
+        "共读取 {lines} 笔。仅作校验，文件未入库。",
+        "Lines read: {lines}. This was a check only: nothing was kept."
+    ));
+    let mut faults = Table::new([desk.t("行", "Line"), desk.t("列", "Column"), desk.t("原因", "Reason")]);
+    for Fault { line, column, reason } in unreadable {
+        faults.row([Cell::text(line), Cell::text(column), Cell::text(reason)]);
+    }
+    sheet.table_or(faults, desk.t("所有记录均可识别。", "Every line can be read."));
+    sheet.form(form(desk));
+    sheet.shown(None)
+}

@@ -1,0 +1,168 @@
+//! Plots of amounts by day, as SVG. Places from left to right are in per cent and the picture has no `viewBox`: it takes the
+//! width of any screen while its letters keep their size.
+
+use askama::Template;
+use askama::filters::HtmlSafe;
+use mpss_domain::{BusinessDay, Money};
+
+use super::{Cell, Table};
+use crate::table::Lang;
+
+/// Top and height of the area between the axes, in pixels.
+const TOP: i128 = 26;
+const HEIGHT: i128 = 150;
+/// Steps of the axis of amounts at most, give or take one.
+const STEPS: i128 = 4;
+
+/// Bars of one amount for each day, and a line of a second one.
+#[derive(Template)]
+#[template(path = "portal/sheet/plot.html")]
+pub(crate) struct Plot {
+    /// What it shows, for those who can not see it.
+    summary: String,
+    unit: &'static str,
+    /// Name of the bars, and of the line if there is one.
+    names: Vec<&'static str>,
+    /// Height and label of each line of the grid.
+    ticks: Vec<(i128, String)>,
+    zero: i128,
+    columns: Vec<Column>,
+    /// Width of a bar.
+    width: String,
+    table_name: &'static str,
+    table: Table,
+}
+
+impl HtmlSafe for Plot {}
+
+/// One day.
+struct Column {
+    left: String,
+    middle: String,
+    /// Its date under the axis, with the class that hides it where there is no room.
+    label: Option<(String, &'static str)>,
+    title: String,
+    /// Top and height.
+    bar: Option<(i128, i128)>,
+    dot: Option<i128>,
+    /// Where the line comes from.
+    from: Option<(String, i128)>,
+}
+
+/// An axis that has zero on it, in round steps; in fen.
+#[derive(Debug, PartialEq, Eq)]
+struct Axis {
+    low: i128,
+    high: i128,
+    step: i128,
+}
+
+impl Axis {
+    fn over(amounts: impl Iterator<Item = i128>) -> Self {
+        let (low, high) = amounts.fold((0, 0), |(low, high), fen| (fen.min(low), fen.max(high)));
+        let mut round = (2..).flat_map(|power| [1, 2, 5].map(|first| first * 10_i128.pow(power)));
+        let step = round.find(|step| step * STEPS >= high - low).expect("steps grow without end");
+        let (low, high) = (low.div_euclid(step) * step, -(-high).div_euclid(step) * step);
+        Self { low, high: high.max(low + step), step }
+    }
+
+    fn y(&self, fen: i128) -> i128 {
+        TOP + (self.high - fen) * HEIGHT / (self.high - self.low)
+    }
+
+    /// The largest unit of which a step is a whole number, in fen, and its name.
+    fn unit(&self, lang: Lang) -> (i128, &'static str) {
+        let units = match lang {
+            Lang::Chinese => [(10_000_000_000, "亿元"), (1_000_000, "万元")],
+            Lang::English => [(100_000_000, "million yuan"), (100_000, "thousand yuan")],
+        };
+        units.into_iter().find(|(fen, _)| self.step >= *fen).unwrap_or((100, lang.pick("元", "yuan")))
+    }
+}
+
+impl Plot {
+    /// One or two series, each with its name and an amount for every day from `first` on; `None` where none is known.
+    pub(crate) fn by_day(lang: Lang, first: BusinessDay, series: &[(&'static str, Vec<Option<Money>>)]) -> Self {
+        let fen = |money: Money| i128::from(money.as_fen());
+        let axis = Axis::over(series.iter().flat_map(|(_, all)| all.iter().flatten().copied().map(fen)));
+        let (unit_fen, unit) = axis.unit(lang);
+        let names: Vec<_> = series.iter().map(|(name, _)| *name).collect();
+        let days = series.first().map_or(0, |(_, all)| all.len());
+        let at = |tenths: usize| {
+            let part = tenths * 1_000 / days.max(1);
+            format!("{}.{:02}%", part / 100, part % 100)
+        };
+        let amount = |of: usize, place: usize| series.get(of).and_then(|(_, all)| *all.get(place)?);
+
+        let mut table = Table::new([lang.pick("日期", "Day")].into_iter().chain(names.iter().copied()));
+        let (mut columns, mut newest) = (Vec::new(), None);
+        for (place, day) in (first.0..).map(BusinessDay).take(days).enumerate() {
+            let cells: Vec<_> =
+                (0..names.len()).map(|of| amount(of, place).map_or_else(Cell::default, Cell::money)).collect();
+            let known = names.iter().zip(&cells).filter(|(_, cell)| !cell.is_empty());
+            let known: Vec<_> = known.map(|(name, cell)| format!("{name} {}", cell.words())).collect();
+            let title = format!("{day} {}", known.join(", "));
+            if !known.is_empty() {
+                newest = Some(title.clone());
+                table.row([Cell::day(day)].into_iter().chain(cells));
+            }
+            let (back, dot) = (days - 1 - place, |place| amount(1, place).map(|money| axis.y(fen(money))));
+            let class = if back.is_multiple_of(14) || days <= 14 { "" } else { "minor" };
+            columns.push(Column {
+                left: at(place * 10 + 1),
+                middle: at(place * 10 + 5),
+                label: back.is_multiple_of(7).then(|| (day.to_string().split_off(5), class)),
+                title,
+                bar: amount(0, place).map(|money| {
+                    let (end, zero) = (axis.y(fen(money)), axis.y(0));
+                    (end.min(zero), (end - zero).abs().max(1))
+                }),
+                dot: dot(place),
+                from: place.checked_sub(1).and_then(|before| Some((at(before * 10 + 5), dot(before)?))),
+            });
+        }
+
+        let (what, newest) = (names.join(" / "), newest.unwrap_or_else(|| "—".to_owned()));
+        let ticks = (axis.low / axis.step..=axis.high / axis.step).map(|steps| steps * axis.step);
+        Self {
+            summary: super::say!(
+                lang,
+                "{what}，近 {days} 天。最新：{newest}",
+                "{what} over {days} days. Latest: {newest}"
+            ),
+            unit,
+            names,
+            ticks: ticks.map(|fen| (axis.y(fen), (fen / unit_fen).to_string())).collect(),
+            zero: axis.y(0),
+            columns,
+            width: at(8),
+            table_name: lang.pick("数据表", "Figures"),
+            table,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_axis_has_zero_and_every_amount_on_it_in_round_steps() {
+        let axis = |amounts: &[i128]| Axis::over(amounts.iter().copied());
+        assert_eq!(axis(&[]), Axis { low: 0, high: 100, step: 100 });
+        assert_eq!(axis(&[1_701, -1_299]), Axis { low: -2_000, high: 2_000, step: 1_000 });
+        assert_eq!(axis(&[-50]), Axis { low: -100, high: 0, step: 100 });
+        let widest = axis(&[i64::MIN.into(), i64::MAX.into()]);
+        assert_eq!((widest.y(widest.high), widest.y(widest.low)), (TOP, TOP + HEIGHT));
+    }
+
+    #[test]
+    fn a_debit_hangs_below_the_axis_and_an_unknown_day_has_no_bar() {
+        let amounts = vec![Some(Money::yuan(20_000)), None, Some(Money::yuan(-20_000))];
+        let plot = Plot::by_day(Lang::Chinese, BusinessDay(20_000), &[("余额", amounts)]);
+        let bars: Vec<_> = plot.columns.iter().map(|column| column.bar).collect();
+        assert_eq!(bars, [Some((TOP, HEIGHT / 2)), None, Some((plot.zero, HEIGHT / 2))]);
+        assert_eq!((plot.unit, plot.ticks[0].1.as_str()), ("万元", "-2"));
+        assert!(plot.summary.ends_with("-¥20,000.00"), "{}", plot.summary);
+    }
+}
