@@ -53,6 +53,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "sp", description = "Direct SP interface, signed (RFC 9421), and the platform's public keys"),
         (name = "awards", description = "Prizes for bets (派奖): prize pools, awards, batch files"),
         (name = "transfers", description = "Transfers between subscribers (手机转账)"),
+        (name = "accounting", description = "CDR files, reconciliation, balancing, settlement and the day-end close"),
         (name = "number plan", description = "Number ranges, home provinces and ported numbers"),
         (name = "staff", description = "Sessions, people, tokens, the second person and the audit log; where callers are proved"),
         (name = "operation", description = "Health, metrics, cluster and trial balance of a node"),
@@ -175,7 +176,15 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     parameters.push(RefOr::T(traceparent()));
     if changes {
         let key = "Idempotency key: the same key with the same content gets the same answer";
-        parameters.push(RefOr::T(header_parameter("Idempotency-Key", key, Required::True)));
+        // An operation whose body is its own key says so itself.
+        let is_key = |parameter: &RefOr<Parameter>| matches!(parameter, RefOr::T(own) if own.name == "Idempotency-Key");
+        let own = parameters.iter().position(is_key).map(|place| parameters.remove(place));
+        parameters.push(RefOr::T(match &own {
+            Some(RefOr::T(own)) => {
+                header_parameter(&own.name, own.description.as_deref().unwrap_or(key), Required::False)
+            }
+            _ => header_parameter("Idempotency-Key", key, Required::True),
+        }));
         for (status, response) in &mut operation.responses.responses {
             if let RefOr::T(response) = response
                 && status.starts_with('2')
