@@ -1,0 +1,139 @@
+//! Differences as the finance desk works on them: chosen, aged, and as a file to fill in (accounting 4.3.3, 4.3.4).
+
+use std::collections::BTreeMap;
+
+use futures::StreamExt as _;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::{BusinessDay, Money, Msisdn, RunId, State};
+
+use super::sheet::{Download, EMPTY, Field, Sheet, fen, maybe, named, own, time};
+
+/// Names of the bands of ages, in days; by [`Difference::age_band`].
+pub const BANDS: [&str; 5] = ["0_to_1", "2_to_3", "4_to_7", "8_to_30", "over_30"];
+
+/// Rows that are written before other tasks have their turn.
+const PART: usize = 256;
+
+const COLUMNS: &str = "difference_id counterparty day run_id class status fen item_fen age_days order_id subscriber \
+    ours_line ours_kind ours_our_id ours_their_id ours_time ours_amount_fen ours_fee_fen ours_status \
+    theirs_line theirs_kind theirs_our_id theirs_their_id theirs_time theirs_amount_fen theirs_fee_fen theirs_status \
+    possible_ways way note";
+
+/// Which differences are wanted; all that are kept when nothing is said.
+#[derive(Debug, Clone, Default)]
+pub struct Filter {
+    /// Those that this run has spoken of.
+    pub run: Option<RunId>,
+    /// Those of this class.
+    pub class: Option<Class>,
+    /// Those in this status.
+    pub status: Option<DifferenceStatus>,
+    /// Those with this counterparty.
+    pub counterparty: Option<Counterparty>,
+    /// Those of this day.
+    pub day: Option<BusinessDay>,
+}
+
+impl Filter {
+    /// The differences, the oldest first.
+    #[must_use]
+    pub fn select<'a>(&self, state: &'a State) -> Vec<&'a Difference> {
+        let is_wanted = |row: &&Difference| {
+            self.class.is_none_or(|class| row.class == class)
+                && self.status.is_none_or(|status| row.status == status)
+                && self.counterparty.as_ref().is_none_or(|with| row.counterparty == *with)
+                && self.day.is_none_or(|day| row.day == day)
+        };
+        match self.run {
+            Some(run) => {
+                let by_id = state.differences_of(run).filter(is_wanted).map(|row| (row.id, row));
+                by_id.collect::<BTreeMap<_, _>>().into_values().collect()
+            }
+            None if self.status.is_some_and(|status| !status.is_over()) => {
+                state.open_differences().filter(is_wanted).collect()
+            }
+            None => state.differences_after(None).filter(is_wanted).collect(),
+        }
+    }
+
+    /// All of them as CSV, with the empty columns `way` and `note`.
+    #[must_use]
+    pub fn csv(&self, state: State) -> Download {
+        let mut ids = self.select(&state).iter().map(|row| row.id).collect::<Vec<_>>().into_iter();
+        let mut sheet = Sheet::new(COLUMNS);
+        let parts = std::iter::from_fn(move || {
+            for row in ids.by_ref().take(PART).filter_map(|id| state.difference(id)) {
+                sheet.row(&fields(&state, row));
+            }
+            Some(sheet.take()).filter(|part| !part.is_empty())
+        });
+        futures::stream::iter(parts).map(Ok).boxed()
+    }
+}
+
+/// The ways in which a difference can be decided now. `sp_bears` is also possible for any item when an SP is named.
+#[must_use]
+pub fn ways_of(state: &State, row: &Difference) -> Vec<Way> {
+    let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::ToLookAt);
+    Way::ALL.iter().copied().filter(|way| is_open && state.is_possible(row, *way, None)).collect()
+}
+
+fn fields(state: &State, row: &Difference) -> Vec<Field> {
+    let side = |side: Option<&Side>| {
+        side.map_or([EMPTY; 8], |side| {
+            [
+                own(side.line),
+                named(&side.kind),
+                named(&side.our_id),
+                named(&side.their_id),
+                side.time.map_or(EMPTY, time),
+                fen(side.amount),
+                fen(side.fee),
+                named(&side.status),
+            ]
+        })
+    };
+    let ways: Vec<_> = ways_of(state, row).into_iter().map(Way::name).collect();
+    let mut fields = vec![
+        own(row.id),
+        own(&row.counterparty),
+        own(row.day),
+        maybe(row.run),
+        own(row.class.name()),
+        own(row.status.name()),
+        fen(row.fen),
+        fen(row.item),
+        own(row.age_days(state.open_day())),
+        maybe(row.order),
+        maybe(row.msisdn.map(Msisdn::masked)),
+    ];
+    fields.extend(side(row.ours.as_deref()));
+    fields.extend(side(row.theirs.as_deref()));
+    fields.extend([own(ways.join(" ")), EMPTY, EMPTY]);
+    fields
+}
+
+/// The items of one counterparty in one band of ages.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Aged {
+    /// Their number.
+    pub items: u64,
+    /// Sum of those in debit, in fen; not negative.
+    pub debit: Money,
+    /// Sum of those in credit, in fen.
+    pub credit: Money,
+}
+
+/// The items of `suspense` by counterparty and place in [`BANDS`] (账龄).
+#[must_use]
+pub fn ageing(state: &State) -> BTreeMap<(Counterparty, usize), Aged> {
+    let mut all = BTreeMap::<_, Aged>::new();
+    for row in state.suspense_items() {
+        let aged = all.entry((row.counterparty.clone(), row.age_band(state.open_day()))).or_default();
+        aged.items += 1;
+        *(if row.item.is_negative() { &mut aged.debit } else { &mut aged.credit }) += row.item.abs();
+    }
+    all
+}

@@ -1,0 +1,72 @@
+//! Instructions to the bank (出款指令, accounting 5.6). This is the one place where numbers of payout accounts are opened.
+//! No file is kept: it is rendered from rows and log times, so every node gives the same bytes.
+
+use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat};
+use mpss_domain::command::RecordPayoutFile;
+use mpss_domain::{PayoutFileId, Refusal, State, Verb};
+use mpss_formats::payout::{self, Account, Batch, Payout};
+use sha2::{Digest, Sha256};
+
+use crate::caller::{Caller, CallerRequest};
+use crate::context::Context;
+use crate::request_error::{RequestError, accepted};
+
+/// Stands for what the policy does not say of the custody account: the schema takes it, a bank does not.
+const NOT_CONFIGURED: &str = "NOT-CONFIGURED";
+
+/// The bytes of an instruction, once their SHA-256 stands in the log. The caller has checked `payout.release`.
+///
+/// # Errors
+/// [`Refusal::SettlementNotFound`]; [`RequestError::Unavailable`] when this node can not open a number, and when it renders
+/// other bytes than were handed out before.
+pub async fn render(context: &Context, state: &State, id: PayoutFileId) -> Result<Vec<u8>, RequestError> {
+    let file = state.payout_file(id).ok_or(RequestError::refused(Refusal::SettlementNotFound))?;
+    let bytes = written(context, state, file)?;
+    let sha256: [u8; 32] = Sha256::digest(&bytes).into();
+    if file.sha256 == Some(sha256) {
+        return Ok(bytes);
+    }
+    // The node vouches for the digest, not whoever downloads the file.
+    let record = Verb::RecordPayoutFile(RecordPayoutFile { file: id, sha256 });
+    let reply = context.propose(&CallerRequest::without_id(Caller::ANYBODY), record).await;
+    let reply = accepted(reply.map_err(|error| RequestError::Unavailable(error.to_string()))?)?;
+    if context.replica.read_at(reply.index, |state| state.payout_file(id)?.sha256).await? != Some(sha256) {
+        return Err(RequestError::Unavailable(format!("this node renders {id} with other bytes than the log names")));
+    }
+    Ok(bytes)
+}
+
+fn written(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>, RequestError> {
+    let gone = || RequestError::refused(Refusal::SettlementNotFound);
+    let mut opened = Vec::new();
+    for reference in &file.payouts {
+        let payout = state.payout(*reference).ok_or_else(gone)?;
+        let row = state.settlement(payout.settlement).ok_or_else(gone)?;
+        let (holder, account) = state.payout_account(&row.counterparty, payout.account).ok_or_else(gone)?;
+        let number = context.pins.as_ref().and_then(|safe| safe.open_bank_account(holder, &account.number).ok());
+        let number = number.ok_or_else(|| {
+            RequestError::Unavailable(format!("this node's vault.key does not open the account of {}", row.counterparty))
+        })?;
+        let note = format!("{} {} {}", row.id, row.from_day, row.upto_day);
+        opened.push((holder, &account.bank, number, payout.amount, format!("{reference:016}"), note));
+    }
+    let payouts = opened.iter().map(|(name, bank, number, amount, reference, note)| Payout {
+        to: Account { name, bank, number },
+        amount_fen: amount.as_fen().unsigned_abs(),
+        reference,
+        note,
+    });
+    let from = [&file.from.name, &file.from.bank, &file.from.number];
+    let [name, bank, number] = from.map(|text| if text.is_empty() { NOT_CONFIGURED } else { text.as_str() });
+    let batch = Batch {
+        id: &file.id.to_string(),
+        made_at: file.at,
+        pay_on: file.at.business_day(),
+        from: Account { name, bank, number },
+        payouts: &payouts.collect::<Vec<_>>(),
+    };
+    match file.format {
+        PayoutFormat::Pain001 => payout::pain001(&batch).map_err(|error| RequestError::Unavailable(error.to_string())),
+        PayoutFormat::Csv => Ok(payout::csv(&batch)),
+    }
+}

@@ -1,0 +1,182 @@
+//! Reports as CSV (accounting 7.1). Each is a line of [`REPORTS`]; those that need the journal walk it in slices of long
+//! work while they are downloaded, so that matching has its turn in between and a reader who leaves ends the work.
+
+use std::collections::BTreeMap;
+
+use futures::StreamExt as _;
+use mpss_cluster::history::{History, HistoryError};
+use mpss_domain::{BusinessDay, JournalRecord, RecordPosition, State};
+
+use super::journal::{self, JournalError};
+use super::sheet::{Download, Field, Sheet, own};
+use crate::context::Context;
+use crate::request_error::RequestError;
+
+mod of_records;
+mod of_rows;
+
+/// Most days in one report: a quarter.
+pub const DAYS_MAX: u32 = 92;
+
+/// Records of one slice of work.
+const SLICE: usize = 16_384;
+
+/// What a report is asked for.
+#[derive(Debug, Clone)]
+pub struct Scope {
+    /// Its first day.
+    pub from: BusinessDay,
+    /// Its last day.
+    pub to: BusinessDay,
+    /// For `journal`: the name of an account, or its part before the colon for all of a kind.
+    pub account: String,
+}
+
+/// A report.
+#[derive(Debug)]
+pub struct Report {
+    /// Its name in the path.
+    pub name: &'static str,
+    /// Its title in Chinese.
+    pub zh: &'static str,
+    /// Its title in English.
+    pub en: &'static str,
+    columns: &'static str,
+    source: Source,
+}
+
+/// The fields that records are grouped by, and what one record adds to the three sums behind them.
+type Share = (Vec<Field>, [i64; 3]);
+
+#[derive(Debug, Clone, Copy)]
+enum Source {
+    /// Rows of the state.
+    Rows(fn(&State, &Scope, &mut Sheet)),
+    /// Records of the journal, one by one.
+    Listed(fn(&JournalRecord, &Scope, &mut Sheet)),
+    /// Records of the journal, summed.
+    Summed(fn(&JournalRecord, &State) -> Option<Share>),
+}
+
+const fn report(name: &'static str, zh: &'static str, en: &'static str, source: Source, columns: &'static str) -> Report {
+    Report { name, zh, en, columns, source }
+}
+
+/// Every report.
+#[rustfmt::skip]
+pub static REPORTS: &[Report] = &[
+    report("trial-balance", "试算平衡表", "Trial balance", Source::Rows(of_rows::trial_balance), "day account debit_fen credit_fen balance_fen"),
+    report("journal", "科目明细账", "Journal of an account", Source::Listed(of_records::postings), "time day log_index account reason reference debit_fen credit_fen"),
+    report("fees", "手续费收入", "Fees by SP and product", Source::Summed(of_records::fees), "sp_id sp_name product_id title sales_fen back_fen fees_fen"),
+    report("channel-costs", "通道成本", "Channel costs", Source::Rows(of_rows::channel_costs), "day counterparty run_id lines sum_fen fees_fen"),
+    report("turnover", "交易额统计", "Turnover", Source::Summed(of_records::turnover), "application channel home serving account_kind charges charged_fen back_fen"),
+    report("settlement-time", "结算时限", "Settlement time kept or missed", Source::Rows(of_rows::settlement_time), "settlement_id counterparty upto_day status payout_fen expected_fen due_on paid_on time_limit"),
+    report("refund-time", "退款时限", "Refunds within their time", Source::Listed(of_records::refund_time), "refund_id order_id source amount_fen asked_at done_at seconds time_limit"),
+    report("ageing", "挂账账龄", "Ageing of suspense", Source::Rows(of_rows::ageing), "counterparty age_days items debit_fen credit_fen"),
+    report("tax-withheld", "代扣税款", "Tax withheld", Source::Listed(of_records::tax_withheld), "time day award_id tax_fen"),
+];
+
+impl Report {
+    /// The report of this name; `_` stands for `-`.
+    #[must_use]
+    pub fn named(name: &str) -> Option<&'static Self> {
+        let name = name.replace('_', "-");
+        REPORTS.iter().find(|report| report.name == name)
+    }
+
+    /// The report as of `state`.
+    ///
+    /// # Errors
+    /// [`RequestError::Malformed`] for days that are none or too many; [`RequestError::Unavailable`] while this node's
+    /// journal is not whole.
+    pub async fn csv(&self, context: &Context, state: State, scope: Scope) -> Result<Download, RequestError> {
+        if scope.to < scope.from || scope.to.0 - scope.from.0 >= DAYS_MAX {
+            let what = format!("a report covers 1 to {DAYS_MAX} days");
+            return Err(RequestError::Malformed { code: "out_of_range", field: "from", what });
+        }
+        let (index, days) = (state.index(), scope.from.0..=scope.to.0);
+        let next = match self.source {
+            Source::Rows(_) => None,
+            _ => journal::read(context, move |history| first_record(history, index, days.clone())).await?,
+        };
+        let walk = Walk { source: self.source, state, scope, next, sheet: Sheet::new(self.columns), sums: BTreeMap::new() };
+        let context = context.clone();
+        let parts = futures::stream::try_unfold(Some(walk), move |walk| {
+            let (spawner, history) = (context.seams.spawner.clone(), context.replica.history().clone());
+            async move {
+                let Some(mut walk) = walk else { return Ok(None) };
+                let slice = spawner.long_work("report", move || walk.slice(&history).map(|goes_on| (walk, goes_on)));
+                let stops = || RequestError::Unavailable("the node stops".to_owned());
+                let (mut walk, goes_on) = slice.await.ok_or_else(stops)??;
+                Ok(Some((walk.sheet.take(), goes_on.then_some(walk))))
+            }
+        });
+        Ok(parts.boxed())
+    }
+}
+
+fn unreadable(error: HistoryError) -> JournalError {
+    JournalError::Unreadable(error.to_string())
+}
+
+/// The first record of `days`, once the journal has everything up to log entry `index`: a gap could hide any day.
+fn first_record(
+    history: &History,
+    index: u64,
+    days: impl Iterator<Item = u32>,
+) -> Result<Option<RecordPosition>, JournalError> {
+    if history.cursor() < index || !history.gaps().is_empty() {
+        return Err(JournalError::NotYet(index));
+    }
+    days.map(BusinessDay).find_map(|day| history.first_of_day(day).transpose()).transpose().map_err(unreadable)
+}
+
+/// A report under way.
+struct Walk {
+    source: Source,
+    state: State,
+    scope: Scope,
+    /// `None` when no record is left to read.
+    next: Option<RecordPosition>,
+    sheet: Sheet,
+    sums: BTreeMap<Vec<Field>, [i128; 3]>,
+}
+
+impl Walk {
+    /// False after the last slice. Blocks.
+    fn slice(&mut self, history: &History) -> Result<bool, JournalError> {
+        if let Some(from) = self.next {
+            let page = history.page(from, SLICE).map_err(unreadable)?;
+            self.next = Some(page.next).filter(|next| next.index() <= self.state.index());
+            for record in &page.records {
+                if record.at.business_day() > self.scope.to || record.position.index() > self.state.index() {
+                    self.next = None;
+                    break;
+                }
+                self.take(record);
+            }
+            return if self.next == Some(from) { Err(JournalError::NotYet(from.index())) } else { Ok(true) };
+        }
+        if let Source::Rows(write) = self.source {
+            write(&self.state, &self.scope, &mut self.sheet);
+        }
+        for (mut fields, sums) in std::mem::take(&mut self.sums) {
+            fields.extend(sums.map(own));
+            self.sheet.row(&fields);
+        }
+        Ok(false)
+    }
+
+    fn take(&mut self, record: &JournalRecord) {
+        match self.source {
+            Source::Rows(_) => {}
+            Source::Listed(write) => write(record, &self.scope, &mut self.sheet),
+            Source::Summed(share) => {
+                let Some((fields, parts)) = share(record, &self.state) else { return };
+                for (sum, part) in self.sums.entry(fields).or_default().iter_mut().zip(parts) {
+                    *sum += i128::from(part);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Reports that are made of the state's rows, and reach back as far as those are kept (accounting 8.3).
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::settlement::SettlementStatus;
+use mpss_domain::{BusinessDay, Money, State};
+
+use super::Scope;
+use crate::accounting::differences::{self, BANDS};
+use crate::accounting::sheet::{Sheet, fen, maybe, own};
+
+/// Turnover since the beginning at each cut; the balance is positive in debit.
+pub(super) fn trial_balance(state: &State, scope: &Scope, sheet: &mut Sheet) {
+    for day in (scope.from.0..=scope.to.0).map(BusinessDay) {
+        for line in state.books_at(day).unwrap_or_default() {
+            sheet.row(&[own(day), own(&line.name), own(line.debit), own(line.credit), own(line.debit - line.credit)]);
+        }
+    }
+}
+
+/// The fees that the files of those who collect for us charge.
+pub(super) fn channel_costs(state: &State, scope: &Scope, sheet: &mut Sheet) {
+    let mut runs: Vec<_> = state.runs().filter(|run| (scope.from..=scope.to).contains(&run.day)).collect();
+    runs.retain(|run| run.counterparty.is_settled() && !matches!(run.counterparty, Counterparty::Sp(_)));
+    runs.sort_by_key(|run| (run.day, &run.counterparty));
+    for run in runs {
+        let Some((file, result)) = run.file().zip(run.result.as_ref().filter(|result| !result.flooded)) else { continue };
+        sheet.row(&[own(run.day), own(&run.counterparty), own(run.id), own(file.lines), fen(file.sum), fen(result.fees)]);
+    }
+}
+
+/// Settlements that move money and end on one of the days.
+pub(super) fn settlement_time(state: &State, scope: &Scope, sheet: &mut Sheet) {
+    for row in state.settlements().filter(|row| (scope.from..=scope.to).contains(&row.upto_day)) {
+        if row.status == SettlementStatus::Rejected || row.payout + row.expected == Money::ZERO {
+            continue;
+        }
+        let limit = match row.paid_on {
+            paid_on if paid_on.unwrap_or(state.open_day()) > row.due_on => "missed",
+            Some(_) => "kept",
+            None => "running",
+        };
+        sheet.row(&[
+            own(row.id),
+            own(&row.counterparty),
+            own(row.upto_day),
+            own(row.status.name()),
+            fen(row.payout),
+            fen(row.expected),
+            own(row.due_on),
+            maybe(row.paid_on),
+            own(limit),
+        ]);
+    }
+}
+
+/// As of now, whatever the days.
+pub(super) fn ageing(state: &State, _: &Scope, sheet: &mut Sheet) {
+    for ((with, band), aged) in differences::ageing(state) {
+        sheet.row(&[own(with), own(BANDS[band]), own(aged.items), fen(aged.debit), fen(aged.credit)]);
+    }
+}

@@ -1,0 +1,66 @@
+//! CSV for people and their spreadsheets (accounting 3.2.3), written part by part.
+
+use bytes::Bytes;
+use futures::stream::BoxStream;
+use mpss_domain::{LogTime, Money};
+use mpss_formats::china_time;
+use mpss_formats::csv::{Cell, Writer};
+
+use crate::request_error::RequestError;
+
+/// A file that is made while it is read. It ends with an error rather than short.
+pub type Download = BoxStream<'static, Result<Bytes, RequestError>>;
+
+/// One value of a row.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Field {
+    /// A word, an id or a number of ours.
+    Own(String),
+    /// What others have named: a spreadsheet must neither run it nor take it for a number.
+    Named(String),
+}
+
+pub(super) const EMPTY: Field = Field::Own(String::new());
+
+pub(super) fn own(value: impl ToString) -> Field {
+    Field::Own(value.to_string())
+}
+
+pub(super) fn maybe(value: Option<impl ToString>) -> Field {
+    value.map_or(EMPTY, own)
+}
+
+pub(super) fn named(text: &str) -> Field {
+    Field::Named(text.to_owned())
+}
+
+pub(super) fn fen(amount: Money) -> Field {
+    own(amount.as_fen())
+}
+
+pub(super) fn time(at: LogTime) -> Field {
+    own(china_time(at))
+}
+
+/// A file under way.
+pub(super) struct Sheet(Writer<Vec<u8>>);
+
+impl Sheet {
+    pub(super) fn new(columns: &str) -> Self {
+        let columns: Vec<_> = columns.split_whitespace().collect();
+        Self(Writer::new(Vec::new(), &columns).expect("writing to memory does not fail"))
+    }
+
+    pub(super) fn row(&mut self, fields: &[Field]) {
+        let cells = fields.iter().map(|field| match field {
+            Field::Own(text) => Cell::Plain(text),
+            Field::Named(text) => Cell::Named(text),
+        });
+        self.0.row(&cells.collect::<Vec<_>>()).expect("writing to memory does not fail");
+    }
+
+    /// What was written since the last time.
+    pub(super) fn take(&mut self) -> Bytes {
+        std::mem::take(self.0.get_mut()).into()
+    }
+}

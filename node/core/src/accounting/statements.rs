@@ -1,0 +1,218 @@
+//! Statements (结算单, accounting 5.5.2): every line of a settlement or of a day, and how they come to the payout.
+//!
+//! The column `net_fen` of all rows above the last sums to that of the last.
+
+use std::ops::RangeInclusive;
+
+use futures::StreamExt as _;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::lines::{ClearingLine, Detail, LineKind};
+use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
+use mpss_domain::{BusinessDay, LogTime, Money, OrderId, ProductId, SettlementId, State};
+
+use super::journal::{self, Lines};
+use super::sheet::{Download, EMPTY, Field, Sheet, fen, maybe, named, own, time};
+use crate::context::Context;
+use crate::request_error::RequestError;
+
+const COLUMNS: &str =
+    "line kind our_id order_id product_id title time day earlier_settlement_id in_payout amount_fen fee_fen net_fen";
+
+/// The statement of a settlement, or of one day.
+#[derive(Debug, Clone)]
+pub struct Statement {
+    state: State,
+    with: Counterparty,
+    /// Numbers of its lines.
+    numbers: RangeInclusive<u64>,
+    last_day: BusinessDay,
+    settlement: Option<Settlement>,
+    /// The counterparty's other settlements by their last day, each with its first.
+    periods: Vec<(BusinessDay, BusinessDay, SettlementId)>,
+}
+
+/// A line with what a reader needs to know it by.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StatementRow {
+    /// The line.
+    pub line: ClearingLine,
+    /// Its log time.
+    pub at: LogTime,
+    /// The order that it sells, reverses, refunds or shares.
+    pub order: Option<OrderId>,
+    /// That order's product.
+    pub product: Option<ProductId>,
+    /// Its title when it was sold, or its newest once the order is no longer kept; may be empty.
+    pub title: String,
+    /// Of what goes back: the other settlement that had the sale.
+    pub earlier: Option<SettlementId>,
+    /// What it adds to the payout, in fen; `None` for a line of the prize pool, which is outside it.
+    pub net: Option<Money>,
+}
+
+impl Statement {
+    /// The statement of a settlement.
+    #[must_use]
+    pub fn of_settlement(state: &State, row: &Settlement) -> Self {
+        let (first, last) = row.sums.lines;
+        Self::new(state, &row.counterparty, first.max(1)..=last, row.upto_day, Some(row))
+    }
+
+    /// The statement of a day; of the open day as far as it has come.
+    ///
+    /// # Errors
+    /// As [`journal::read`].
+    pub async fn of_day(
+        context: &Context,
+        state: &State,
+        with: &Counterparty,
+        day: BusinessDay,
+    ) -> Result<Self, RequestError> {
+        let (stream, last) = (with.key().0, journal::last_line(state, with));
+        let numbers =
+            journal::read(context, move |history| journal::numbers_of_days(history, stream, last, &(day..=day))).await?;
+        Ok(Self::new(state, with, numbers, day, None))
+    }
+
+    fn new(
+        state: &State,
+        with: &Counterparty,
+        numbers: RangeInclusive<u64>,
+        last_day: BusinessDay,
+        settlement: Option<&Settlement>,
+    ) -> Self {
+        let periods = state.settlements_of(with).filter(|row| {
+            row.kind == SettlementKind::Period
+                && row.status != SettlementStatus::Rejected
+                && settlement.is_none_or(|own| row.id < own.id)
+        });
+        Self {
+            periods: periods.map(|row| (row.upto_day, row.from_day, row.id)).collect(),
+            state: state.clone(),
+            with: with.clone(),
+            numbers,
+            last_day,
+            settlement: settlement.cloned(),
+        }
+    }
+
+    /// Number of its lines.
+    #[must_use]
+    pub fn lines(&self) -> u64 {
+        (self.numbers.end() + 1).saturating_sub(*self.numbers.start())
+    }
+
+    /// At most `limit` of its lines, behind the first `skip`.
+    ///
+    /// # Errors
+    /// As [`journal::read`].
+    pub async fn rows(&self, context: &Context, skip: u64, limit: usize) -> Result<Vec<StatementRow>, RequestError> {
+        let first = self.numbers.start().saturating_add(skip);
+        let last = (first - 1).saturating_add(limit as u64).min(*self.numbers.end());
+        let (mut lines, mut rows) = (Lines::numbered(context, &self.with, first..=last), Vec::new());
+        while let Some(part) = lines.next_part().await? {
+            rows.extend(part.into_iter().map(|(at, line)| self.row(at, line)));
+        }
+        Ok(rows)
+    }
+
+    fn row(&self, at: LogTime, line: ClearingLine) -> StatementRow {
+        let signed = line.kind.signed(line.amount - line.fee);
+        let net = (!line.kind.is_of_pool()).then_some(if self.with.is_seller() { signed } else { -signed });
+        let Detail::Order { order, product, sold_on } = line.detail else {
+            return StatementRow { line, at, order: None, product: None, title: String::new(), earlier: None, net };
+        };
+        let as_sold = self.state.order(order).and_then(|order| self.state.terms_of(order));
+        let terms = as_sold.or_else(|| self.state.product(product).map(|product| product.terms()));
+        let period = self.periods.get(self.periods.partition_point(|(upto, ..)| *upto < sold_on));
+        let earlier = period.filter(|(upto, from, _)| line.kind != LineKind::Sale && *from <= sold_on && *upto < line.day);
+        StatementRow {
+            line,
+            at,
+            order: Some(order),
+            product: Some(product),
+            title: terms.map(|terms| terms.title.clone()).unwrap_or_default(),
+            earlier: earlier.map(|(.., id)| *id),
+            net,
+        }
+    }
+
+    /// What stands between the lines and the payout, each as it counts towards it, in fen: `their_fees`, `carried_in`,
+    /// `reserve`, `carried`. Those of nothing are left out; a day has none.
+    #[must_use]
+    pub fn closing(&self) -> Vec<(&'static str, Money)> {
+        let Some(row) = &self.settlement else { return Vec::new() };
+        // An SP's fees stand in its lines; everybody else's are those of their files.
+        let their_fees = if matches!(self.with, Counterparty::Sp(_)) { Money::ZERO } else { row.sums.fees };
+        let all =
+            [("their_fees", their_fees), ("carried_in", row.carried_in), ("reserve", -row.reserve), ("carried", -row.carried)];
+        all.into_iter().filter(|(_, net)| *net != Money::ZERO).collect()
+    }
+
+    /// As CSV. The last row, `total`, is the payout, negative when the counterparty pays; of a day, the net of its lines.
+    #[must_use]
+    pub fn csv(self, context: &Context) -> Download {
+        let lines = Lines::numbered(context, &self.with, self.numbers.clone());
+        let writing = Writing { statement: self, lines, sheet: Sheet::new(COLUMNS), rows: 0, net: Money::ZERO };
+        futures::stream::try_unfold(Some(writing), |writing| async move {
+            let Some(mut writing) = writing else { return Ok(None) };
+            let goes_on = writing.write_part().await?;
+            Ok(Some((writing.sheet.take(), goes_on.then_some(writing))))
+        })
+        .boxed()
+    }
+}
+
+/// A statement's file under way.
+struct Writing {
+    statement: Statement,
+    lines: Lines,
+    sheet: Sheet,
+    rows: u64,
+    net: Money,
+}
+
+impl Writing {
+    /// False after the last part.
+    async fn write_part(&mut self) -> Result<bool, RequestError> {
+        let Some(part) = self.lines.next_part().await? else {
+            for (kind, net) in self.statement.closing() {
+                self.write_sum(kind, net);
+            }
+            let settlement = self.statement.settlement.as_ref();
+            self.write_sum("total", settlement.map_or(self.net, |row| row.payout - row.expected));
+            return Ok(false);
+        };
+        for (at, line) in part {
+            let StatementRow { line, order, product, title, earlier, net, .. } = self.statement.row(at, line);
+            self.net += net.unwrap_or_default();
+            self.write([
+                own(line.kind.name()),
+                maybe(line.ours),
+                maybe(order),
+                maybe(product),
+                named(&title),
+                time(at),
+                own(line.day),
+                maybe(earlier),
+                own(if net.is_some() { "yes" } else { "no" }),
+                fen(line.amount),
+                fen(line.fee),
+                fen(net.unwrap_or_default()),
+            ]);
+        }
+        Ok(true)
+    }
+
+    fn write_sum(&mut self, kind: &str, net: Money) {
+        let Statement { settlement, with, last_day, .. } = &self.statement;
+        let id = settlement.as_ref().map_or_else(|| own(with), |row| own(row.id));
+        let day = own(last_day);
+        self.write([own(kind), id, EMPTY, EMPTY, EMPTY, EMPTY, day, EMPTY, own("yes"), fen(net.abs()), own(0), fen(net)]);
+    }
+
+    fn write(&mut self, fields: [Field; 12]) {
+        self.rows += 1;
+        self.sheet.row(&std::iter::once(own(self.rows)).chain(fields).collect::<Vec<_>>());
+    }
+}
