@@ -45,3 +45,9 @@ pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Ch
     }
     all
 }
+pub mod differences;
+pub mod journal;
+pub mod payout_files;
+pub mod reports;
+pub mod sheet;
+pub mod statements;
