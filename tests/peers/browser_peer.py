@@ -7,7 +7,7 @@ MPSS is the built program. Its demo nation is started; then, without any script 
 at 240, 390 and 1440 pixels and in both languages, somebody opens an account by a text, signs in, looks at the goods,
 buys, finds the text on the handset and the entry in the statement, freezes the account, is refused, and thaws it; pays
 a bill, sends money, and has a ticket and a payment code read by a scanner; a reviewer and an SP do their part at their
-desks. Nothing may be wider than the screen, no page may load anything of another origin, and what is written has to be
+desks, and two people in finance reconcile a file. Nothing may be wider than the screen, no page may load anything of another origin, and what is written has to be
 there to be read. Screenshots are kept with --screenshots. The driver's client and the scanner are installed into a
 virtual environment of their own; nothing is left behind.
 
@@ -467,6 +467,55 @@ class Story:
                 expect("what was asked for", browser.origins, {self.portal})
         return f"{product}, {order}"
 
+    def finance(self):
+        """a maker uploads a file with a strange line and writes it off, a checker approves; every finance page fits"""
+        with contextlib.ExitStack() as ending:
+            party = f"sp:{self.sp}"
+            terms = {"authority": "theirs", "approval_from_fen": 1, "by": "maker"}
+            self.nation.must("PUT", f"/v1/agreements/{party}", terms)
+            maker, checker = self.browser(ending, 240, 320, "zh"), self.browser(ending, 1440, 900, "en")
+            self.by_name(maker, "maker")
+            self.by_name(checker, "checker")
+            checker.open(f"{self.portal}/finance/approvals")
+            checker.press("form[action='/finance/approvals/terms'] button[value=approve]")
+
+            day = self.nation.must("GET", f"/v1/agreements/{party}")["valid_from"]
+            lines = [
+                "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day",
+                f"1,sale,,stranger,{day}T00:00:00+08:00,566,0,done,{day}",
+                f"2,total,{party},,{day}T00:00:00+08:00,566,0,done,{day}",
+            ]
+            path = os.path.join(self.folder, "theirs.csv")
+            with open(path, "w", encoding="utf-8") as file:
+                file.write("\n".join(lines) + "\n")
+            form = "form[action='/finance/upload']"
+            maker.choose(f"{form} [name=counterparty]", party)
+            # A date is typed in another order in each locale; the driver's script is not the page's.
+            maker.driver.execute_script("arguments[0].value = arguments[1]", maker.one(f"{form} [name=day]"), day)
+            maker.one(f"{form} [name=file]").send_keys(path)
+            maker.press(f"{form} button")
+            until("the run has its classes", SOON, lambda: "长款" in maker.text())
+            maker.shot("finance-run")
+            maker.follow("长款")
+            maker.follow("长款")
+            maker.press("[name=way][value=write_off]")
+            maker.fill("form.sheet", note="小额核销")
+            maker.shot("finance-difference")
+            maker.press("form.sheet button")
+            maker.says("须由另一人复核")
+            checker.open(f"{self.portal}/finance/approvals")
+            checker.says("¥5.66")
+            checker.press("form[action='/finance/approvals/adjustments'] button")
+            checker.says("Nothing is awaiting approval")
+
+            for browser in (maker, checker):
+                pages = [link.get_attribute("href") for link in browser.find("nav a")]
+                for page in pages:
+                    browser.open(page)
+                    browser.shot(page.rsplit("/", 1)[-1])
+                expect("what was asked for", browser.origins, {self.portal})
+        return f"{len(pages)} pages"
+
     def waiting(self, title):
         found = self.nation.must("GET", "/v1/products?status=in_review&limit=500")["products"]
         return next(one["product_id"] for one in found if one["title"] == title)
@@ -498,6 +547,7 @@ def run(arguments, folder):
             for part in (story.a_newcomer, story.desks):
                 report.line(f"at {width} pixels ({language}) {part.__doc__}", lambda: part(width, height, language))
         report.line(story.a_visitor.__doc__, story.a_visitor)
+        report.line(story.finance.__doc__, story.finance)
         report.line(story.wrong_passwords.__doc__, story.wrong_passwords)
     return report.end()
 

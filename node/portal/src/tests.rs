@@ -21,6 +21,7 @@ use tower::ServiceExt;
 use super::session::{Seal, Session, Who};
 use super::{STYLE, router};
 
+mod finance;
 mod guarding;
 mod people;
 mod subscribers;
@@ -150,6 +151,11 @@ impl Seen {
 
 impl Browser<'_> {
     async fn ask(&mut self, method: &str, path: &str, form: Option<String>) -> Seen {
+        self.sends(method, path, form.map(|form| ("application/x-www-form-urlencoded", form.into()))).await
+    }
+
+    /// Asks with a body of any media type.
+    async fn sends(&mut self, method: &str, path: &str, form: Option<(&str, Body)>) -> Seen {
         let mut request = Request::builder().method(method).uri(path).header("host", HOST);
         request = request.header("accept-language", self.language);
         let cookies: Vec<_> = self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
@@ -161,10 +167,10 @@ impl Browser<'_> {
         if let Some(origin) = self.origin.as_ref().filter(|_| method == "POST") {
             request = request.header("origin", origin);
         }
-        if form.is_some() {
-            request = request.header("content-type", "application/x-www-form-urlencoded");
+        if let Some((media, _)) = form {
+            request = request.header("content-type", media);
         }
-        let request = request.body(Body::from(form.unwrap_or_default())).unwrap();
+        let request = request.body(form.map(|(_, body)| body).unwrap_or_default()).unwrap();
         let response = self.site.router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
         let header =

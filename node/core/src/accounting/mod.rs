@@ -14,10 +14,15 @@ use crate::supervision::Child;
 pub mod alarms;
 pub mod cdr_files;
 pub mod desk;
+pub mod differences;
 pub mod inbox;
 pub mod journal;
 mod matcher;
 mod papers;
+pub mod payout_files;
+pub mod reports;
+pub mod sheet;
+pub mod statements;
 pub mod take;
 pub(crate) mod worker;
 
@@ -45,9 +50,3 @@ pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Ch
     }
     all
 }
-pub mod differences;
-pub mod journal;
-pub mod payout_files;
-pub mod reports;
-pub mod sheet;
-pub mod statements;

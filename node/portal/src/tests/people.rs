@@ -4,19 +4,22 @@ use mpss_domain::command;
 
 use super::*;
 
-const PASSWORD: &str = "a long password of rita's";
+pub(super) const PASSWORD: &str = "a long password of rita's";
 
 fn person(role: &str, sp: &str) -> PersonSettings {
     let password_hash = mpss_secrets::long_password::hash(PASSWORD, &OsRandom);
     PersonSettings { password_hash, role: role.to_owned(), sp: sp.to_owned() }
 }
 
-/// Portals with a reviewer, and a person of the first SP that is admitted.
-async fn site() -> (Site, SpId) {
+/// Portals with a reviewer, two people in finance, an auditor, and a person of the first SP that is admitted.
+pub(super) async fn site() -> (Site, SpId) {
     let mut site = Site::open().await;
     let sp = site.sp("first").await;
     let mut settings = (*site.trial.context.settings).clone();
-    settings.portal_people.insert("rita".to_owned(), person("reviewer", ""));
+    let rita = person("reviewer", "");
+    for (name, role) in [("rita", "reviewer"), ("mei", "finance"), ("lan", "finance"), ("shen", "auditor")] {
+        settings.portal_people.insert(name.to_owned(), PersonSettings { role: role.to_owned(), ..rita.clone() });
+    }
     settings.portal_people.insert("sam".to_owned(), person("sp", &sp.to_string()));
     site.trial.context.settings = Arc::new(settings);
     let options = HttpOptions::new(&site.trial.context.settings.door, Arc::new(String::new));
@@ -26,7 +29,7 @@ async fn site() -> (Site, SpId) {
     (site, sp)
 }
 
-async fn signs_in(browser: &mut Browser<'_>, name: &str, password: &str) -> Seen {
+pub(super) async fn signs_in(browser: &mut Browser<'_>, name: &str, password: &str) -> Seen {
     browser.fills("/people/sign-in", "/people/sign-in", &[("name", name), ("password", password)]).await
 }
 

@@ -1,0 +1,277 @@
+//! The finance desk, and a merchant's settlement.
+
+use mpss_core::supervision::Tree;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::reconciliation::{Class, RunStatus};
+use mpss_domain::accounting::terms::{Agreement, Authority};
+use mpss_domain::staff::Actor;
+use mpss_domain::{BusinessDay, DifferenceId, OrderId};
+
+use super::people::{PASSWORD, signs_in};
+use super::*;
+
+const MULTIPART: &str = "multipart/form-data; boundary=cut";
+
+/// A merchant that sold three things of 1.00 yesterday. Its file counts, and from 2.00 on it takes two people.
+struct Books {
+    site: Site,
+    with: Counterparty,
+    day: BusinessDay,
+    orders: Vec<OrderId>,
+    _actors: Tree,
+}
+
+impl Books {
+    async fn open() -> Self {
+        let (site, sp) = people::site().await;
+        site.trial.propose(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::ACCOUNTING })).await;
+        let actors = site.trial.actors().await;
+        // To one in the morning, so that no midnight falls into a test.
+        let to_next_day = || site.trial.context.replica.read(|state| state.open_day().next().start().ms_since(state.now()));
+        site.trial.later(to_next_day() + 3_600_000).await;
+        let (with, day) = (Counterparty::Sp(sp), site.trial.context.replica.read(State::open_day));
+
+        let usual = Agreement::usual(with.clone(), day);
+        let terms = Agreement { authority: Authority::Theirs, approval_from: Money::yuan(2), ..usual };
+        assert!(site.agree(terms).await.contains("Checker needed from</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00"));
+
+        let product = site.upload(sp, "tea <b>", "sam").await;
+        site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() })).await;
+        site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
+        let (mut buyer, mut orders) = (site.signed_in(1).await, Vec::new());
+        for _ in 0..3 {
+            let id = buyer.buys(product).await.rsplit('/').next().unwrap().parse().unwrap();
+            site.trial.until("it is delivered", |state| (state.order(id)?.status.name() == "delivered").then_some(())).await;
+            orders.push(id);
+        }
+        site.trial.later(to_next_day() + 3_600_000).await;
+        Self { site, with, day, orders, _actors: actors }
+    }
+
+    fn read<R>(&self, look: impl FnOnce(&State) -> R) -> R {
+        self.site.trial.context.replica.read(look)
+    }
+
+    /// The merchant's file, with these amounts in fen for the three orders.
+    fn file(&self, amounts: [u32; 3]) -> String {
+        let (day, mut text) = (self.day, "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day\n".to_owned());
+        let sales = self.orders.iter().zip(amounts).map(|(order, fen)| (format!("sale,{order}"), fen));
+        for (place, (what, fen)) in sales.chain([(format!("total,{}", self.with), amounts.iter().sum())]).enumerate() {
+            text += &format!("{},{what},,{day}T01:00:00+08:00,{fen},0,done,{day}\n", place + 1);
+        }
+        text
+    }
+
+    /// Has a file matched in which the second order is 3.50 and the third 0.70; gives the run's page and the differences.
+    async fn differing(&self, maker: &mut Browser<'_>) -> (String, Vec<DifferenceId>) {
+        let fields = [("counterparty", &*self.with.to_string()), ("day", &self.day.to_string())];
+        let taken = maker.uploads("/finance", "/finance/upload", &fields, &self.file([100, 350, 70])).await;
+        assert!(taken.location.starts_with("/finance/runs/X"), "{}", taken.text);
+        (taken.location, self.differences().await)
+    }
+
+    /// The differences of the day's run once it is matched, in the order of the orders.
+    async fn differences(&self) -> Vec<DifferenceId> {
+        let found = |state: &State| {
+            let run = state.run_of(&self.with, self.day).filter(|run| state.run_status(run) == RunStatus::Differs)?;
+            let mut rows: Vec<_> = state.differences_of(run.id).filter(|row| row.class == Class::AmountDiffers).collect();
+            rows.sort_by_key(|row| row.order);
+            Some(rows.into_iter().map(|row| row.id).collect())
+        };
+        self.site.trial.until("the file is matched", found).await
+    }
+
+    fn suspense(&self) -> i64 {
+        self.read(|state| state.suspense_items().map(|row| row.item.as_fen()).sum())
+    }
+}
+
+impl Site {
+    /// Has an agreement approved at the page, and gives that page.
+    async fn agree(&self, terms: Agreement) -> String {
+        let (by, verb) = (Actor::claimed("mei").unwrap(), Verb::SetAgreement(terms.into()));
+        self.trial.propose(Verb::AskAct(Box::new(command::AskAct { by, reason: String::new(), verb }))).await;
+        let mut checker = self.person("lan").await;
+        let waiting = checker.get("/finance/approvals").await;
+        let decision = [("id", &*waiting.field("id")), ("decision", "approve")];
+        let approved = checker.fills("/finance/approvals", "/finance/approvals/terms", &decision).await;
+        assert_eq!(approved.location, "/finance/approvals", "{}", approved.text);
+        waiting.text
+    }
+
+    async fn person(&self, name: &str) -> Browser<'_> {
+        let mut browser = self.browser();
+        assert_eq!(signs_in(&mut browser, name, PASSWORD).await.status, StatusCode::SEE_OTHER);
+        browser
+    }
+}
+
+fn multipart(fields: &[(&str, &str)]) -> String {
+    let part = |(name, value): &(&str, &str)| format!("--cut\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n");
+    fields.iter().map(part).collect::<String>() + "--cut--\r\n"
+}
+
+impl Browser<'_> {
+    /// Fills in a form of `page` that has a file, and sends it.
+    async fn uploads(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> Seen {
+        let shown = self.get(page).await;
+        let hidden = [("form_token", &*shown.field("form_token")), ("request_id", &shown.field("request_id"))];
+        self.sends("POST", path, Some((MULTIPART, multipart(&[&hidden, fields, &[("file", file)]].concat()).into()))).await
+    }
+
+    /// The text of a page that is there, and has each of `parts`.
+    async fn reads(&mut self, path: &str, parts: &[&str]) -> String {
+        let seen = self.get(path).await;
+        assert_eq!(seen.status, StatusCode::OK, "{path}: {}", seen.text);
+        parts.iter().for_each(|part| assert!(seen.text.contains(part), "{path} lacks {part}: {}", seen.text));
+        seen.text
+    }
+}
+
+#[tokio::test]
+async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
+    let books = Books::open().await;
+    let (mut maker, mut checker) = (books.site.person("mei").await, books.site.person("lan").await);
+    let (run, differences) = books.differing(&mut maker).await;
+    maker.reads(&run, &["Amount differs", "¥2.20"]).await;
+    assert_eq!(maker.reads(&format!("{run}/theirs"), &[]).await, books.file([100, 350, 70]));
+    maker.reads("/finance", &["2 unresolved", "Decide differences"]).await;
+
+    let page = format!("/finance/differences/{}", differences[0]);
+    let marked = ["<mark class=\"sum\">¥1.00</mark>", "<mark class=\"sum\">¥3.50</mark>", "value=\"write_off\""];
+    let shown = maker.reads(&page, &marked).await;
+    assert_eq!(shown.matches("<mark").count(), 2, "the amounts alone differ");
+    assert!(!shown.contains("value=\"claim\"") && !shown.contains("value=\"explain\""), "only ways that are possible");
+    assert!(shown.contains(&local(1).masked()) && !shown.contains(&local(1).to_string()), "{shown}");
+    maker.reads(&format!("/finance/differences/orders/{}", books.orders[1]), &["Completed"]).await;
+
+    let form = maker.get(&page).await;
+    let (token, id) = (form.field("form_token"), form.field("request_id"));
+    let sent = [("form_token", &*token), ("request_id", &id), ("way", "write_off"), ("note", "a typing error")];
+    let (adjustment, again) = (maker.post(&page, &sent).await.location, maker.post(&page, &sent).await.location);
+    assert_eq!((books.read(|state| state.adjustments().count()), &again), (1, &adjustment), "sent twice, made once");
+    assert!(!maker.reads(&adjustment, &["Withdraw"]).await.contains("value=\"approve\""));
+    let refused = maker.fills(&adjustment, &adjustment, &[("decision", "approve")]).await;
+    assert!(refused.text.contains("data-code=\"decided_by_maker\""), "{}", refused.text);
+    maker.reads("/finance", &["Submitted by me"]).await;
+    assert_eq!(books.suspense(), 220);
+
+    checker.reads("/finance/approvals", &["Approve: ¥2.50"]).await;
+    let decision = [("id", adjustment.rsplit('/').next().unwrap()), ("decision", "approve")];
+    checker.fills("/finance/approvals", "/finance/approvals/adjustments", &decision).await;
+    assert_eq!(books.suspense(), -30);
+    let reversal = maker.fills(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await.location;
+    checker.fills(&reversal, &reversal, &[("decision", "approve")]).await;
+    assert_eq!(books.suspense(), 220);
+}
+
+#[tokio::test]
+async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line() {
+    let books = Books::open().await;
+    let mut maker = books.site.person("mei").await;
+    books.differing(&mut maker).await;
+    let empty = maker.reads("/finance/differences.csv?class=amount_differs&status=all", &[]).await;
+    let mut rows = csv::Reader::from_reader(empty.as_bytes());
+    let column = rows.headers().unwrap().iter().position(|head| head == "difference_id").unwrap();
+    let filled = rows.records().map(|row| format!("{},claim,by the contract\n", &row.unwrap()[column]));
+    let filled = format!("difference_id,way,note\n{}", filled.collect::<String>());
+
+    // What they have more than we can not be claimed from them.
+    let result = maker.uploads("/finance/differences", "/finance/differences/upload", &[], &filled).await;
+    assert!(result.text.contains("badge good\">Posted") && result.text.contains("badge bad\">Refused"), "{}", result.text);
+    maker.reads("/finance/suspense", &["claimed, due", "Latest: ", "¥2.20"]).await;
+    maker.fills("/finance/differences", "/finance/differences", &[("way", "write_off")]).await.says(400, "missing_field");
+}
+
+#[tokio::test]
+async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
+    let books = Books::open().await;
+    let (mut maker, file) = (books.site.person("mei").await, books.file([100; 3]));
+    let (with, day, token) = (books.with.to_string(), books.day.to_string(), maker.get("/finance").await.field("form_token"));
+    let (fields, long) = ([("counterparty", &*with), ("day", &day)], "x".repeat(20_000));
+    for (before, after) in [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token)), (("note", &*long), ("", ""))] {
+        let form = multipart(&[&[before][..], &fields, &[("request_id", "r"), ("file", &file), after]].concat());
+        maker.sends("POST", "/finance/upload", Some((MULTIPART, form.into()))).await.says(403, "form_not_ours");
+    }
+    let endless = futures::stream::repeat_with(|| std::io::Result::Ok("no boundary ever comes"));
+    maker.sends("POST", "/finance/upload", Some((MULTIPART, Body::from_stream(endless)))).await.says(403, "form_not_ours");
+
+    let checked = maker.uploads("/finance", "/finance/upload", &[&fields[..], &[("check", "true")]].concat(), &file).await;
+    assert!(checked.text.contains("Lines read: 3"), "{}", checked.text);
+    let cut_off = maker.uploads("/finance", "/finance/upload", &fields, &file[..file.len() - 30]).await;
+    assert!(cut_off.text.contains("data-code=\"file_incomplete\""), "{}", cut_off.text);
+    assert!(books.read(|state| state.runs().all(|run| run.files.is_empty())));
+}
+
+#[tokio::test]
+async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
+    let books = Books::open().await;
+    let (mut maker, mut merchant) = (books.site.person("mei").await, books.site.person("sam").await);
+    merchant.reads("/sp/settlement", &["Next payout</span><b><span class=\"sum\">¥3.00"]).await;
+    maker.reads("/finance/settlements", &["Ready to settle"]).await;
+    let standing = format!("/finance/settlements/with/{}", encoded(&books.with.to_string()));
+    let statement = maker.fills(&standing, &standing, &[("upto_day", &books.day.to_string())]).await.location;
+    books.site.person("lan").await.fills(&statement, &statement, &[("decision", "approve")]).await;
+    maker.reads("/finance/settlements", &["No usable account"]).await;
+
+    let own = statement.replace("/finance/settlements", "/sp/settlement");
+    merchant.reads("/sp/settlement", &[&own, "Approved"]).await;
+    let shown = merchant.reads(&own, &["tea &#60;b&#62;", &format!("/sp/orders/{}", books.orders[2])]).await;
+    assert!(!shown.contains("/finance") && !shown.contains(">mei<"), "nothing of the staff's: {shown}");
+    merchant.reads(&format!("{own}/file"), &[&books.orders[0].to_string()]).await;
+    let day = books.day.to_string();
+    merchant.uploads("/sp/settlement", "/sp/settlement/upload", &[("day", &day)], &books.file([100, 100, 99])).await;
+    books.differences().await;
+    merchant.reads("/sp/settlement", &["Differences to look at", "¥0.99"]).await;
+
+    books.site.agree(Agreement::usual(Counterparty::agent("agent"), books.day)).await;
+    let others = maker.fills(&standing, "/finance/settlements/with/agent%3Aagent", &[("upto_day", &day)]).await.location;
+    maker.reads(&others, &["= To receive", "¥50.00"]).await;
+    for end in ["", "/file"] {
+        merchant.get(&(others.replace("/finance/settlements", "/sp/settlement") + end)).await.says(404, "not_found");
+    }
+}
+
+#[tokio::test]
+async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
+    let books = Books::open().await;
+    let (run, differences) = books.differing(&mut books.site.person("mei").await).await;
+    let (mut auditor, with) = (books.site.person("shen").await, encoded(&books.with.to_string()));
+    let lists = ["", "/differences", "/approvals", "/suspense", "/settlements", "/days", "/cdr-files", "/custody", "/terms", "/reports"];
+    let single = [
+        format!("/differences/{}", differences[0]),
+        format!("/days/{}", books.day),
+        format!("/terms/{with}"),
+        format!("/settlements/with/{with}"),
+    ];
+    let pages = lists.map(str::to_owned).into_iter().chain(single).map(|page| format!("/finance{page}"));
+    let pages: Vec<_> = pages.chain([run.clone()]).collect();
+    for (language, word) in [("en", "Suspense"), ("zh", "挂账")] {
+        auditor.language = language;
+        for page in &pages {
+            let text = auditor.reads(page, &[word]).await;
+            assert!(!text.contains("method=\"post\" action=\"/finance"), "{page} has a form: {text}");
+        }
+    }
+    auditor.reads("/finance/reports/file?report=trial-balance", &["suspense"]).await;
+    auditor.get(&format!("{run}/theirs")).await.says(404, "not_found");
+
+    let token = auditor.get("/finance").await.field("form_token");
+    for (path, ..) in crate::finance::pages().into_iter().filter(|(.., methods)| methods.contains(&axum::http::Method::POST)) {
+        let path = path.replace("{id}", &differences[1].to_string());
+        let fields = [("form_token", &*token), ("request_id", "r"), ("way", "write_off"), ("note", "mine"), ("file", "")];
+        let seen = match path.ends_with("/upload") {
+            true => auditor.sends("POST", &path, Some((MULTIPART, multipart(&fields).into()))).await,
+            false => auditor.post(&path, &fields).await,
+        };
+        seen.says(404, "not_found");
+    }
+    assert_eq!(books.suspense(), 220);
+
+    let (mut reviewer, mut merchant) = (books.site.person("rita").await, books.site.person("sam").await);
+    for page in &pages {
+        books.site.browser().get(page).await.says(401, "not_signed_in");
+        reviewer.get(page).await.says(404, "not_found");
+        merchant.get(page).await.says(404, "not_found");
+    }
+}
