@@ -138,6 +138,11 @@ impl Caller {
         format!("{}-{}", self.name, self.keys.fetch_add(1, Ordering::Relaxed))
     }
 
+    /// Puts something at any of the nodes, under a new request id.
+    pub(crate) async fn replace(&self, urls: &[String], path: &str, body: &Value) -> Result<Answer, Failure> {
+        self.ask(urls, &Ask { method: Method::PUT, key: Some(&self.key()), body: Some(body), ..Ask::get(path) }).await
+    }
+
     /// Looks something up.
     pub(crate) async fn get(&self, urls: &[String], path: &str) -> Result<Answer, Failure> {
         self.ask(urls, &Ask::get(path)).await

@@ -33,6 +33,7 @@ mod fleet;
 mod live;
 pub(crate) mod nation;
 mod node_threads;
+pub(crate) mod payout_account;
 pub(crate) mod place;
 mod secure;
 mod sp_events;

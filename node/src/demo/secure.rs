@@ -5,7 +5,11 @@ use std::path::Path;
 use mpss_core::context::Context;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::staff::Staff;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::settlement::PayoutAccount;
+use mpss_domain::command::SetPayoutAccount;
 use mpss_domain::command::{AdmitSp, ChangePerson, MakeToken, RecoverPerson};
+use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::staff::people::PersonChange;
 use mpss_domain::staff::{Grant, Holder, Name, Role};
 use mpss_domain::{Command, Money, Outcome, StateVersion, Verb};
@@ -14,8 +18,12 @@ use mpss_secrets::staff_keys::{digest, draw, draw_token};
 use serde_json::{Value, json};
 
 use super::nation::{Nation, provinces};
+use super::payout_account;
 use super::place::Place;
 use crate::command_line::{Failure, Printer, ready_file};
+
+/// The SP that the people of an SP belong to.
+const SP_NAME: &str = "珠江商户";
 
 /// Two of each role that approves its own kind; the security officers come first, as in a real province.
 const PEOPLE: [(&str, Role); 13] = [
@@ -73,8 +81,20 @@ async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestEr
     while context.replica.read(|state| state.version() < StateVersion::STAFF) && changes.changed().await.is_ok() {}
     let propose = async |verb| accepted(context.replica.propose(Command::internal(verb)).await?);
     let named = |name: &str| name.parse::<Name>().expect("names of the demo are short");
-    let sp = AdmitSp { name: "珠江商户".to_owned(), notice_url: format!("{sps}/sps/portal/notices") };
+    let sp = AdmitSp { name: SP_NAME.to_owned(), notice_url: format!("{sps}/sps/portal/notices") };
     let Outcome::Sp(sp) = propose(Verb::AdmitSp(sp)).await?.outcome else { return Err(RequestError::Unknown) };
+    if let Some(safe) = context.pins.as_ref().filter(|_| context.replica.read(|state| state.version().has_accounting()))
+    {
+        let number = payout_account::number_of(&sp.to_string());
+        let account = SettlementAccount {
+            bank: payout_account::BANK.to_owned(),
+            last_four: number[number.len() - 4..].to_owned(),
+            number: safe.seal_bank_account(SP_NAME, &number, &OsRandom),
+        };
+        let account = PayoutAccount { holder: SP_NAME.to_owned(), account };
+        propose(Verb::SetPayoutAccount(Box::new(SetPayoutAccount { counterparty: Counterparty::Sp(sp), account })))
+            .await?;
+    }
     let (mut people, mut tokens, staff) = (json!({}), json!({}), Staff::new(context.clone()));
     for (text, role) in PEOPLE.into_iter().filter(|(_, role)| *role != Role::National || context.province.is_national())
     {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::command_line::Failure;
 use crate::demo::place::pepper;
-use crate::demo::{Answer, Caller};
+use crate::demo::{Answer, Caller, payout_account};
 
 /// Everybody's payment password.
 pub(super) const PASSWORD: &str = "482913";
@@ -85,6 +85,9 @@ pub(super) async fn play_in(caller: &Caller, nodes: &[String], url: &str) -> Res
             done(&format!("/v1/accounts/{account}/top-ups"), cash).await?;
         }
         subscribers.insert(answer, those);
+    }
+    if let Some(answer) = payout_account::enter(caller, nodes, &sp).await? {
+        must("the SP's bank account", answer)?;
     }
     let platform_keys = must("GET /v1/keys", caller.get(nodes, "/v1/keys").await?)?.body["keys"].clone();
     Ok(Cast { sp, key_id, secret, product, subscribers, platform_keys })

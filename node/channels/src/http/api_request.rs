@@ -29,6 +29,8 @@ pub(crate) const PLAN_PATH: &str = "/v1/number-plan";
 const FILE_BYTES_MAX: usize = 1 << 20;
 /// Largest file of goods, in bytes: more than the longest lines that are taken can need.
 const PRODUCT_FILE_BYTES_MAX: usize = 8 << 20;
+/// The list of differences comes back whole, and is allowed as much.
+const DIFFERENCE_FILES_PATH: &str = "/v1/difference-files";
 /// Path suffix of the endpoints that take files.
 const FILE_PATH_END: &str = "/award-files";
 
@@ -55,6 +57,7 @@ impl FromRequest<ApiState> for ApiRequest {
             let bytes_max = match parts.uri.path() {
                 PLAN_PATH => PLAN_BYTES_MAX,
                 super::product_files::PATH | super::sp::goods::FILES_PATH => PRODUCT_FILE_BYTES_MAX,
+                DIFFERENCE_FILES_PATH => PRODUCT_FILE_BYTES_MAX,
                 path if path.ends_with(FILE_PATH_END) => FILE_BYTES_MAX,
                 _ => api.options.body_bytes_max,
             };

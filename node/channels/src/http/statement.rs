@@ -55,8 +55,8 @@ pub(crate) struct StatementEntry {
     /// Time of the entry.
     #[schema(value_type = String, format = DateTime)]
     at: Shown<LogTime>,
-    /// `purchase`, `reversal`, `refund`, `top_up`, `pay_out`, `transfer`, `transfer_returned`, `returned` or
-    /// `award`.
+    /// `purchase`, `reversal`, `refund`, `top_up`, `pay_out`, `transfer`, `transfer_returned`, `returned`,
+    /// `award` or `correction`.
     #[schema(example = "purchase")]
     kind: &'static str,
     /// Change of the balance, in yuan; negative for a debit.

@@ -37,6 +37,15 @@ pub(crate) fn password(field: &'static str, text: &str) -> Result<PaymentPasswor
         .ok_or_else(|| Problem::field(EdgeCode::InvalidPassword, field, "a payment password has six digits"))
 }
 
+/// The number of a bank account. What was typed is never repeated.
+pub(crate) fn bank_account<'a>(field: &'static str, text: &'a str) -> Result<&'a str, Problem> {
+    if (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()) {
+        Ok(text)
+    } else {
+        Err(Problem::field(EdgeCode::InvalidValue, field, "an account number has 8 to 32 digits"))
+    }
+}
+
 /// A time of RFC 3339, in whole milliseconds; finer parts are cut off.
 pub fn time(field: &'static str, text: &str) -> Result<LogTime, Problem> {
     const WHAT: &str = "a time is written as in RFC 3339, such as 2026-01-31T16:00:00+08:00, from 1970 on";

@@ -153,6 +153,12 @@ impl Problem {
         }
     }
 
+    /// The path names nothing, and this refusal says what is missing.
+    #[must_use]
+    pub fn not_found(refusal: Refusal) -> Self {
+        Self { status: 404, ..Self::refused(refusal) }
+    }
+
     /// A question, not a change, that was not answered: nothing can have happened.
     #[must_use]
     pub fn unanswered(not_done: RequestError) -> Self {

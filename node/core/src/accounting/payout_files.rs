@@ -45,7 +45,10 @@ fn written(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8
         let (holder, account) = state.payout_account(&row.counterparty, payout.account).ok_or_else(gone)?;
         let number = context.pins.as_ref().and_then(|safe| safe.open_bank_account(holder, &account.number).ok());
         let number = number.ok_or_else(|| {
-            RequestError::Unavailable(format!("this node's vault.key does not open the account of {}", row.counterparty))
+            RequestError::Unavailable(format!(
+                "this node's vault.key does not open the account of {}",
+                row.counterparty
+            ))
         })?;
         let note = format!("{} {} {}", row.id, row.from_day, row.upto_day);
         opened.push((holder, &account.bank, number, payout.amount, format!("{reference:016}"), note));

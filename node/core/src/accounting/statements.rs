@@ -70,7 +70,8 @@ impl Statement {
     ) -> Result<Self, RequestError> {
         let (stream, last) = (with.key().0, journal::last_line(state, with));
         let numbers =
-            journal::read(context, move |history| journal::numbers_of_days(history, stream, last, &(day..=day))).await?;
+            journal::read(context, move |history| journal::numbers_of_days(history, stream, last, &(day..=day)))
+                .await?;
         Ok(Self::new(state, with, numbers, day, None))
     }
 
@@ -125,7 +126,8 @@ impl Statement {
         let as_sold = self.state.order(order).and_then(|order| self.state.terms_of(order));
         let terms = as_sold.or_else(|| self.state.product(product).map(|product| product.terms()));
         let period = self.periods.get(self.periods.partition_point(|(upto, ..)| *upto < sold_on));
-        let earlier = period.filter(|(upto, from, _)| line.kind != LineKind::Sale && *from <= sold_on && *upto < line.day);
+        let earlier =
+            period.filter(|(upto, from, _)| line.kind != LineKind::Sale && *from <= sold_on && *upto < line.day);
         StatementRow {
             line,
             at,
@@ -144,8 +146,12 @@ impl Statement {
         let Some(row) = &self.settlement else { return Vec::new() };
         // An SP's fees stand in its lines; everybody else's are those of their files.
         let their_fees = if matches!(self.with, Counterparty::Sp(_)) { Money::ZERO } else { row.sums.fees };
-        let all =
-            [("their_fees", their_fees), ("carried_in", row.carried_in), ("reserve", -row.reserve), ("carried", -row.carried)];
+        let all = [
+            ("their_fees", their_fees),
+            ("carried_in", row.carried_in),
+            ("reserve", -row.reserve),
+            ("carried", -row.carried),
+        ];
         all.into_iter().filter(|(_, net)| *net != Money::ZERO).collect()
     }
 
@@ -208,7 +214,20 @@ impl Writing {
         let Statement { settlement, with, last_day, .. } = &self.statement;
         let id = settlement.as_ref().map_or_else(|| own(with), |row| own(row.id));
         let day = own(last_day);
-        self.write([own(kind), id, EMPTY, EMPTY, EMPTY, EMPTY, day, EMPTY, own("yes"), fen(net.abs()), own(0), fen(net)]);
+        self.write([
+            own(kind),
+            id,
+            EMPTY,
+            EMPTY,
+            EMPTY,
+            EMPTY,
+            day,
+            EMPTY,
+            own("yes"),
+            fen(net.abs()),
+            own(0),
+            fen(net),
+        ]);
     }
 
     fn write(&mut self, fields: [Field; 12]) {

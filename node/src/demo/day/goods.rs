@@ -8,6 +8,7 @@ use serde_json::json;
 use super::{Shelf, province};
 use crate::command_line::Failure;
 use crate::demo::caller::yuan;
+use crate::demo::payout_account;
 use crate::demo::stage::{Product, Stage};
 
 /// A product that an SP submits.
@@ -83,6 +84,10 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     let admitted = stage.caller.post(&doors, "/v1/sps", &body).await?;
     took += admitted.took;
     let Some(admitted) = stage.must(offer.sp_name, "is admitted", admitted) else { return Ok(None) };
+    let account = payout_account::enter(&stage.caller, &doors, admitted.text("sp_id")).await?;
+    if account.is_some_and(|answer| stage.must(offer.sp_name, "names its bank account", answer).is_none()) {
+        return Ok(None);
+    }
     let body = json!({
         "sp_id": admitted.text("sp_id"), "title": offer.title, "application": offer.application, "scope": offer.scope,
         "price": yuan(offer.price), "delivery_deadline_ms": offer.delivery_deadline_ms, "uploaded_by": "uploader-1",

@@ -57,6 +57,15 @@ const OPERATIONS: &[(&[Act], &str)] = &[
     (&[BooksRead], "show_trial_balance list_clearing_postings"),
     (&[BooksRead], "show_policy show_act_policy show_bill_policy show_award_policy show_sp_admission_policy"),
     (&[PolicySet], "set_policy set_act_policy set_bill_policy set_award_policy set_sp_admission_policy"),
+    (&[AccountingRead], "list_agreements show_agreement show_accounting_policy show_layout show_payout_account show_report"),
+    (&[AccountingRead], "list_differences show_difference show_suspense list_adjustments show_adjustment list_settlements"),
+    (&[AccountingRead, SpOwn], "show_fee_plan show_sp_payout_account show_settlement show_settlement_statement show_day_statement"),
+    (&[AgreementMake], "set_agreement set_fee_plan set_accounting_policy set_layout set_payout_account set_sp_payout_account"),
+    (&[AgreementApprove], "decide_agreement decide_fee_plan decide_accounting_policy decide_layout"),
+    (&[AgreementApprove], "decide_payout_account decide_sp_payout_account"),
+    (&[ReconAdjust], "make_adjustment reverse_adjustment send_difference_file"),  (&[ReconApprove], "decide_adjustment"),
+    (&[SettlementMake], "make_settlement"),  (&[SettlementApprove], "decide_settlement"),
+    (&[PayoutRelease], "instruct_payouts show_payout_file record_payout"),
     (&[PlanInstall], "install_number_plan"),
     (&[NumberPort], "port_number"),
     (&[GroupLook], "show_cluster show_node_keys page"),
@@ -122,7 +131,8 @@ impl Operation {
         extensions.insert("x-mpss-door".to_owned(), doors.collect());
         let bearer = SecurityRequirement::new("bearer", [""; 0]);
         described.security.get_or_insert(if self.is_open_to(Outsider::Nobody) { Vec::new() } else { vec![bearer] });
-        if self.acts.iter().any(|act| !act.rule().approves.is_empty()) {
+        // A change of terms answers with the terms that wait, and describes that itself.
+        if self.acts.iter().any(|act| !act.rule().approves.is_empty() && *act != AgreementMake) {
             let waits = ResponseBuilder::new()
                 .description("Waits for a second person; nothing has happened yet")
                 .content("application/json", Content::new(Some(Ref::from_schema_name("ActTaken"))));

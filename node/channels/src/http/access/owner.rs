@@ -7,6 +7,7 @@ use std::str::FromStr;
 use axum::extract::{FromRequestParts, RawPathParams};
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::request_error::RequestError;
+use mpss_domain::accounting::Counterparty;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::time::IdError;
 use mpss_domain::staff::{Act, Outsider};
@@ -93,7 +94,13 @@ impl Visitor<'_> {
         let binding = |state: &State, id| state.binding_request(id).map(|row| of_customer(row.msisdn));
         let product = |state: &State, id| state.product(id).map(|row| of_sp(row.terms().sp));
         let award = |state: &State, id| state.award(id).map(|row| Row { sp: Some(row.sp), ..of_customer(row.msisdn) });
+        let settlement = |state: &State, id| match state.settlement(id)?.counterparty {
+            Counterparty::Sp(sp) => Some(of_sp(sp)),
+            _ => None,
+        };
         match kind {
+            "settlements" => self.find(id, Refusal::SettlementNotFound, settlement).await,
+            "payout-files" => self.find(id, Refusal::SettlementNotFound, |_, _: mpss_domain::PayoutFileId| None).await,
             "subscribers" => number(id),
             "accounts" => self.find(id, Refusal::AccountNotFound, account).await,
             "orders" => self.find(id, Refusal::OrderNotFound, order).await,

@@ -21,7 +21,7 @@ use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
-use crate::intake::{EdgeCode, Problem, text};
+use crate::intake::{Problem, text};
 
 pub(super) mod documents;
 pub(super) mod policy;
@@ -195,14 +195,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let documents = ask.documents.iter().map(DocumentWire::understand).collect::<Result<Vec<_>, _>>()?;
     let bank = text::text("settlement_bank", ask.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
     let by = text::person("entered_by", ask.entered_by.as_str())?;
-    let account = ask.settlement_account.reveal();
-    if !(8..=32).contains(&account.len()) || !account.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(Problem::field(
-            EdgeCode::InvalidValue,
-            "settlement_account",
-            "an account number has 8 to 32 digits",
-        ));
-    }
+    let account = field::bank_account("settlement_account", ask.settlement_account.reveal())?;
     let safe = api.pin_safe()?;
     let number: SealedBankAccount = safe.seal_bank_account(&name, account, &*api.context.seams.random);
     // It stands for the number, which is not written: the same request is known again.

@@ -11,7 +11,7 @@ use crate::http::document;
 
 const METHODS: [&str; 4] = ["get", "post", "put", "patch"];
 
-fn described() -> Value {
+pub(super) fn described() -> Value {
     serde_json::from_str(&document().to_json().unwrap()).unwrap()
 }
 
@@ -268,7 +268,7 @@ async fn answers_have_the_fields_that_are_described() {
 }
 
 /// A small part of JSON Schema: types, required fields, no fields that are not described.
-fn fits(document: &Value, schema: &Value, value: &Value, place: &str) {
+pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str) {
     if let Some(reference) = schema["$ref"].as_str() {
         let name = reference.rsplit('/').next().unwrap();
         return fits(document, &document["components"]["schemas"][name], value, place);
@@ -347,10 +347,13 @@ async fn samples_of_requests_are_of_good_form() {
             "sps" => 'S',
             "sp-applications" => 'L',
             "awards" => 'W',
+            "adjustments" => 'J',
+            "settlements" => 'N',
             _ => 'Q',
         };
         let id = format!("{letter}20260101120000000-44-00001");
         let path = path.replace("{id}", &id).replace("{msisdn}", &local(1).to_string());
+        let path = path.replace("{counterparty}", "bank").replace("{name}", "canonical");
         let body: Value = serde_json::from_str(sample).unwrap();
         let told = shop.ask(Asking::change(method, path.clone(), &format!("sample-{place}"), &body)).await;
         if told.status == 400 {

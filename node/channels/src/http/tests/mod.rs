@@ -34,6 +34,7 @@ mod card_change;
 mod confirmations;
 mod document;
 mod draws;
+mod finance;
 mod fuzz;
 mod ivr;
 mod national_goods;

@@ -12,8 +12,8 @@ const HOST: &str = "node-1.example:8080";
 const SECRET: &str = "7365637265742d6f662d74776f2d70617274696573";
 
 /// An SP with a product, and the key it signs with.
-struct Partner {
-    sp: String,
+pub(super) struct Partner {
+    pub(super) sp: String,
     product: String,
     signer: Signer,
 }
@@ -35,7 +35,7 @@ fn setting(id: &str, key: &SignKey) -> Value {
 }
 
 impl Shop {
-    async fn open_newest() -> Self {
+    pub(super) async fn open_newest() -> Self {
         let shop = Self::open().await;
         shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         shop
@@ -49,7 +49,7 @@ impl Shop {
         self.post(&format!("/v1/sps/{sp}/keys"), &format!("set-{sp}-{id}"), setting(id, key)).await
     }
 
-    async fn partner(&self, algorithm: SpKeyAlgorithm, byte: u8) -> Partner {
+    pub(super) async fn partner(&self, algorithm: SpKeyAlgorithm, byte: u8) -> Partner {
         let product = self.product(Scope::Local).await;
         let id = product.parse().unwrap();
         let sp = self.trial.context.replica.read(|state| state.product(id).unwrap().terms().sp).to_string();
@@ -60,7 +60,7 @@ impl Shop {
     }
 
     /// Asks signed, now.
-    async fn as_sp(&self, partner: &Partner, asking: Asking) -> Told {
+    pub(super) async fn as_sp(&self, partner: &Partner, asking: Asking) -> Told {
         self.ask(self.sign(&partner.signer, asking)).await
     }
 

@@ -58,7 +58,13 @@ enum Source {
     Summed(fn(&JournalRecord, &State) -> Option<Share>),
 }
 
-const fn report(name: &'static str, zh: &'static str, en: &'static str, source: Source, columns: &'static str) -> Report {
+const fn report(
+    name: &'static str,
+    zh: &'static str,
+    en: &'static str,
+    source: Source,
+    columns: &'static str,
+) -> Report {
     Report { name, zh, en, columns, source }
 }
 
@@ -99,7 +105,8 @@ impl Report {
             Source::Rows(_) => None,
             _ => journal::read(context, move |history| first_record(history, index, days.clone())).await?,
         };
-        let walk = Walk { source: self.source, state, scope, next, sheet: Sheet::new(self.columns), sums: BTreeMap::new() };
+        let walk =
+            Walk { source: self.source, state, scope, next, sheet: Sheet::new(self.columns), sums: BTreeMap::new() };
         let context = context.clone();
         let parts = futures::stream::try_unfold(Some(walk), move |walk| {
             let (spawner, history) = (context.seams.spawner.clone(), context.replica.history().clone());

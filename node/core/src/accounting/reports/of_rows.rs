@@ -23,8 +23,17 @@ pub(super) fn channel_costs(state: &State, scope: &Scope, sheet: &mut Sheet) {
     runs.retain(|run| run.counterparty.is_settled() && !matches!(run.counterparty, Counterparty::Sp(_)));
     runs.sort_by_key(|run| (run.day, &run.counterparty));
     for run in runs {
-        let Some((file, result)) = run.file().zip(run.result.as_ref().filter(|result| !result.flooded)) else { continue };
-        sheet.row(&[own(run.day), own(&run.counterparty), own(run.id), own(file.lines), fen(file.sum), fen(result.fees)]);
+        let Some((file, result)) = run.file().zip(run.result.as_ref().filter(|result| !result.flooded)) else {
+            continue;
+        };
+        sheet.row(&[
+            own(run.day),
+            own(&run.counterparty),
+            own(run.id),
+            own(file.lines),
+            fen(file.sum),
+            fen(result.fees),
+        ]);
     }
 }
 

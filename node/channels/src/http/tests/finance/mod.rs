@@ -1,0 +1,80 @@
+//! The finance desk's doors: terms, differences, settlements, reports.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use mpss_domain::{BusinessDay, LogTime, State};
+
+use super::*;
+
+mod balancing;
+mod settlements;
+mod staff;
+mod terms;
+
+/// A change under a request id of its own.
+fn change(method: &'static str, path: &str, body: Value) -> Asking {
+    static KEYS: AtomicU64 = AtomicU64::new(0);
+    Asking::change(method, path, &format!("desk-{}", KEYS.fetch_add(1, Ordering::Relaxed)), &body)
+}
+
+fn word(decision: &str, by: &str) -> Value {
+    json!({"decision": decision, "by": by})
+}
+
+impl Shop {
+    /// A province an hour into a day, so that no test meets a midnight that it has not made.
+    async fn open_desk() -> Self {
+        let shop = Self::open_newest().await;
+        shop.next_day().await;
+        shop
+    }
+
+    fn state(&self) -> State {
+        self.trial.context.replica.view()
+    }
+
+    /// Gives the day that has ended.
+    async fn next_day(&self) -> BusinessDay {
+        let now = LogTime(self.trial.context.seams.clock.wall_ms());
+        self.trial.later(now.business_day().next().start().ms_since(now) + 3_600_000).await;
+        now.business_day()
+    }
+
+    async fn send(&self, path: &str, body: Value) -> Told {
+        self.ask(change("POST", path, body)).await
+    }
+
+    /// Changes terms with two people.
+    async fn agree(&self, path: &str, mut terms: Value) -> Value {
+        terms["by"] = json!("cai");
+        self.ask(change("PUT", path, terms)).await.is(202);
+        self.send(&format!("{path}/approval"), word("approve", "jin")).await.is(200).json()
+    }
+}
+
+impl Told {
+    fn text(&self, field: &str) -> String {
+        self.json()[field].as_str().unwrap().to_owned()
+    }
+
+    /// The body, which is as the document describes this schema.
+    #[track_caller]
+    fn a(&self, schema: &str) -> Value {
+        let document = document::described();
+        assert!(document["components"]["schemas"][schema].is_object(), "{schema}");
+        document::fits(&document, &document["components"]["schemas"][schema], &self.json(), schema);
+        self.json()
+    }
+
+    /// The rows of CSV by the names of their columns.
+    fn rows(self) -> Vec<BTreeMap<String, String>> {
+        let told = self.is(200);
+        assert_eq!(told.header("content-type"), Some("text/csv; charset=utf-8"));
+        csv::Reader::from_reader(&told.bytes[..]).deserialize().map(Result::unwrap).collect()
+    }
+}
+
+fn column<'a>(rows: &'a [BTreeMap<String, String>], name: &str) -> Vec<&'a str> {
+    rows.iter().map(|row| row[name].as_str()).collect()
+}

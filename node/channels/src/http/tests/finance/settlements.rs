@@ -1,0 +1,152 @@
+//! Accounting 9.11: the example of 5.3 to the fen, its statements, and a payout that comes back.
+
+use mpss_domain::sps::keys::SpKeyAlgorithm;
+use mpss_domain::{Verb, command};
+use sha2::{Digest, Sha256};
+
+use super::*;
+
+const FIRST_ACCOUNT: &str = "440100019876";
+
+impl Shop {
+    /// A delivered order of a new product at this price.
+    pub(super) async fn sell(&self, sp: &str, price: &str) -> String {
+        let product = json!({"sp_id": sp, "title": "=票", "application": "pay_per_use", "scope": "local", "price": price, "uploaded_by": "a"});
+        let product = self.send("/v1/products", product).await.is(201).text("product_id");
+        self.send(&format!("/v1/products/{product}/review"), json!({"decision": "approve", "reviewed_by": "b"}))
+            .await
+            .is(200);
+        self.send(&format!("/v1/products/{product}/publish"), json!({})).await.is(200);
+        let order = self.send("/v1/orders", purchase(1, &product)).await.is(201).text("order_id");
+        let answers = vec![(order.parse().unwrap(), true)];
+        self.trial.propose(Verb::RecordDeliveries(command::RecordDeliveries { answers })).await;
+        order
+    }
+
+    async fn refund(&self, order: &str, amount: &str) {
+        self.send(&format!("/v1/orders/{order}/refunds"), json!({"amount": amount, "reason": "asked"})).await.is(201);
+    }
+
+    /// Ends the day and settles it. Gives the settlement and its statement, which adds up to its payout.
+    async fn settle(&self, sp: &str) -> (Value, Vec<BTreeMap<String, String>>) {
+        let upto_day = self.next_day().await.to_string();
+        let told = self
+            .send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": upto_day, "by": "cai"}))
+            .await;
+        let (row, path) = (told.clone().is(201).a("Settlement"), told.header("location").unwrap());
+        let statement = self.get(&format!("{path}/statement")).await.rows();
+        let mut nets: Vec<i64> = column(&statement, "net_fen").iter().map(|net| net.parse().unwrap()).collect();
+        assert_eq!([nets.pop(), Some(nets.iter().sum())], [row["payout_fen"].as_i64(); 2]);
+        (row, statement)
+    }
+}
+
+fn figures(row: &Value) -> [i64; 6] {
+    ["sales_fen", "back_fen", "fees_fen", "reserve_fen", "carried_fen", "payout_fen"]
+        .map(|name| row[name].as_i64().unwrap())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another_account() {
+    let shop = Shop::open_desk().await;
+    let (partner, other) =
+        (shop.partner(SpKeyAlgorithm::HmacSha256, 1).await, shop.partner(SpKeyAlgorithm::HmacSha256, 2).await);
+    let sp = partner.sp.as_str();
+    shop.account(1, 500).await;
+    shop.agree("/v1/agreements/sp:*", json!({"approval_from_fen": 10_000, "settle": {"reserve_ppm": 50_000}})).await;
+    let plan = format!("/v1/sps/{sp}/fee-plan");
+    let today = shop.state().open_day().to_string();
+    shop.ask(change("PUT", &plan, json!({"valid_from": today, "by": "cai"}))).await.problem(422, "plan_in_past");
+    shop.agree(&plan, json!({"rules": [{"ppm": "0.60 %", "min_fen": 1}]})).await;
+    let shown = shop.get(&plan).await.json();
+    assert_eq!([&shown["in_force"], &shown["next"]["rules"]], [&json!(null), &json!([{"ppm": 6_000, "min_fen": 1}])]);
+    let day = shop.next_day().await.next();
+
+    let orders = [shop.sell(sp, "100.00").await, shop.sell(sp, "50.00").await, shop.sell(sp, "0.30").await];
+    shop.refund(&orders[0], "10.00").await;
+    shop.send(&format!("/v1/sps/{sp}/prize-pool"), json!({"amount": "7.00", "direction": "in", "by": "cai"})).await;
+    let of_day = Asking::get(format!("/v1/sp/statements/{day}"));
+    shop.as_sp(&partner, of_day.clone()).await.problem(422, "day_open");
+    let (first, statement) = shop.settle(sp).await;
+    assert_eq!((figures(&first), &first["status"]), ([15_030, 1_000, 85, 702, 0, 13_243], &json!("drawn")));
+    assert_eq!(column(&statement, "kind"), ["sale", "sale", "sale", "refund", "pool_in", "reserve", "total"]);
+    assert_eq!(
+        [&statement[0]["title"], &statement[3]["order_id"], &statement[4]["in_payout"]],
+        ["'=票", &orders[0], "no"]
+    );
+    let id = first["settlement_id"].as_str().unwrap();
+    shop.send(&format!("/v1/settlements/{id}/decision"), word("approve", "cai")).await.problem(422, "decided_by_maker");
+    shop.send(&format!("/v1/settlements/{id}/decision"), word("approve", "jin")).await.is(200);
+
+    shop.refund(&orders[0], "90.00").await;
+    shop.refund(&orders[1], "50.00").await;
+    let (second, refunds) = shop.settle(sp).await;
+    assert_eq!((figures(&second), &second["debt_fen"]), ([0, 14_000, -84, -702, -13_214, 0], &json!(13_214)));
+    assert_eq!(column(&refunds, "earlier_settlement_id")[..2], [id; 2]);
+    shop.sell(sp, "200.00").await;
+    assert_eq!(figures(&shop.settle(sp).await.0), [20_000, 0, 120, 1_000, 0, 5_666]);
+
+    // An SP reads its own, and nobody else's.
+    assert_eq!(
+        column(&shop.as_sp(&partner, of_day).await.rows(), "net_fen"),
+        ["9940", "4970", "29", "-994", "0", "13945"]
+    );
+    let own = Asking::get(format!("/v1/sp/settlements/{id}/statement"));
+    assert_eq!(shop.as_sp(&partner, own.clone()).await.rows(), statement);
+    shop.as_sp(&other, own).await.problem(404, "settlement_not_found");
+    for (who, count) in [(&partner, 3), (&other, 0)] {
+        let page = shop.as_sp(who, Asking::get("/v1/sp/settlements")).await.a("SettlementPage");
+        assert_eq!(
+            (page["settlements"].as_array().unwrap().len(), &page["settlements"][0]["by"]),
+            (count, &json!(null))
+        );
+    }
+
+    pay_twice(&shop, sp, id).await;
+    reports_agree(&shop, day).await;
+    let disk = what_is_left_of(shop).await;
+    assert!(!disk.windows(FIRST_ACCOUNT.len()).any(|bytes| bytes == FIRST_ACCOUNT.as_bytes()));
+}
+
+async fn pay_twice(shop: &Shop, sp: &str, id: &str) {
+    let instruct =
+        |format| change("POST", "/v1/payout-files", json!({"settlement_ids": [id], "format": format, "by": "cai"}));
+    let (account, result) = (format!("/v1/sps/{sp}/payout-account"), format!("/v1/settlements/{id}/payout"));
+    shop.ask(instruct("csv")).await.problem(422, "settlement_account_missing");
+    shop.agree(&account, json!({"bank": "工商银行", "number": FIRST_ACCOUNT})).await;
+    assert_eq!(shop.get(&account).await.a("PayoutAccount")["last_four"], "9876");
+
+    let file = shop.ask(instruct("pain.001")).await.is(201);
+    let reference = shop.get(&format!("/v1/settlements/{id}")).await.text("payout_reference");
+    let xml = std::str::from_utf8(&file.bytes).unwrap();
+    for part in [FIRST_ACCOUNT, ">132.43<", "NOT-CONFIGURED", &reference] {
+        assert!(xml.contains(part), "{part}: {xml}");
+    }
+    let logged = shop.state().payout_file(file.header("mpss-payout-file-id").unwrap().parse().unwrap()).unwrap().sha256;
+    assert_eq!(logged, Some(Sha256::digest(&file.bytes).into()));
+
+    shop.send(&result, json!({"result": "returned", "by": "cai"})).await.is(200);
+    assert_eq!(shop.get(&account).await.text("status"), "returned");
+    shop.ask(instruct("csv")).await.problem(422, "settlement_account_missing");
+    shop.agree(&account, json!({"bank": "建设银行", "number": "0044010001"})).await;
+    let again = shop.ask(instruct("csv").header("accept", "application/json")).await.is(201).a("PayoutFile");
+    let rows = shop.get(&format!("/v1/payout-files/{}", again["payout_file_id"].as_str().unwrap())).await.rows();
+    assert_eq!([&rows[0]["account"], &rows[0]["amount_fen"]], ["'0044010001", "13243"]);
+    assert_eq!(shop.send(&result, json!({"result": "paid", "by": "cai"})).await.is(200).text("status"), "paid");
+    assert_eq!(shop.get(file.header("location").unwrap()).await.bytes, file.bytes, "it names the account of its time");
+}
+
+async fn reports_agree(shop: &Shop, day: BusinessDay) {
+    let report = async |name: &str| shop.get(&format!("/v1/reports/{name}?from={day}")).await.rows();
+    let sum = |rows: &[_], name| column(rows, name).iter().map(|fen| fen.parse::<i64>().unwrap()).sum::<i64>();
+    let (fees, turnover) = (report("fees").await, report("turnover").await);
+    assert_eq!(["sales_fen", "back_fen", "fees_fen"].map(|name| sum(&fees, name)), [35_030, 15_000, 121]);
+    assert_eq!(["charges", "charged_fen", "back_fen"].map(|name| sum(&turnover, name)), [4, 35_030, 15_000]);
+    assert_eq!(sum(&shop.get(&format!("/v1/reports/fees?to={day}")).await.rows(), "fees_fen"), 85, "of that day alone");
+    assert_eq!(column(&report("refund-time").await, "time_limit"), ["kept"; 3]);
+    assert_eq!(column(&report("settlement-time").await, "payout_fen"), ["13243", "5666"]);
+    let books = report("trial-balance").await;
+    assert_eq!(sum(&books, "balance_fen"), 0);
+    assert_eq!(books.iter().rfind(|row| row["account"] == "fee_income").unwrap()["balance_fen"], "-121");
+    shop.get("/v1/reports/fees?from=2020-01-01").await.problem(400, "out_of_range");
+}
