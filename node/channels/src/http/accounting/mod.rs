@@ -5,14 +5,30 @@ use utoipa_axum::router::OpenApiRouter;
 use super::api_state::ApiState;
 
 mod alarms;
+mod balancing;
 mod cdr_files;
+mod download;
 mod our_lines;
 mod reconciliations;
+mod reports;
+mod rows;
+mod second_person;
+mod settlements;
+mod terms;
 pub(crate) mod uploads;
 
 /// Routes of every module, in the order of the OpenAPI document.
-const MODULES: &[fn() -> OpenApiRouter<ApiState>] =
-    &[cdr_files::routes, uploads::routes, reconciliations::routes, our_lines::routes, alarms::routes];
+const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
+    cdr_files::routes,
+    uploads::routes,
+    reconciliations::routes,
+    our_lines::routes,
+    alarms::routes,
+    terms::routes,
+    balancing::routes,
+    settlements::routes,
+    reports::routes,
+];
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     MODULES.iter().fold(OpenApiRouter::new(), |all, module| all.merge(module()))
