@@ -41,7 +41,7 @@ impl Rate {
 /// The minute of the day that `23:00` names.
 pub(super) fn minute(name: &'static str, text: &str) -> Result<u16, Problem> {
     let part = |part: &str, end: u16| {
-        part.parse().ok().filter(|number| part.len() == 2 && !part.starts_with('+') && *number < end)
+        part.parse::<u16>().ok().filter(|number| part.len() == 2 && !part.starts_with('+') && *number < end)
     };
     let minute = text.split_once(':').and_then(|(hours, minutes)| Some(part(hours, 24)? * 60 + part(minutes, 60)?));
     minute.ok_or_else(|| Problem::field(EdgeCode::InvalidTime, name, "a time of day from 00:00 to 23:59"))
