@@ -34,16 +34,17 @@ DIGITS = re.compile(r"[0-9]{6}")
 # is shown from 0 and set from 1. Each of these names such a rule, some of one field alone.
 BEYOND_A_SCHEMA = {
     "conflicting_fields": None,
-    "invalid_choice": {"holder_checked", "fallback"},
+    "invalid_choice": {"holder_checked", "fallback", "auto"},
     "invalid_cursor": None,
+    "invalid_id": {"difference_ids", "settlement_ids"},
     "invalid_number_plan": None,
     "invalid_policy": None,
     "invalid_text": None,
     "invalid_time": None,
-    "invalid_value": {"payment_code"},
+    "invalid_value": {"payment_code", "settle.reserve_ppm", "rules.ppm", "rules.tiers.ppm", "shares.ppm"},
     "missing_field": None,
     "nothing_to_change": None,
-    "out_of_range": {"version"},
+    "out_of_range": {"version", "bytes_max", "from"},
     "weak_password": None,
 }
 

@@ -2,7 +2,7 @@
 //! asks.
 //!
 //! They follow from what each field already says of itself, so that none can be forgotten: an example that is an
-//! identity, a number, an amount or a province stands for all of them; words in backticks, when the example is one
+//! identity, a number, an amount, a province or a counterparty stands for all of them; words in backticks, when the example is one
 //! of them, are all that there are; `A to B` in the description of a whole number are its bounds.
 
 use std::collections::BTreeSet;
@@ -22,6 +22,10 @@ const AMOUNT: &str = "^((0|[1-9][0-9]{0,6})([.][0-9]{1,2})?|10000000([.]0{1,2})?
 /// What people read: nothing around it that can not be seen, no control character. What else may not be in it,
 /// such as what turns the direction of writing, no pattern says in a way that can be read.
 const TEXT: &str = r"^\S([^\x00-\x1f\x7f-\x9f]*\S)?$";
+
+/// A counterparty, unless it is a province or one SP.
+const COUNTERPARTY: &str =
+    r"bank|ismp|recharge|upp|upp_accounts|billing|custody|carried_over|sp:\*|agent:[^\x00-\x1f\x7f-\x9f]{1,400}";
 
 /// An identity but for its letter: a moment from 2020 on, a province, a serial number.
 static IDENTITY: LazyLock<String> = LazyLock::new(|| {
@@ -149,6 +153,9 @@ fn of_value(value: &mut Object, description: &str, example: Option<&Value>) {
         value.pattern = Some(MSISDN.to_owned());
     } else if is_amount(example) {
         value.pattern = Some(AMOUNT.to_owned());
+    } else if example == "bank" || example.strip_prefix("sp:").is_some_and(is_identity) {
+        let (provinces, identity) = (provinces().join("|"), IDENTITY.trim_end_matches('$'));
+        value.pattern = Some(format!("^({COUNTERPARTY}|province:({provinces})|sp:S{identity})$"));
     } else if is_identity(example) {
         value.pattern = Some(format!("^{}{}", &example[..1], *IDENTITY));
     } else if value.max_length.is_some() && value.format.is_none() {

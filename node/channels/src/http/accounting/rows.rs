@@ -37,13 +37,13 @@ pub(super) fn word<T: Copy>(
     field::choice(name, text, &all.iter().map(|one| (word_of(*one), *one)).collect::<Vec<_>>())
 }
 
-/// A parameter that chooses rows; an empty one, as a form sends it, chooses all.
+/// A parameter that chooses rows, when it is given.
 pub(super) fn chosen<T>(
     query: &Query,
     name: &'static str,
     read: impl FnOnce(&'static str, &str) -> Result<T, Problem>,
 ) -> Result<Option<T>, Problem> {
-    query.get(name).filter(|text| !text.is_empty()).map(|text| read(name, text)).transpose()
+    query.get(name).map(|text| read(name, text)).transpose()
 }
 
 /// The page that `cursor` and `limit` ask for, of rows that ascend by `id`, and the cursor of the next.

@@ -188,11 +188,11 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     if filter.run.is_some_and(|run| state.run(run).is_none()) {
         return Err(Problem::refused(Refusal::RunNotFound).blaming("run_id"));
     }
-    if is_csv.unwrap_or_else(|| download::accepts_only(&call, "text/csv")) {
-        return download::csv("differences", filter.csv(state)).await;
-    }
     let all = filter.select(&state);
     let (page, next_cursor) = rows::page(&query, all.iter(), |row| row.id)?;
+    if is_csv.unwrap_or_else(|| download::accepts_only(&call, "text/csv")) {
+        return download::csv("differences", filter.csv(state.clone())).await;
+    }
     let differences = page.into_iter().map(|row| DifferenceBody::of(&state, row)).collect();
     Ok(answer::found(&DifferencePage { differences, total: all.len(), next_cursor }))
 }

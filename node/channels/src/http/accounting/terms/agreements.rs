@@ -94,13 +94,11 @@ struct AgreementWire {
     /// Their name as a payer in the custody statement; empty matches by amount alone.
     payer: Option<String>,
     /// Their settlement.
-    #[schema(inline, value_type = SettleWire, required = false)]
     settle: Option<SettleWire>,
     /// The maker of a change; required where callers are not proved.
     #[schema(max_length = 32)]
     by: Option<String>,
     /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    #[schema(example = "awaiting_approval")]
     status: Option<String>,
     /// In those answers: the act of the change.
     act_id: Option<String>,
@@ -109,9 +107,10 @@ struct AgreementWire {
 /// How a counterparty is settled.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = SettlementTerms)]
 struct SettleWire {
     /// `daily`, `weekly` or `monthly`.
-    #[schema(pattern = "^(daily|weekly|monthly)$", example = "daily")]
+    #[schema(example = "daily")]
     period: Option<String>,
     /// The last day of a period: of the week from Monday on, or of the month; the very last when not given.
     #[schema(maximum = 31)]
@@ -183,6 +182,7 @@ impl AgreementWire {
 
 impl SettleWire {
     fn understand(&self, usual: SettleTerms) -> Result<SettleTerms, Problem> {
+        values::sound(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
         let periods = [
             ("daily", Period::Daily),
             ("weekly", Period::Weekly(self.day.unwrap_or(7))),

@@ -5,7 +5,7 @@ use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
 use mpss_domain::products::Application;
 use mpss_domain::{Money, SpId, State as ProvinceState, Verb};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -46,12 +46,11 @@ struct FeePlanWire {
     by: Option<String>,
     /// In the answer to a question: the plan that counts today, or null.
     #[schema(value_type = Option<Object>)]
-    in_force: Option<Value>,
+    in_force: Option<Map<String, Value>>,
     /// In that answer: the plan that begins next, or null.
     #[schema(value_type = Option<Object>)]
-    next: Option<Value>,
+    next: Option<Map<String, Value>>,
     /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    #[schema(example = "awaiting_approval")]
     status: Option<String>,
     /// In those answers: the act of the change.
     act_id: Option<String>,

@@ -35,7 +35,6 @@ struct LayoutWire {
     #[schema(max_length = 32)]
     by: Option<String>,
     /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    #[schema(example = "awaiting_approval")]
     status: Option<String>,
     /// In those answers: the act of the change.
     act_id: Option<String>,

@@ -52,13 +52,11 @@ struct PolicyWire {
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "06:00")]
     positions_due: Option<String>,
     /// The account that payouts are made from.
-    #[schema(inline, value_type = CustodyWire, required = false)]
     custody_account: Option<CustodyWire>,
     /// The maker of a change; required where callers are not proved.
     #[schema(max_length = 32)]
     by: Option<String>,
     /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    #[schema(example = "awaiting_approval")]
     status: Option<String>,
     /// In those answers: the act of the change.
     act_id: Option<String>,
@@ -67,6 +65,7 @@ struct PolicyWire {
 /// The custody account, as instructions to its bank name it.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = CustodyAccount)]
 struct CustodyWire {
     /// Its holder.
     name: String,

@@ -42,9 +42,9 @@ async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
     shop.send(approval, word("approve", "lin")).await.problem(403, "not_permitted");
     ask(&lin, approve(approval)).await.is(200);
     ask(&auditor, Asking::get(terms)).await.is(200);
-    let log = String::from_utf8(ask(&auditor, Asking::get("/v1/audit")).await.is(200).bytes.to_vec()).unwrap();
-    let has_both = |line: &str| ["agreement.make", "hua", "lin"].iter().all(|part| line.contains(part));
-    assert!(log.split("\"act").any(|line| has_both(line)), "{log}");
+    let log = ask(&auditor, Asking::get("/v1/audit")).await.is(200).json();
+    let mut lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
+    assert!(lines.any(|line| ["agreement.make", "hua", "lin"].iter().all(|part| line.contains(part))), "{log}");
 
     let ids = shop.park(&[100_000]).await;
     let made =
