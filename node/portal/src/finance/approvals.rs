@@ -25,7 +25,7 @@ pub(super) struct Waiting<'a> {
 impl<'a> Waiting<'a> {
     pub(super) fn of(state: &'a State) -> Self {
         let is_of_terms =
-            |row: &&AskedAct| row.status == ActStatus::Waiting && row.act == Act::AgreementMake.rule().name;
+            |row: &&AskedAct| row.status == ActStatus::Waiting && row.case(state).act == Act::AgreementMake;
         Self {
             adjustments: state.adjustments().filter(|row| row.status == AdjustmentStatus::Proposed).collect(),
             settlements: state.settlements().filter(|row| row.status == SettlementStatus::Drawn).collect(),

@@ -27,21 +27,30 @@ impl Books {
         site.trial.propose(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::ACCOUNTING })).await;
         let actors = site.trial.actors().await;
         // To one in the morning, so that no midnight falls into a test.
-        let to_next_day = || site.trial.context.replica.read(|state| state.open_day().next().start().ms_since(state.now()));
+        let to_next_day =
+            || site.trial.context.replica.read(|state| state.open_day().next().start().ms_since(state.now()));
         site.trial.later(to_next_day() + 3_600_000).await;
         let (with, day) = (Counterparty::Sp(sp), site.trial.context.replica.read(State::open_day));
 
         let usual = Agreement::usual(with.clone(), day);
         let terms = Agreement { authority: Authority::Theirs, approval_from: Money::yuan(2), ..usual };
-        assert!(site.agree(terms).await.contains("Checker needed from</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00"));
+        assert!(
+            site.agree(terms)
+                .await
+                .contains("Checker needed from</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00")
+        );
 
         let product = site.upload(sp, "tea <b>", "sam").await;
-        site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() })).await;
+        site.trial
+            .propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() }))
+            .await;
         site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
         let (mut buyer, mut orders) = (site.signed_in(1).await, Vec::new());
         for _ in 0..3 {
             let id = buyer.buys(product).await.rsplit('/').next().unwrap().parse().unwrap();
-            site.trial.until("it is delivered", |state| (state.order(id)?.status.name() == "delivered").then_some(())).await;
+            site.trial
+                .until("it is delivered", |state| (state.order(id)?.status.name() == "delivered").then_some(()))
+                .await;
             orders.push(id);
         }
         site.trial.later(to_next_day() + 3_600_000).await;
@@ -74,7 +83,8 @@ impl Books {
     async fn differences(&self) -> Vec<DifferenceId> {
         let found = |state: &State| {
             let run = state.run_of(&self.with, self.day).filter(|run| state.run_status(run) == RunStatus::Differs)?;
-            let mut rows: Vec<_> = state.differences_of(run.id).filter(|row| row.class == Class::AmountDiffers).collect();
+            let mut rows: Vec<_> =
+                state.differences_of(run.id).filter(|row| row.class == Class::AmountDiffers).collect();
             rows.sort_by_key(|row| row.order);
             Some(rows.into_iter().map(|row| row.id).collect())
         };
@@ -107,7 +117,9 @@ impl Site {
 }
 
 fn multipart(fields: &[(&str, &str)]) -> String {
-    let part = |(name, value): &(&str, &str)| format!("--cut\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n");
+    let part = |(name, value): &(&str, &str)| {
+        format!("--cut\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
+    };
     fields.iter().map(part).collect::<String>() + "--cut--\r\n"
 }
 
@@ -116,7 +128,8 @@ impl Browser<'_> {
     async fn uploads(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> Seen {
         let shown = self.get(page).await;
         let hidden = [("form_token", &*shown.field("form_token")), ("request_id", &shown.field("request_id"))];
-        self.sends("POST", path, Some((MULTIPART, multipart(&[&hidden, fields, &[("file", file)]].concat()).into()))).await
+        self.sends("POST", path, Some((MULTIPART, multipart(&[&hidden, fields, &[("file", file)]].concat()).into())))
+            .await
     }
 
     /// The text of a page that is there, and has each of `parts`.
@@ -160,7 +173,8 @@ async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
     let decision = [("id", adjustment.rsplit('/').next().unwrap()), ("decision", "approve")];
     checker.fills("/finance/approvals", "/finance/approvals/adjustments", &decision).await;
     assert_eq!(books.suspense(), -30);
-    let reversal = maker.fills(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await.location;
+    let reversal =
+        maker.fills(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await.location;
     checker.fills(&reversal, &reversal, &[("decision", "approve")]).await;
     assert_eq!(books.suspense(), 220);
 }
@@ -178,25 +192,39 @@ async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line(
 
     // What they have more than we can not be claimed from them.
     let result = maker.uploads("/finance/differences", "/finance/differences/upload", &[], &filled).await;
-    assert!(result.text.contains("badge good\">Posted") && result.text.contains("badge bad\">Refused"), "{}", result.text);
+    assert!(
+        result.text.contains("badge good\">Posted") && result.text.contains("badge bad\">Refused"),
+        "{}",
+        result.text
+    );
     maker.reads("/finance/suspense", &["claimed, due", "Latest: ", "¥2.20"]).await;
-    maker.fills("/finance/differences", "/finance/differences", &[("way", "write_off")]).await.says(400, "missing_field");
+    maker
+        .fills("/finance/differences", "/finance/differences", &[("way", "write_off")])
+        .await
+        .says(400, "missing_field");
 }
 
 #[tokio::test]
 async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
     let books = Books::open().await;
     let (mut maker, file) = (books.site.person("mei").await, books.file([100; 3]));
-    let (with, day, token) = (books.with.to_string(), books.day.to_string(), maker.get("/finance").await.field("form_token"));
+    let (with, day, token) =
+        (books.with.to_string(), books.day.to_string(), maker.get("/finance").await.field("form_token"));
     let (fields, long) = ([("counterparty", &*with), ("day", &day)], "x".repeat(20_000));
-    for (before, after) in [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token)), (("note", &*long), ("", ""))] {
+    for (before, after) in
+        [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token)), (("note", &*long), ("", ""))]
+    {
         let form = multipart(&[&[before][..], &fields, &[("request_id", "r"), ("file", &file), after]].concat());
         maker.sends("POST", "/finance/upload", Some((MULTIPART, form.into()))).await.says(403, "form_not_ours");
     }
     let endless = futures::stream::repeat_with(|| std::io::Result::Ok("no boundary ever comes"));
-    maker.sends("POST", "/finance/upload", Some((MULTIPART, Body::from_stream(endless)))).await.says(403, "form_not_ours");
+    maker
+        .sends("POST", "/finance/upload", Some((MULTIPART, Body::from_stream(endless))))
+        .await
+        .says(403, "form_not_ours");
 
-    let checked = maker.uploads("/finance", "/finance/upload", &[&fields[..], &[("check", "true")]].concat(), &file).await;
+    let checked =
+        maker.uploads("/finance", "/finance/upload", &[&fields[..], &[("check", "true")]].concat(), &file).await;
     assert!(checked.text.contains("Lines read: 3"), "{}", checked.text);
     let cut_off = maker.uploads("/finance", "/finance/upload", &fields, &file[..file.len() - 30]).await;
     assert!(cut_off.text.contains("data-code=\"file_incomplete\""), "{}", cut_off.text);
@@ -225,7 +253,8 @@ async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
     merchant.reads("/sp/settlement", &["Differences to look at", "¥0.99"]).await;
 
     books.site.agree(Agreement::usual(Counterparty::agent("agent"), books.day)).await;
-    let others = maker.fills(&standing, "/finance/settlements/with/agent%3Aagent", &[("upto_day", &day)]).await.location;
+    let others =
+        maker.fills(&standing, "/finance/settlements/with/agent%3Aagent", &[("upto_day", &day)]).await.location;
     maker.reads(&others, &["= To receive", "¥50.00"]).await;
     for end in ["", "/file"] {
         merchant.get(&(others.replace("/finance/settlements", "/sp/settlement") + end)).await.says(404, "not_found");
@@ -237,7 +266,18 @@ async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
     let books = Books::open().await;
     let (run, differences) = books.differing(&mut books.site.person("mei").await).await;
     let (mut auditor, with) = (books.site.person("shen").await, encoded(&books.with.to_string()));
-    let lists = ["", "/differences", "/approvals", "/suspense", "/settlements", "/days", "/cdr-files", "/custody", "/terms", "/reports"];
+    let lists = [
+        "",
+        "/differences",
+        "/approvals",
+        "/suspense",
+        "/settlements",
+        "/days",
+        "/cdr-files",
+        "/custody",
+        "/terms",
+        "/reports",
+    ];
     let single = [
         format!("/differences/{}", differences[0]),
         format!("/days/{}", books.day),
@@ -257,9 +297,12 @@ async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
     auditor.get(&format!("{run}/theirs")).await.says(404, "not_found");
 
     let token = auditor.get("/finance").await.field("form_token");
-    for (path, ..) in crate::finance::pages().into_iter().filter(|(.., methods)| methods.contains(&axum::http::Method::POST)) {
+    for (path, ..) in
+        crate::finance::pages().into_iter().filter(|(.., methods)| methods.contains(&axum::http::Method::POST))
+    {
         let path = path.replace("{id}", &differences[1].to_string());
-        let fields = [("form_token", &*token), ("request_id", "r"), ("way", "write_off"), ("note", "mine"), ("file", "")];
+        let fields =
+            [("form_token", &*token), ("request_id", "r"), ("way", "write_off"), ("note", "mine"), ("file", "")];
         let seen = match path.ends_with("/upload") {
             true => auditor.sends("POST", &path, Some((MULTIPART, multipart(&fields).into()))).await,
             false => auditor.post(&path, &fields).await,
