@@ -225,7 +225,9 @@ fn fields_are_described(name: &str, schema: &Value) {
         fields_are_described(name, part);
     }
     for (field, property) in schema["properties"].as_object().into_iter().flatten() {
-        let described = property["description"].as_str().is_some_and(|text| !text.is_empty());
+        // Of an object that may be null, the description stands beside the reference.
+        let mut forms = property["oneOf"].as_array().into_iter().flatten().chain([property]);
+        let described = forms.any(|form| form["description"].as_str().is_some_and(|text| !text.is_empty()));
         assert!(described || property.get("$ref").is_some(), "{name}.{field} is not described");
         let shaped = ["type", "$ref", "oneOf", "allOf", "anyOf"].iter().any(|key| property.get(*key).is_some());
         assert!(shaped, "{name}.{field} has no type");

@@ -31,7 +31,7 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 /// Another account to be paid into.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = SetPayoutAccount)]
+#[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345", "by": "cai"}))]
 struct AccountAsk<'a> {
     /// Its holder; when not given, that of the account before, else the SP's or the agent's name.
     #[schema(max_length = 64, example = "南粤彩票")]

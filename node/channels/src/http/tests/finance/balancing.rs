@@ -81,10 +81,8 @@ async fn a_large_adjustment_and_its_undoing_take_two_people_each() {
     assert_eq!(column(&journal, "reason"), ["parked", "adjustment", "adjustment"]);
     assert_eq!(column(&journal, "credit_fen"), ["100000", "0", "100000"]);
     assert_eq!(column(&shop.get("/v1/reports/ageing").await.rows(), "credit_fen"), ["100000"]);
-    assert_eq!(
-        column(&shop.get("/v1/reports/channel-costs?from=2020-01-01&to=2020-01-02").await.rows(), "day"),
-        [""; 0]
-    );
+    let costs = format!("/v1/reports/channel-costs?to={}", BusinessDay(shop.state().open_day().0 - 1));
+    assert_eq!(column(&shop.get(&costs).await.rows(), "sum_fen"), ["100000"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
