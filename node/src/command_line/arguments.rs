@@ -12,6 +12,7 @@ mod ca;
 mod clearing;
 mod recon;
 pub(super) mod staff;
+mod verify_close;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
 pub use bench::{BenchArguments, BenchTarget};
@@ -21,6 +22,7 @@ pub use ca::{
 };
 pub use clearing::ClearingArguments;
 pub use recon::ReconArguments;
+pub use verify_close::VerifyCloseArguments;
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -127,6 +129,11 @@ pub enum Subcommand {
     /// Counterparty and day are read from its total line or its name, unless they are given. Exits 1 when the file is refused;
     /// differences are a result, not a failure.
     Recon(ReconArguments),
+    /// Verify certificates of the day-end close, offline
+    ///
+    /// Checks signatures, the chain from day to day, sums, and that two provinces have signed the same position.
+    /// Exits 1 when a file is not as it must be, and names it.
+    VerifyClose(VerifyCloseArguments),
     /// Simulate an external system (SP, SMS centre, bank …)
     #[command(visible_alias = "outside")]
     Simulate(SimulateArguments),
@@ -171,9 +178,9 @@ pub struct DemoArguments {
     #[arg(long, value_name = "FILTER", default_value = "warn")]
     pub log: String,
 
-    /// Inject a deliberate fault, which --once must detect and exit 1 (needs a build with the cargo
-    /// feature `mutants`)
-    #[arg(long = "break", value_name = "WHAT", requires = "once")]
+    /// Inject a deliberate fault, which the scripted day must detect and exit 1; with --ready-file alone it stays up
+    /// (needs a build with the cargo feature `mutants`)
+    #[arg(long = "break", value_name = "WHAT")]
     pub breakage: Option<Breakage>,
 }
 

@@ -13,6 +13,8 @@ use tower::ServiceExt;
 
 use super::*;
 
+mod accounting;
+
 struct Border {
     trial: Trial,
     router: Router,

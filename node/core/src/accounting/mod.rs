@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!  every replica   cdr_files/folder   inbox ─▶ take   papers   alarms
-//!  the leader      cdr_files/leader   matcher
+//!  the leader      cdr_files/leader   matcher   close
 //! ```
 
 use self::worker::worker;
@@ -13,6 +13,7 @@ use crate::supervision::Child;
 
 pub mod alarms;
 pub mod cdr_files;
+pub mod close;
 pub mod desk;
 pub mod differences;
 pub mod inbox;
@@ -40,10 +41,11 @@ pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
 
 /// Workers that run on the leader only.
 pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Child> {
-    let [matching, recording, pushing] = [term.clone(), term.clone(), term.clone()];
+    let [matching, recording, pushing, closing] = [term.clone(), term.clone(), term.clone(), term.clone()];
     let mut all = vec![
         worker("matcher", context, move |context| matcher::match_on(context, matching.clone())),
         worker("CDR digests", context, move |context| cdr_files::leader::record_on(context, recording.clone())),
+        worker("closer", context, move |context| close::close_days(context, closing.clone())),
     ];
     if !context.settings.accounting.cdr_push_url.is_empty() {
         all.push(worker("CDR push", context, move |context| cdr_files::leader::push_on(context, pushing.clone())));

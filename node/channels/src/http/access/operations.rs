@@ -71,6 +71,7 @@ const OPERATIONS: &[(&[Act], &str)] = &[
     (&[ReconAdjust], "make_adjustment reverse_adjustment send_difference_file"),  (&[ReconApprove], "decide_adjustment"),
     (&[SettlementMake], "make_settlement"),  (&[SettlementApprove], "decide_settlement"),
     (&[PayoutRelease], "instruct_payouts show_payout_file record_payout"),
+    (&[DayRead], "list_accounting_days show_accounting_day show_day_certificate show_positions show_custody"),
     (&[PlanInstall], "install_number_plan"),
     (&[NumberPort], "port_number"),
     (&[GroupLook], "show_cluster show_node_keys page"),

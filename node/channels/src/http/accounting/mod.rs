@@ -7,8 +7,11 @@ use super::api_state::ApiState;
 mod alarms;
 mod balancing;
 mod cdr_files;
+mod custody;
+mod days;
 mod download;
 mod our_lines;
+mod positions;
 mod reconciliations;
 mod reports;
 mod rows;
@@ -28,6 +31,9 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     balancing::routes,
     settlements::routes,
     reports::routes,
+    days::routes,
+    positions::routes,
+    custody::routes,
 ];
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
