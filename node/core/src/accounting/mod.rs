@@ -15,10 +15,15 @@ pub mod alarms;
 pub mod cdr_files;
 pub mod close;
 pub mod desk;
+pub mod differences;
 pub mod inbox;
 pub mod journal;
 mod matcher;
 mod papers;
+pub mod payout_files;
+pub mod reports;
+pub mod sheet;
+pub mod statements;
 pub mod take;
 pub(crate) mod worker;
 

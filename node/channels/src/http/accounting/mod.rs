@@ -5,12 +5,19 @@ use utoipa_axum::router::OpenApiRouter;
 use super::api_state::ApiState;
 
 mod alarms;
+mod balancing;
 mod cdr_files;
 mod custody;
 mod days;
+mod download;
 mod our_lines;
 mod positions;
 mod reconciliations;
+mod reports;
+mod rows;
+mod second_person;
+mod settlements;
+mod terms;
 pub(crate) mod uploads;
 
 /// Routes of every module, in the order of the OpenAPI document.
@@ -20,6 +27,10 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     reconciliations::routes,
     our_lines::routes,
     alarms::routes,
+    terms::routes,
+    balancing::routes,
+    settlements::routes,
+    reports::routes,
     days::routes,
     positions::routes,
     custody::routes,
