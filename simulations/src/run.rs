@@ -11,7 +11,9 @@ use mpss_runtime::Clock;
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};
 use crate::oracle::{AtRest, quiet};
-use crate::people::{ApiSession, Flow, Goods, Habits, Rules, Scene, first_batch, live, load_cards, move_in, set_out};
+use crate::people::{
+    ApiSession, FinanceDesk, Flow, Goods, Habits, Rules, Scene, first_batch, live, load_cards, move_in, set_out,
+};
 use crate::record::{FORMAT, Leadership, Province, Record, Verdict};
 use crate::scenario::{FaultKind, Scenario, Strike, Target, strikes};
 use crate::steps;
@@ -103,7 +105,7 @@ impl Play {
             started.map_err(|error| error.to_string())??;
         }
         let until = self.country.clock().monotonic() + READY_MAX;
-        while !self.is_ready() {
+        while !self.is_ready(scenario) {
             if self.country.clock().monotonic() > until {
                 return Err(format!("not every province has a leader and a number plan within {READY_MAX:?}"));
             }
@@ -112,7 +114,8 @@ impl Play {
         let mut setting = tokio::task::JoinSet::new();
         for province in self.country.plan().provinces.clone() {
             let (session, people, habits) = (self.session.clone(), scenario.workload.people, scenario.workload.habits);
-            setting.spawn(async move { (province, set_province(&session, province, people, &habits).await) });
+            let desk = has_desk(&self.country, scenario, province).then(|| FinanceDesk::new(&session, province));
+            setting.spawn(async move { (province, set_province(&session, province, people, &habits, desk).await) });
         }
         let mut parts = BTreeMap::new();
         while !setting.is_empty() {
@@ -134,11 +137,12 @@ impl Play {
         Ok(Arc::new(scene))
     }
 
-    fn is_ready(&self) -> bool {
+    fn is_ready(&self, scenario: &Scenario) -> bool {
         self.country.plan().provinces.iter().all(|province| {
             let leader = self.country.leader(*province);
-            // Accounts at the UPP are opened by the newest rules.
-            let by_newest = self.country.plan().upp_accounts.contains(province);
+            // Accounts at the UPP are opened by the newest rules, and terms are agreed by them.
+            let by_newest =
+                self.country.plan().upp_accounts.contains(province) || has_desk(&self.country, scenario, *province);
             let is_ready =
                 |state: &State| state.plan().epoch > 0 && (!by_newest || state.version() == StateVersion::NEWEST);
             leader.and_then(|leader| self.country.read(&leader, is_ready)) == Some(true)
@@ -160,6 +164,15 @@ impl Play {
             only: workload.only.clone().map(Arc::new),
         };
         let mut lives = tokio::task::JoinSet::new();
+        let calendar = self.country.calendar().clone();
+        let midnights = calendar.midnights(&plan.scenario.midnights_ms());
+        let random = self.country.random().named("calendar");
+        lives.spawn(calendar.pass_days(midnights.clone(), plan.scenario.calendar.apart_ms, random));
+        for province in
+            self.country.plan().provinces.iter().filter(|province| has_desk(&self.country, &plan.scenario, **province))
+        {
+            lives.spawn(FinanceDesk::new(&self.session, *province).work(midnights.clone()));
+        }
         for person in &scene.people {
             let (session, scene, rules) = (self.session.clone(), scene.clone(), rules.clone());
             lives.spawn(live(session, person.clone(), scene, rules, until));
@@ -312,12 +325,18 @@ fn upgraded(strike: &Strike) -> Option<ProvinceId> {
     }
 }
 
+/// True where days end, and the program of a province keeps accounts from the beginning.
+fn has_desk(country: &Country, scenario: &Scenario, province: ProvinceId) -> bool {
+    !scenario.midnights_ms().is_empty() && !country.plan().upgraded.contains(&province)
+}
+
 /// What is on sale in a province and who lives there.
 async fn set_province(
     session: &ApiSession,
     province: ProvinceId,
     people: usize,
     habits: &Habits,
+    desk: Option<FinanceDesk>,
 ) -> Result<Scene, String> {
     let mut scene = Scene::default();
     let goods: &[(&str, &'static str)] = if province.is_national() {
@@ -370,6 +389,9 @@ async fn set_province(
         let lottery =
             set_out(session, province, &format!("accepts-draws-{scope}"), scope, Application::Lottery).await?;
         scene.goods.push(Goods { draws: true, ..lottery });
+    }
+    if let Some(desk) = desk {
+        desk.agree_terms().await?;
     }
     if !province.is_national() {
         scene.people = move_in(session, &number_plan(), province, people).await?;

@@ -33,6 +33,8 @@ fn a_calm_country_loses_nothing_and_forgets_nothing() {
     assert!(count(&report, "local") > 50 && count(&report, "roaming") > 5, "{report}");
     assert_eq!(count(&report, "outcomes nobody was told"), 0, "{report}");
     assert_eq!(count(&report, "texts that came again"), 0, "{report}");
+    // A command that the reference does not know would end its reading without a word.
+    assert_eq!(count(&report, "provinces replayed to the end"), 4, "{report}");
 }
 
 #[test]
@@ -77,6 +79,26 @@ fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
         "not_the_buyer",
         "batch_mismatch",
         "ticket_used",
+    ] {
+        assert!(count(&report, happened) > 0, "{happened}: {report}");
+    }
+}
+
+#[test]
+fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
+    let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
+    assert!(report.contains("2 seeds, 0 violations"), "{report}");
+    // Two seeds, three provinces and the national platform, two days.
+    assert_eq!(count(&report, "days certified"), 2 * 4 * 2, "{report}");
+    for happened in [
+        "CDR files compared",
+        "errors planted in files",
+        "adjustments posted",
+        "settlements approved",
+        "crash_at_work",
+        "file_incomplete",
+        "decided_by_maker",
+        "adjustment_over",
     ] {
         assert!(count(&report, happened) > 0, "{happened}: {report}");
     }
@@ -151,6 +173,8 @@ fn what_there_is_to_choose_from_is_listed() {
         "what was used is not given back",
         "an order of the UPP is paid once, and it knows",
         "a payment code pays once",
+        "a charge has one record",
+        "a day is closed once",
     ] {
         assert!(properties.contains(property), "{property}: {properties}");
     }

@@ -49,6 +49,14 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         }
         "claimed-province-believed" => "lying-province",
         "claimed-replica-believed" | "outsider-served" => "stolen-certificate",
+        "cdr-lost-at-leader-change"
+        | "cdr-file-number-twice"
+        | "sale-line-before-delivery"
+        | "cut-after-first-command"
+        | "item-closed-without-posting"
+        | "correction-posted-twice"
+        | "fee-by-tomorrows-plan"
+        | "day-named-by-asking-side" => "accounting",
         "sp-oversold" => "rush",
         "code-pays-twice" | "replaced-card-asked" => "all-parties",
         _ => USUAL,

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use mpss_cluster::inspect::{DurableLog, Place, is_segment, snapshot_place};
-use mpss_runtime::memory::Device;
+use mpss_runtime::Clock;
+use mpss_runtime::memory::{Device, Pace};
 use parking_lot::Mutex;
+
+use crate::world::{SeededRandom, SimClock};
 
 /// The folder of a replica's log, and of its snapshots.
 pub(crate) const LOG: &str = "log";
@@ -63,4 +67,16 @@ impl Disks {
             look(&known.durable, newest);
         }
     }
+}
+
+/// A sync takes a millisecond to three, now and then much longer, and longer still while the disk is
+/// slow.
+pub(super) fn pace(clock: &SimClock, random: Arc<SeededRandom>, slow: Arc<Mutex<(u64, u64)>>) -> Pace {
+    let clock = clock.clone();
+    Arc::new(move || {
+        let ms = if random.happens(10_000) { random.between(20, 200) } else { random.between(1, 3) };
+        let (low, high) = *slow.lock();
+        let more = if high > 0 { random.between(low, high) } else { 0 };
+        clock.sleep(Duration::from_millis(ms + more))
+    })
 }

@@ -3,21 +3,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use mpss_core::{context::Context, outside::Outside};
 use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
 use mpss_node::node::Node;
 use mpss_routing::HttpPeers;
-use mpss_runtime::memory::{Crash, Device, Pace};
-use mpss_runtime::{Clock, NodeName, Random, Seams};
+use mpss_runtime::memory::{Crash, Device};
+use mpss_runtime::{NodeName, Random, Seams};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::oracle::{Listener, Oracles, Seen};
 use crate::outside::{SimRails, SimSmsc, SimSps};
 use crate::tally::Tally;
-use crate::world::{Exchanges, Network, SeededRandom, SimClock, SimSpawner, Trace};
+use crate::world::{Calendar, Exchanges, Network, SeededRandom, SimClock, SimSpawner, Trace};
 
 mod copies;
 mod disks;
@@ -108,6 +107,7 @@ pub struct Country {
 struct Parts {
     plan: CountryPlan,
     clock: SimClock,
+    calendar: Calendar,
     random: Arc<SeededRandom>,
     network: Network,
     sps: Arc<SimSps>,
@@ -139,7 +139,8 @@ impl Country {
         let clock = SimClock::new();
         let trace = Trace::new(clock.clone(), plan.echo, plan.recorded);
         let tally = Tally::new();
-        let oracles = Oracles::new(clock.clone(), trace.clone(), &tally);
+        let calendar = Calendar::new(&clock, &plan.provinces);
+        let oracles = Oracles::new(clock.clone(), calendar.clone(), trace.clone(), &tally);
         let exchanges = Exchanges::new(plan.recorded);
         let disks = Disks::default();
         let listener = Arc::new(Listener { oracles: oracles.clone(), disks: disks.clone() });
@@ -147,9 +148,11 @@ impl Country {
         let sps = SimSps::new(clock.clone(), random.named("sps"), trace.clone(), oracles.clone(), exchanges.clone());
         let smsc = SimSmsc::new(clock.clone(), random.named("smsc"), trace.clone(), oracles.clone());
         let rails = SimRails::new(clock.clone(), random.named("rails"), trace.clone());
+        rails.date_books_by(&calendar.outside());
         let parts = Parts {
             plan,
             clock,
+            calendar,
             random,
             network,
             sps,
@@ -193,7 +196,7 @@ impl Country {
     /// Gives a machine's disk its pace and its onlooker.
     fn equip(&self, name: &str, machine: &Machine) {
         let random = self.random().named(&format!("disk {name} {}", machine.number));
-        machine.device.set_pace(pace(self.clock(), random, machine.slow_sync_ms.clone()));
+        machine.device.set_pace(disks::pace(self.clock(), random, machine.slow_sync_ms.clone()));
         let (disks, oracles, name, province) =
             (self.parts.disks.clone(), self.parts.oracles.clone(), name.to_owned(), machine.province);
         machine.device.set_onlooker(Arc::new(move |folder, file, bytes| {
@@ -214,6 +217,12 @@ impl Country {
     #[must_use]
     pub fn clock(&self) -> &SimClock {
         &self.parts.clock
+    }
+
+    /// Business time.
+    #[must_use]
+    pub fn calendar(&self) -> &Calendar {
+        &self.parts.calendar
     }
 
     /// The source of everything by chance.
@@ -378,7 +387,7 @@ impl Country {
             let random = self.random().named(&format!("{name} {}", machine.starts));
             machine.starts += 1;
             machine.started = machine.program;
-            let clock: Arc<dyn Clock> = Arc::new(machine.clock.seen_by(spawner.gate()));
+            let clock = self.calendar().on(machine.province, machine.clock.seen_by(spawner.gate()));
             self.network().certify(name, NodeName { province: machine.province.code(), number: machine.number });
             self.parts.disks.read(name, &machine.device);
             let seams = Seams {
@@ -560,18 +569,6 @@ impl std::fmt::Debug for Country {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Country").field("plan", &self.parts.plan).finish_non_exhaustive()
     }
-}
-
-/// A sync takes a millisecond to three, now and then much longer, and longer still while the disk is
-/// slow.
-fn pace(clock: &SimClock, random: Arc<SeededRandom>, slow: Arc<Mutex<(u64, u64)>>) -> Pace {
-    let clock = clock.clone();
-    Arc::new(move || {
-        let ms = if random.happens(10_000) { random.between(20, 200) } else { random.between(1, 3) };
-        let (low, high) = *slow.lock();
-        let more = if high > 0 { random.between(low, high) } else { 0 };
-        clock.sleep(Duration::from_millis(ms + more))
-    })
 }
 
 /// The national number plan.

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use mpss_domain::ProvinceId;
+use mpss_domain::accounting::days::DayStatus;
+use mpss_domain::{ProvinceId, State};
 use mpss_runtime::Clock;
 use mpss_runtime::memory::Crash;
 
@@ -13,6 +14,9 @@ use crate::world::{About, Condition};
 /// How long a crash waits for something that is not synced: so many times so long.
 const TAIL_WAITS_MAX: u32 = 500;
 const TAIL_PAUSE: Duration = Duration::from_millis(1);
+/// How long a crash waits for a leader to have work of accounting, likewise.
+const WORK_WAITS_MAX: u32 = 500;
+const WORK_PAUSE: Duration = Duration::from_millis(10);
 
 impl Hand {
     pub(super) async fn strike_machine(&mut self, strike: &Strike) {
@@ -104,6 +108,21 @@ impl Hand {
         self.last(strike.lasts_ms).await;
         self.supervisor.start_again(name, ended.generation).await;
         self.mended(span);
+    }
+
+    pub(super) async fn crash_at_work(&mut self, strike: &Strike) {
+        let Target::Province(province) = strike.target else { return self.spared(strike) };
+        let has_work =
+            |state: &State| state.next_to_match().is_some() || state.first_day_before(DayStatus::Certified).is_some();
+        for _ in 0..WORK_WAITS_MAX {
+            let leader = self.country.leader(province).filter(|name| self.country.read(name, has_work) == Some(true));
+            if let Some(name) = leader {
+                self.last(self.below(strike.strength + 1)).await;
+                return self.crash(strike, &name).await;
+            }
+            self.country.clock().sleep(WORK_PAUSE).await;
+        }
+        self.spared(strike);
     }
 
     async fn restart(&mut self, strike: &Strike, name: &str) {

@@ -164,6 +164,7 @@ impl Hand {
             | FaultKind::PortedNumber
             | FaultKind::RollingUpgrade
             | FaultKind::LeadershipHandedOver => self.operate(&strike).await,
+            FaultKind::CrashAtWork => self.crash_at_work(&strike).await,
             FaultKind::LyingProvince => self.lie(&strike).await,
             FaultKind::StolenCertificate => self.steal(&strike).await,
         }

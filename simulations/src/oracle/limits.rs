@@ -82,6 +82,8 @@ impl Limits {
         what: What,
         amount: Money,
     ) -> Option<String> {
+        // It counts for the day on which it was asked for, also when the peer answers after midnight.
+        let day = decided.map_or(day, LogTime::business_day);
         let account = self.accounts.entry(id).or_default();
         let used = account.used.entry(day).or_default();
         *used -= amount;

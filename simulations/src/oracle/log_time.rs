@@ -21,8 +21,8 @@ impl Property for LogTimes {
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { at_ms, province, entry, first: true, .. } = seen else { return Vec::new() };
-        let real_ms = BEGIN_MS.unsigned_abs() + at_ms;
+        let Seen::Applied { at_ms, moved_ms, province, entry, first: true, .. } = seen else { return Vec::new() };
+        let real_ms = BEGIN_MS.unsigned_abs() + at_ms + moved_ms;
         let ahead_ms = entry.state.now().0.saturating_sub(real_ms);
         if ahead_ms <= AHEAD_MAX_MS {
             return Vec::new();

@@ -17,8 +17,9 @@ use crate::people::Told;
 use crate::record::Violation;
 use crate::tally::Tally;
 use crate::world::network::Eavesdropper;
-use crate::world::{SimClock, Trace};
+use crate::world::{Calendar, SimClock, Trace};
 
+mod accounting;
 mod acknowledged;
 mod after_commit;
 mod agreement;
@@ -67,6 +68,8 @@ pub enum Seen<'a> {
     Applied {
         /// Time in milliseconds since the start.
         at_ms: u64,
+        /// How far the business time of the province is moved, in milliseconds.
+        moved_ms: u64,
         /// The machine.
         machine: &'a str,
         /// The province whose log it is.
@@ -185,7 +188,10 @@ pub trait Property: Send {
 /// True when nothing is open and all replicas have applied the same.
 #[must_use]
 pub fn quiet(country: &Country) -> bool {
-    finality::is_done(country) && agreement::are_level(country) && versions::behind(country).is_empty()
+    finality::is_done(country)
+        && agreement::are_level(country)
+        && versions::behind(country).is_empty()
+        && accounting::is_done(country)
 }
 
 /// Names of all properties and where they come from, for a reader.
@@ -195,7 +201,7 @@ pub fn catalogue() -> Vec<(&'static str, &'static str)> {
 }
 
 fn all(tally: &Tally) -> Vec<Box<dyn Property>> {
-    vec![
+    let mut all: Vec<Box<dyn Property>> = vec![
         Box::<rights::Rights>::default(),
         Box::<promises::Promises>::default(),
         Box::<log_ids::LogIds>::default(),
@@ -232,8 +238,10 @@ fn all(tally: &Tally) -> Vec<Box<dyn Property>> {
         Box::<balance_reads::BalanceReads>::default(),
         Box::<group::Group>::default(),
         Box::<versions::Versions>::default(),
-        Box::<replay::Replay>::default(),
-    ]
+        Box::new(replay::Replay::new(tally.clone())),
+    ];
+    all.extend(accounting::all(tally));
+    all
 }
 
 struct Inner {
@@ -248,16 +256,17 @@ struct Inner {
 pub struct Oracles {
     inner: Arc<Mutex<Inner>>,
     clock: SimClock,
+    calendar: Calendar,
     trace: Trace,
 }
 
 impl Oracles {
     /// Properties that have seen nothing yet.
     #[must_use]
-    pub fn new(clock: SimClock, trace: Trace, tally: &Tally) -> Self {
+    pub fn new(clock: SimClock, calendar: Calendar, trace: Trace, tally: &Tally) -> Self {
         let properties = all(tally);
         let inner = Inner { properties, applied: std::collections::BTreeMap::new(), violations: Vec::new() };
-        Self { inner: Arc::new(Mutex::new(inner)), clock, trace }
+        Self { inner: Arc::new(Mutex::new(inner)), clock, calendar, trace }
     }
 
     /// Something was seen.
@@ -286,7 +295,7 @@ impl Oracles {
         let at_ms = self.clock.elapsed_ms();
         let batch = without_notes(entry.batch);
         let entry = &AppliedEntry { batch: batch.as_ref().unwrap_or(entry.batch), ..*entry };
-        self.see(&Seen::Applied { at_ms, machine, province, entry, first });
+        self.see(&Seen::Applied { at_ms, moved_ms: self.calendar.moved_ms(province), machine, province, entry, first });
     }
 
     /// Tells what becomes of calls to the external systems that hold subscribers' money.

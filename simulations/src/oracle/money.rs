@@ -1,15 +1,21 @@
 //! Money is neither made nor lost: every set of postings sums to zero; in each province debits equal
 //! credits, wallets hold what the books say, none is below zero; and over all, what was paid in is in
-//! wallets, owed to SPs, the UPP, winners or the tax office, or on its way between two provinces.
+//! wallets, owed to SPs, the UPP, winners or the tax office, or on its way between two provinces. That is
+//! trade alone: what settlements and adjustments have moved balances by itself (accounting 0.2.2).
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{Money as Fen, TransferStatus};
+use mpss_domain::{LedgerAccount, Money as Fen, ProvinceId, TransferStatus};
 
 use super::{AtRest, Property, Seen};
 
 /// See the module.
 #[derive(Default)]
-pub(super) struct Money;
+pub(super) struct Money {
+    /// The accounts of each province that were posted to, but for wallets.
+    accounts: BTreeMap<ProvinceId, BTreeSet<LedgerAccount>>,
+}
 
 impl Property for Money {
     fn name(&self) -> &'static str {
@@ -21,10 +27,15 @@ impl Property for Money {
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { machine, entry, first: true, .. } = seen else { return Vec::new() };
+        let Seen::Applied { machine, province, entry, first: true, .. } = seen else { return Vec::new() };
         let mut wrong = Vec::new();
         for record in entry.journal {
             let JournalBody::Posted { reason, postings, statement } = &record.body else { continue };
+            let accounts = postings
+                .iter()
+                .map(|(account, _)| *account)
+                .filter(|account| !matches!(account, LedgerAccount::Wallet(_)));
+            self.accounts.entry(*province).or_default().extend(accounts);
             let sum: i128 = postings.iter().map(|(_, amount)| i128::from(amount.as_fen())).sum();
             if sum != 0 {
                 wrong.push(format!("{machine}: the postings of {reason:?} sum to {sum} fen"));
@@ -42,7 +53,7 @@ impl Property for Money {
         let (mut cash, mut wallets, mut owed, mut on_its_way) = (0_i128, 0_i128, 0_i128, 0_i128);
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
-            let Some((balance, held, below, crediting)) = country.read(&leader, |state| {
+            let Some((balance, traded, held, below, crediting)) = country.read(&leader, |state| {
                 let total = |account: &mpss_domain::Account| i128::from((account.available + account.held).as_fen());
                 let held: i128 = state.accounts().map(total).sum();
                 let below: Vec<_> = state
@@ -52,7 +63,9 @@ impl Property for Money {
                     .collect();
                 let crediting = state.transfers().filter(|transfer| transfer.status == TransferStatus::Crediting);
                 let crediting: i128 = crediting.map(|transfer| i128::from(transfer.amount.as_fen())).sum();
-                (state.trial_balance(), held, below, crediting)
+                let accounts = self.accounts.get(province).into_iter().flatten();
+                let traded: Vec<_> = accounts.map(|account| (*account, state.traded(*account))).collect();
+                (state.trial_balance(), traded, held, below, crediting)
             }) else {
                 continue;
             };
@@ -61,22 +74,25 @@ impl Property for Money {
             if balance.debits != balance.credits {
                 wrong.push(format!("{leader}: debits {} credits {}", balance.debits, balance.credits));
             }
-            for line in &balance.lines {
-                let net = line.credit - line.debit;
-                match line.name.split(':').next() {
-                    Some("wallets") if net != held => {
-                        wrong.push(format!("{leader}: wallets hold {held}, the books say {net}"));
-                    }
-                    Some("wallets") => wallets += net,
-                    Some("due_to") if line.name == "due_to:upp" => owed += net,
-                    Some("sp_payable" | "prize_pool" | "awards_pending" | "awards_waiting" | "tax_payable") => {
-                        owed += net;
+            let booked: i128 =
+                balance.lines.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit).sum();
+            if booked != held {
+                wrong.push(format!("{leader}: wallets hold {held}, the books say {booked}"));
+            }
+            wallets += booked;
+            for (account, debit) in traded {
+                use LedgerAccount::*;
+                match account {
+                    SpPayable(_) | DueToUpp | PrizePool(_) | AwardsPending | AwardsWaiting | TaxPayable => {
+                        owed -= debit
                     }
                     // What peers outside have taken for us, or are to give back, and what SPs paid in.
-                    Some(
-                        "agent_cash" | "settlement_account" | "rail_held" | "rail_clearing" | "rail_returning"
-                        | "suspense",
-                    ) => cash -= net,
+                    AgentCash | SettlementAccount | RailHeld(_) | RailClearing(_) | RailReturning(_) | Suspense => {
+                        cash += debit
+                    }
+                    FeeIncome | ChannelFees | SpReserve(_) | PayoutsUnderWay | WrittenOff if debit != 0 => {
+                        wrong.push(format!("{leader}: trade has debited {account} with {}", yuan(debit)));
+                    }
                     _ => {}
                 }
             }

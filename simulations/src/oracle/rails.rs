@@ -1,17 +1,18 @@
 //! Accounts whose money is outside: when it is quiet, the peers have taken from each subscriber exactly
 //! what the payments say, whatever got lost, came late or twice on the way; nobody was asked more often
-//! than the budget allows; and nothing that was given up came back to life.
+//! than the budget allows; and nothing that was given up came back to life, or was sent past its bound.
 
 use std::collections::BTreeMap;
 
 use mpss_domain::fulfilment::lottery::awards::PrizeStatus;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
-use mpss_domain::rails::call::{CallStep, Phase};
+use mpss_domain::rails::call::{Call, CallStep, Phase};
 use mpss_domain::rails::funding::FundingSource;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, CallId, Money, Msisdn, PaymentStatus, State};
 use mpss_simulators::ismp::Line;
 
+use super::accounting::doubts::{in_doubt, past_their_bound};
 use super::{AtRest, Property, Seen};
 use crate::tally::Tally;
 
@@ -100,6 +101,11 @@ impl Property for Rails {
                     self.tally.count("calls: approved after they were given up");
                 }
             }
+            // Reconciliation looks for a call in the files up to its bound, and in no later one.
+            let is_past = |row: &Call| row.sent > 1 && record.at > row.bound && entry.state.version().has_accounting();
+            if phase == Phase::Sent && entry.state.call(call).is_some_and(is_past) {
+                wrong.push(format!("{province}: {call} is sent again past its bound"));
+            }
             if phase == Phase::Asking {
                 self.tally.count("calls: asked about");
             }
@@ -113,7 +119,7 @@ impl Property for Rails {
     fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
         let country = rest.country;
         let mut wrong = Vec::new();
-        let mut expected = BTreeMap::<Purse, Taken>::new();
+        let mut expected = BTreeMap::<Purse, (Taken, Money)>::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let seen = country.read(&leader, |state| {
@@ -121,10 +127,14 @@ impl Property for Rails {
                 let accounts = state.accounts().filter_map(|account| {
                     let link = state.link(account.id)?;
                     let taken = taken.get(&account.id).copied().unwrap_or_default();
-                    Some((account.msisdn, link.means.clone(), taken))
+                    let doubt = in_doubt(state, |call| {
+                        call.account == account.id || call.msisdn == account.msisdn && call.card.is_some()
+                    });
+                    Some((account.msisdn, link.means.clone(), taken, doubt))
                 });
                 let open = state.bank_top_ups().find(|row| !row.status.is_final()).map(|row| row.id);
-                let given_up = state.calls().any(|call| call.phase == Phase::Abandoned);
+                let given_up = state.calls().filter(|call| call.phase == Phase::Abandoned).count()
+                    > past_their_bound(state).count();
                 (accounts.collect::<Vec<_>>(), given_up, open)
             });
             let Some((accounts, given_up, open)) = seen else { continue };
@@ -132,19 +142,20 @@ impl Property for Rails {
             if given_up {
                 wrong.push(format!("{leader}: a call was left to reconciliation although everybody answers again"));
             }
-            for (msisdn, means, taken) in accounts {
+            for (msisdn, means, taken, doubt) in accounts {
                 let purse = match means {
                     FundingSource::PhoneBill(_) => Purse::Line(msisdn),
                     FundingSource::Card(_) => Purse::Card(msisdn),
                     FundingSource::Upp => Purse::Upp(msisdn),
                 };
                 // Who was at home elsewhere before may have an account there, too, on the same line or card.
-                let sum = expected.entry(purse).or_default();
+                let (sum, doubts) = expected.entry(purse).or_default();
+                *doubts += doubt;
                 sum.gone += taken.gone;
                 sum.held += taken.held;
             }
         }
-        for (purse, expected) in expected {
+        for (purse, (expected, doubt)) in expected {
             let found = match purse {
                 Purse::Line(msisdn) => country.rails().look_at_ismp(|book| {
                     let line = book.line(msisdn);
@@ -155,7 +166,9 @@ impl Property for Rails {
                 Purse::Upp(msisdn) => country.rails().upp().taken_from(msisdn),
             };
             let found = found.map(|(gone, held)| Taken { gone, held });
-            if found != Some(expected) {
+            let agrees =
+                |found: Taken| (found.gone - expected.gone).abs().max((found.held - expected.held).abs()) <= doubt;
+            if !found.is_some_and(agrees) {
                 wrong.push(format!("{purse:?}: {expected:?} was paid, the peer has {found:?}"));
             }
         }

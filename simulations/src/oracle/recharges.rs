@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use mpss_domain::rails::recharge::RechargeStatus;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{Money, State, TopUpId};
+use mpss_domain::{Money, RailName, State, TopUpId};
 
+use super::accounting::doubts::in_doubt;
 use super::{AtRest, Property, Seen};
 use crate::tally::Tally;
 
@@ -61,9 +62,12 @@ impl Property for Recharges {
         let country = rest.country;
         let mut wrong = Vec::new();
         let mut credited = BTreeMap::<_, Vec<TopUpId>>::new();
-        let mut sum = Money::ZERO;
+        let (mut sum, mut doubt) = (Money::ZERO, Money::ZERO);
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
+            doubt += country
+                .read(&leader, |state| in_doubt(state, |call| call.rail == RailName::Recharge))
+                .unwrap_or_default();
             let look = |state: &State| state.recharges().cloned().collect::<Vec<_>>();
             for row in country.read(&leader, look).unwrap_or_default() {
                 if !row.status.is_final() {
@@ -82,10 +86,10 @@ impl Property for Recharges {
         let twice = credited.into_iter().filter(|(_, top_ups)| top_ups.len() > 1);
         wrong.extend(twice.map(|(card, top_ups)| format!("{card:?} was credited by {top_ups:?}")));
         let (used, kept) = country.rails().look_at_recharge(|book| (Money::fen(book.used_fen()), book.set_aside()));
-        if used != sum {
+        if (used - sum).abs() > doubt {
             wrong.push(format!("cards of {used} were used, and {sum} was credited"));
         }
-        if kept > 0 {
+        if kept > 0 && doubt == Money::ZERO {
             wrong.push(format!("{kept} recharge cards are set aside for nobody"));
         }
         wrong

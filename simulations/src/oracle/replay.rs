@@ -1,7 +1,7 @@
 //! Model check: the committed log, replayed through a naive model of the rules, gives equal answers: every reply, every
 //! posting, and in the end every row. See [`crate::reference`].
 //!
-//! The model knows nothing of accounts whose money is outside, nor of awards: it reads a province's log
+//! The model knows nothing of accounts whose money is outside, nor of awards or a finance desk: it reads a province's log
 //! along until the first of them, and no further.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,12 +10,19 @@ use mpss_domain::ProvinceId;
 
 use super::{AtRest, Property, Seen};
 use crate::reference::Reference;
+use crate::tally::Tally;
 
 /// See the module.
-#[derive(Default)]
 pub(super) struct Replay {
     models: BTreeMap<ProvinceId, Reference>,
     beyond: BTreeSet<ProvinceId>,
+    tally: Tally,
+}
+
+impl Replay {
+    pub(super) const fn new(tally: Tally) -> Self {
+        Self { models: BTreeMap::new(), beyond: BTreeSet::new(), tally }
+    }
 }
 
 impl Property for Replay {
@@ -44,6 +51,7 @@ impl Property for Replay {
         let mut wrong = Vec::new();
         for (province, model) in &self.models {
             let Some(leader) = rest.country.leader(*province) else { continue };
+            self.tally.count("provinces replayed to the end");
             let differs = rest.country.read(&leader, |state| model.compare(state)).unwrap_or_default();
             wrong.extend(differs.into_iter().map(|what| format!("{province}: {what}")));
         }

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{Money, OrderId, OrderStatus};
+use mpss_domain::{Money, OrderId, OrderStatus, PaymentId, State};
 
+use super::accounting::doubts::in_doubt;
 use super::{AtRest, Property, Seen};
 
 #[derive(Debug, Default)]
@@ -71,12 +72,20 @@ impl Property for Reversals {
         let country = rest.country;
         let mut wrong = Vec::new();
         let nothing = Payment::default();
+        let doubt_about = |id: PaymentId| {
+            let about = |state: &State| in_doubt(state, |call| call.subject.payment() == Some(id));
+            let leaders = country.plan().provinces.iter().filter_map(|province| country.leader(*province));
+            leaders.filter_map(|leader| country.read(&leader, about)).sum::<Money>()
+        };
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let orders = country.read(&leader, |state| {
-                state.orders().map(|order| (order.id, order.status, order.amount, order.refunded)).collect::<Vec<_>>()
+                state
+                    .orders()
+                    .map(|order| (order.id, order.payment, order.status, order.amount, order.refunded))
+                    .collect::<Vec<_>>()
             });
-            for (order, status, amount, refunded) in orders.unwrap_or_default() {
+            for (order, id, status, amount, refunded) in orders.unwrap_or_default() {
                 let payment = self.payments.get(&order).unwrap_or(&nothing);
                 let left = payment.taken - payment.reversed.unwrap_or(Money::ZERO) - payment.refunded;
                 let must_be_left = match status {
@@ -84,7 +93,7 @@ impl Property for Reversals {
                     OrderStatus::Delivered | OrderStatus::PartlyRefunded => amount - refunded,
                     _ => continue,
                 };
-                if left != must_be_left {
+                if left != must_be_left && (left - must_be_left).abs() > doubt_about(id) {
                     wrong.push(format!(
                         "{order} is {} and keeps {left} of its payer, not {must_be_left}",
                         status.name()

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_core::outside::Rails;
-use mpss_domain::{Money, Msisdn, ProvinceId};
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::{BusinessDay, Money, Msisdn, ProvinceId};
 use mpss_gateways::bank::iso8583::{Institution, Message, ResponseCode, SwitchFailure, Transaction};
 use mpss_gateways::bank::rail::{Acquirer, BankLink, BankRail};
 use mpss_gateways::ismp::{IsmpLink, IsmpRail, IsmpReason, IsmpReply, IsmpRequest, IsmpVerb};
@@ -18,6 +19,7 @@ use mpss_gateways::upp_account::{UppLink, UppRail, UppReason, UppReply, UppReque
 use mpss_runtime::{BoxFuture, Clock, Spawner};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_simulators::bank::{BankHost, CardState};
+use mpss_simulators::books::{BookLine, Books};
 use mpss_simulators::ismp::IsmpBook;
 use mpss_simulators::recharge::{Card, RechargeBook};
 use parking_lot::Mutex;
@@ -158,6 +160,39 @@ impl SimRails {
     pub fn taken_from_card(&self, msisdn: Msisdn) -> (Money, Money) {
         let card = self.bank.lock().card(&token_of(msisdn, 0));
         (CardState::default().balance - card.balance - card.held, card.held)
+    }
+
+    /// Every party dates the lines of its books by this clock from now on.
+    pub fn date_books_by(&self, clock: &Arc<dyn Clock>) {
+        for party in [Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge, Counterparty::UppAccounts] {
+            self.with_books(&party, |books| books.follow(clock.clone()));
+        }
+    }
+
+    /// The lines that a party has with a province on one of its days.
+    #[must_use]
+    pub fn books_of(&self, party: &Counterparty, province: ProvinceId, day: BusinessDay) -> Vec<BookLine> {
+        self.with_books(party, |books| books.of_day(&province.to_string(), day)).unwrap_or_default()
+    }
+
+    /// What a party has taken for a province by its own books, less what it has given.
+    #[must_use]
+    pub fn taken_by(&self, party: &Counterparty, province: ProvinceId) -> Money {
+        let customer = Some(province.to_string());
+        let signed =
+            |line: &BookLine| if matches!(line.kind, "take" | "capture" | "push") { line.amount } else { -line.amount };
+        let sum = |books: &mut Books| books.lines().filter(|line| line.customer == customer).map(signed).sum();
+        self.with_books(party, sum).unwrap_or_default()
+    }
+
+    fn with_books<R>(&self, party: &Counterparty, work: impl FnOnce(&mut Books) -> R) -> Option<R> {
+        Some(match party {
+            Counterparty::Bank => work(&mut self.bank.lock().books),
+            Counterparty::Ismp => work(&mut self.ismp.lock().books),
+            Counterparty::Recharge => work(&mut self.recharge.lock().books),
+            Counterparty::UppAccounts => work(&mut self.upp.purses.lock().books),
+            _ => return None,
+        })
     }
 
     /// Reads the ISMP's books.

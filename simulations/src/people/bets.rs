@@ -7,6 +7,7 @@ use serde_json::json;
 use super::flows::Flow;
 use super::subscriber_workload::{Living, rfc3339};
 use crate::world::SeededRandom;
+use crate::world::clock::BEGIN_MS;
 
 /// Turns in which the SP opens a draw, or moves its close, in parts of a million.
 const OPENS: u32 = 150_000;
@@ -25,7 +26,7 @@ impl Living {
             self.place(Flow::Bets, asked, key, &body).await;
             return;
         }
-        let now = self.session.country().clock().elapsed_ms();
+        let now = self.session.country().calendar().now_in(lottery.province).0 - BEGIN_MS.unsigned_abs();
         // Some type a close that is over.
         let closes = if random.happens(50_000) { now / 2 } else { now + random.between(CLOSES_MS.0, CLOSES_MS.1) };
         let body = json!({ "draw_id": format!("26{:03}", random.below(DRAWS)), "closes_at": rfc3339(closes) });

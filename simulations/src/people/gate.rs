@@ -2,26 +2,18 @@
 //! same request id until it is answered, as every caller does.
 
 use mpss_domain::command;
-use std::time::Duration;
 
-use mpss_cluster::ProposeError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::tickets::TicketId;
 use mpss_domain::{Command, Outcome, ProvinceId, Refusal, Reply, Request, Verb};
-use mpss_runtime::Clock;
 use serde_json::json;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use super::api_session::{Answer, ApiSession, Body, Question};
 use super::flows::Flow;
+use super::proposals::propose;
 use super::{Check, Verdict};
-use crate::country::name_of;
 use crate::world::SeededRandom;
-
-/// Timeout of a single attempt.
-const TRY_MAX: Duration = Duration::from_secs(20);
-/// How long a gate keeps trying before the outcome is unknown.
-const PATIENCE: Duration = Duration::from_secs(90);
 
 /// A check that a gate asks for.
 pub(super) struct Gate<'a> {
@@ -43,31 +35,10 @@ impl Gate<'_> {
         let content = xxh3_64(self.ticket.to_string().as_bytes());
         let request = self.remembered.then_some(Request { key: gate, content });
         let command = Command { request, verb };
-        let clock = country.clock();
-        let (sent_ms, until) = (clock.elapsed_ms(), clock.monotonic() + PATIENCE);
-        let mut tries = 0;
-        while clock.monotonic() < until {
-            tries += 1;
-            let node = name_of(province, random.between(1, country.plan().replicas));
-            if let Some(reply) = self.try_once(&node, command.clone()).await {
-                self.told(gate, &reply);
-                self.write_down(province, tries, sent_ms, Some(&reply));
-                return;
-            }
-            clock.sleep(Duration::from_millis(random.between(50, 200))).await;
-        }
-        self.write_down(province, tries, sent_ms, None);
-    }
-
-    async fn try_once(&self, node: &str, command: Command) -> Option<Reply> {
-        let country = self.session.country();
-        let replica = country.context(node)?.replica;
-        let proposed = tokio::select! {
-            biased;
-            proposed = replica.propose(command) => proposed,
-            () = country.clock().sleep(TRY_MAX) => Err(ProposeError::Unknown),
-        };
-        proposed.ok()
+        let sent_ms = country.clock().elapsed_ms();
+        let (tries, reply) = propose(country, province, &command, random).await;
+        reply.iter().for_each(|reply| self.told(gate, reply));
+        self.write_down(province, tries, sent_ms, reply.as_ref());
     }
 
     fn told(&self, gate: u128, reply: &Reply) {

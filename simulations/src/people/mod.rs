@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mpss_domain::accounting::Counterparty;
 use mpss_domain::fulfilment::tickets::TicketId;
-use mpss_domain::{LogTime, ProvinceId};
+use mpss_domain::{BusinessDay, LogTime, ProvinceId};
 
 mod api_session;
 mod bets;
@@ -13,10 +14,12 @@ mod cards;
 mod clerk;
 mod codes;
 mod desk;
+mod finance;
 mod flows;
 mod gate;
 mod mistakes;
 mod outside;
+mod proposals;
 mod recharge;
 mod scene;
 mod shopping;
@@ -27,6 +30,7 @@ mod upp;
 pub(crate) use api_session::STREET;
 pub use api_session::{Answer, ApiSession, Body, Question};
 pub use clerk::{first_batch, load_cards, pin_of};
+pub use finance::{FinanceDesk, Planted};
 pub use flows::{Flow, Habits};
 pub(crate) use scene::PASSWORD;
 pub use scene::{Goods, Person, Scene, move_in, set_out};
@@ -127,6 +131,8 @@ pub struct Told {
     pub reveals: Vec<Reveal>,
     /// Tickets.
     pub checks: Vec<Check>,
+    /// Counterparties' files that were taken, each with the errors of the version in force.
+    pub files: BTreeMap<(ProvinceId, Counterparty, BusinessDay), Vec<Planted>>,
     /// Two answers to one request that are not the same, and answers that nobody should get.
     pub contradictions: Vec<String>,
     /// Everything anybody asked for.

@@ -30,8 +30,6 @@ const PRIZE_MAX: i64 = 2_000;
 const FUND: i64 = 10_000;
 /// Purchases of a race.
 const RACERS: usize = 4;
-/// Virtual time after which another business day is far away.
-const DAY_MS: u64 = 86_400_000;
 
 /// Parameters of a subscriber's workload.
 #[derive(Debug, Clone)]
@@ -437,7 +435,8 @@ impl Living {
     async fn freeze(&mut self, key: &str, random: &SeededRandom) {
         let mut body = json!({ "payment_password": self.password });
         if random.happens(800_000) {
-            let until = self.session.country().clock().elapsed_ms() + random.between(2_000, 15_000);
+            let until = self.session.country().calendar().now_in(self.me.home).0 - BEGIN_MS.unsigned_abs()
+                + random.between(2_000, 15_000);
             body["until"] = json!(rfc3339(until));
         }
         let path = format!("/v1/accounts/{}/freeze", self.me.account);
@@ -519,11 +518,10 @@ impl Living {
     }
 }
 
-/// A moment of the run as the interface writes it.
+/// A moment of the run, in business time since it began, as the interface writes it.
 pub(crate) fn rfc3339(elapsed_ms: u64) -> String {
-    let of_day = (BEGIN_MS.unsigned_abs() + elapsed_ms) % DAY_MS;
-    let (seconds, ms) = (of_day / 1_000, of_day % 1_000);
-    format!("2026-01-05T{:02}:{:02}:{:02}.{ms:03}Z", seconds / 3_600, seconds / 60 % 60, seconds % 60)
+    let at = jiff::Timestamp::from_millisecond(BEGIN_MS.saturating_add_unsigned(elapsed_ms));
+    format!("{:.3}", at.expect("a run ends within years"))
 }
 
 #[cfg(test)]

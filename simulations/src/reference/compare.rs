@@ -246,6 +246,7 @@ impl Reference {
                 LedgerAccount::DueTo(province) => format!("due_to:{province}"),
                 LedgerAccount::DueFrom(province) => format!("due_from:{province}"),
                 LedgerAccount::AgentCash => "agent_cash".to_owned(),
+                LedgerAccount::SettlementAccount => "settlement_account".to_owned(),
                 other => unreachable!("this model knows nothing of money outside, so {other} is not in it"),
             };
             expected.insert(name, (turnover.debit, turnover.credit));

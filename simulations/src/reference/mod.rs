@@ -17,6 +17,7 @@
 //! window, a row after its retention) the reference follows the real one, and only there: `answers.rs`,
 //! `forgetting.rs`.
 
+mod accounting;
 mod accounts;
 mod answers;
 mod bill_ceilings;
@@ -126,6 +127,8 @@ pub struct Reference {
     /// What the entry that is being read must leave in the journal, with the command it is from.
     records: Vec<(usize, JournalRecord)>,
     command: usize,
+    /// Places in its journal that records of accounting have taken, ascending.
+    taken_places: Vec<usize>,
 }
 
 impl Reference {
@@ -166,6 +169,7 @@ impl Reference {
             forgetting: Forgetting::default(),
             records: Vec::new(),
             command: 0,
+            taken_places: Vec::new(),
         }
     }
 
@@ -198,6 +202,7 @@ impl Reference {
         self.now = self.now.max(batch.at).min(LOG_TIME_MAX);
         self.answers.time_is(self.now, self.policy.duplicate_window_ms);
         self.records.clear();
+        let journal = &self.follow_accounting(journal);
 
         for (place, (command, found)) in batch.commands.iter().zip(replies).enumerate() {
             self.command = place;
@@ -221,6 +226,9 @@ impl Reference {
         let now = |outcome, index| Reply { outcome, index, replayed: false };
         if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.verb) {
             return now(Outcome::Refused(Refusal::SpBusy), self.index);
+        }
+        if accounting::is_of_the_close(&command.verb) {
+            return found.clone();
         }
         let Some(request) = command.request else {
             return now(self.outcome(&command.verb), self.index);
@@ -265,7 +273,7 @@ impl Reference {
                 | Verb::UploadListed(_)
                 | Verb::TakeNationalGoods(_)
         );
-        of_goods || !verb.since().has_outside_rails()
+        of_goods || accounting::is_of_the_close(verb) || !verb.since().has_outside_rails()
     }
 
     fn outcome(&mut self, verb: &Verb) -> Outcome {
@@ -396,7 +404,7 @@ impl Reference {
 
     /// Notes what the journal must say next; gives where it stands.
     fn record(&mut self, previous: Option<RecordPosition>, body: JournalBody) -> RecordPosition {
-        let place = u16::try_from(self.records.len()).expect("commands and records of an entry are bounded");
+        let place = u16::try_from(self.next_place()).expect("commands and records of an entry are bounded");
         let position = RecordPosition::new(self.index, place);
         self.records.push((self.command, JournalRecord { position, at: self.now, previous, body }));
         position

@@ -244,7 +244,7 @@ impl Reference {
         wallet.balance()
     }
 
-    fn add_to_books(&mut self, postings: &[(LedgerAccount, Money)]) {
+    pub(super) fn add_to_books(&mut self, postings: &[(LedgerAccount, Money)]) {
         for (account, amount) in postings {
             match account {
                 // All wallets are one line of the books.

@@ -181,6 +181,9 @@ kinds! {
     UppTwice "upp_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
     /// The UPP refuses (strength: parts of a million).
     UppRefuses "upp_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..800_000;
+    /// A province's leader crashes as soon as it has a file to match or a day to close (strength: milliseconds that it may still
+    /// work, at most). Only where a rule names it.
+    CrashAtWork "crash_at_work" Province every 10_000 lasts 500..3_000 strength 0..300;
     /// A province sends transfers, refunds and questions in the name of another one. Only where a rule names it.
     LyingProvince "lying_province" Province every 5_000 lasts 0..0 strength 0..0;
     /// A thief has the certificate of a machine, and of one that has left its group, and sends all replicas made-up
@@ -189,10 +192,10 @@ kinds! {
 }
 
 impl FaultKind {
-    /// False for attacks: they are no accidents, and have no usual rate.
+    /// False for attacks, which are no accidents, and for what needs a midnight: they have no usual rate.
     #[must_use]
     pub const fn is_usual(self) -> bool {
-        !matches!(self, Self::LyingProvince | Self::StolenCertificate)
+        !matches!(self, Self::CrashAtWork | Self::LyingProvince | Self::StolenCertificate)
     }
 }
 

@@ -26,6 +26,11 @@ const SECONDS_MAX: u64 = 7 * 86_400;
 /// People of one province at most.
 const PEOPLE_MAX: usize = 10_000;
 
+/// Virtual time that a day may last, in milliseconds.
+const DAY_MS: std::ops::RangeInclusive<u64> = 10_000..=3_600_000;
+/// Clocks of provinces are apart by so much at most, in milliseconds.
+const APART_MAX_MS: u64 = 5_000;
+
 /// A scenario.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -39,6 +44,9 @@ pub struct Scenario {
     pub seed: Option<u64>,
     /// The provinces and their replicas.
     pub topology: Topology,
+    /// The days that end within the run.
+    #[serde(skip_serializing_if = "Days::are_none")]
+    pub calendar: Days,
     /// Subscribers and their requests.
     pub workload: Workload,
     /// Faults to inject.
@@ -65,6 +73,36 @@ pub struct Topology {
 impl Default for Topology {
     fn default() -> Self {
         Self { provinces: ["11", "44", "51"].map(str::to_owned).to_vec(), replicas: 3, upp_accounts: Vec::new() }
+    }
+}
+
+/// The days that end within a run. Where there are any, each province has a finance desk.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Days {
+    /// Moments at which it is midnight, in virtual milliseconds since people began to live; business time is moved for it.
+    pub midnights_ms: Vec<u64>,
+    /// How far the clocks of two provinces are apart at most, in milliseconds.
+    pub apart_ms: u64,
+}
+
+impl Days {
+    fn are_none(&self) -> bool {
+        *self == Self::default()
+    }
+
+    fn check(&self) -> Result<(), ScenarioError> {
+        if self.apart_ms > APART_MAX_MS {
+            return Err(wrong("calendar.apart_ms", format!("at most {APART_MAX_MS}")));
+        }
+        let befores = [0].into_iter().chain(self.midnights_ms.iter().copied());
+        match befores.zip(&self.midnights_ms).position(|(before, at)| !DAY_MS.contains(&at.saturating_sub(before))) {
+            Some(place) => {
+                let why = format!("a day lasts {} to {} ms", DAY_MS.start(), DAY_MS.end());
+                Err(wrong(format!("calendar.midnights_ms[{place}]"), why))
+            }
+            None => Ok(()),
+        }
     }
 }
 
@@ -182,6 +220,7 @@ impl Default for Scenario {
             about: "three provinces and the national platform, every kind of fault at its usual rate".to_owned(),
             seed: None,
             topology: Topology::default(),
+            calendar: Days::default(),
             workload: Workload::default(),
             faults: Faults::default(),
             steps: String::new(),
@@ -240,6 +279,12 @@ impl Scenario {
         self.topology.upp_accounts.iter().filter_map(|code| code.parse().ok())
     }
 
+    /// The midnights that people live to see, in milliseconds since they began.
+    #[must_use]
+    pub fn midnights_ms(&self) -> Vec<u64> {
+        self.calendar.midnights_ms.iter().copied().filter(|ms| *ms < self.workload.seconds * 1_000).collect()
+    }
+
     /// Machines in the whole country.
     #[must_use]
     pub fn machines(&self) -> u64 {
@@ -281,6 +326,7 @@ impl Scenario {
         }
         steps::check(&self.steps, self.workload.seconds)
             .map_err(|(line, why)| wrong(format!("steps, line {line}"), why))?;
+        self.calendar.check()?;
         self.workload.check(!self.steps.is_empty())?;
         self.faults.check(self)
     }

@@ -15,6 +15,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("national-platform-down", include_str!("../../scenarios/national-platform-down.toml")),
     ("rails", include_str!("../../scenarios/rails.toml")),
     ("all-parties", include_str!("../../scenarios/all-parties.toml")),
+    ("accounting", include_str!("../../scenarios/accounting.toml")),
     ("goods", include_str!("../../scenarios/goods.toml")),
     ("one-wrong-machine", include_str!("../../scenarios/one-wrong-machine.toml")),
     ("rush", include_str!("../../scenarios/rush.toml")),

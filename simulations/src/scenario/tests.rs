@@ -68,6 +68,8 @@ fn mistakes_are_named_by_their_key() {
         ("[topology]\nprovinces = [\"00\"]", "topology.provinces[0]"),
         ("[topology]\nprovinces = []", "topology.provinces"),
         ("[topology]\nupp_accounts = [\"11\", \"00\"]", "topology.upp_accounts[1]"),
+        ("[calendar]\nmidnights_ms = [20000, 21000]", "calendar.midnights_ms[1]"),
+        ("[calendar]\napart_ms = 60000", "calendar.apart_ms"),
         ("[workload]\nseconds = 0", "workload.seconds"),
         ("[workload]\nseconds = \"long\"", "workload.seconds"),
         ("[workload]\npause_ms = [9, 3]", "workload.pause_ms"),

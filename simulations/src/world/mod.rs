@@ -1,5 +1,6 @@
 //! The simulated world of the nodes: clock, disk, network, tasks.
 
+pub mod calendar;
 pub mod clock;
 pub mod exchanges;
 pub mod gate;
@@ -8,6 +9,7 @@ pub mod random;
 pub mod spawner;
 pub mod trace;
 
+pub use calendar::{Calendar, Midnight};
 pub use clock::SimClock;
 pub use exchanges::Exchanges;
 pub use gate::Gate;

@@ -1,0 +1,110 @@
+//! An adjustment posts once (accounting 4.3), and so does a settlement (5.5): in the entry that approves it, exactly what it
+//! says, however often it is approved; and what waited for a second person has had another one than its maker.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, Way};
+use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{AdjustmentId, AnyId, LedgerAccount, Money, SettlementId};
+
+use super::{Pairing, accounted, in_entry};
+use crate::oracle::{Property, Seen};
+use crate::tally::Tally;
+
+/// See the module.
+pub(super) struct Adjustments {
+    tally: Tally,
+    adjustments: BTreeMap<AdjustmentId, AdjustmentStatus>,
+    settlements: BTreeMap<SettlementId, SettlementStatus>,
+}
+
+/// Who posts, and by how much: an adjustment debits its first account, a settlement credits `payouts_under_way`.
+type Postings = Pairing<(AnyId, LedgerAccount, Money)>;
+
+fn are_two(maker: &str, checker: &str) -> bool {
+    !checker.is_empty() && !maker.eq_ignore_ascii_case(checker)
+}
+
+impl Adjustments {
+    pub(super) const fn new(tally: Tally) -> Self {
+        Self { tally, adjustments: BTreeMap::new(), settlements: BTreeMap::new() }
+    }
+
+    fn adjusted(&mut self, row: &Adjustment, postings: &mut Postings) -> Option<String> {
+        use AdjustmentStatus::*;
+        let before = self.adjustments.insert(row.id, row.status);
+        let needs_two = row.reverses.is_some()
+            || row.decisions.iter().any(|(decision, _)| matches!(decision.way, Way::SpBears | Way::IntoWallet));
+        let may = match (before, row.status) {
+            (None, Proposed) | (Some(Proposed), Refused) | (Some(Posted), Reversed) => true,
+            (None, Posted) => !needs_two,
+            (Some(Proposed), Posted) => are_two(&row.by, &row.decided_by),
+            _ => false,
+        };
+        if !may {
+            return Some(format!("an adjustment that was {before:?} is {row:?}"));
+        }
+        if row.status == Posted {
+            self.tally.count("adjustments posted");
+            let moving =
+                row.decisions.iter().filter(|(decision, item)| decision.way != Way::Claim && *item != Money::ZERO);
+            moving.for_each(|(_, item)| postings.expected((AnyId::of(row.id), LedgerAccount::Suspense, *item)));
+        }
+        None
+    }
+
+    fn settled(&mut self, row: &Settlement, postings: &mut Postings) -> Option<String> {
+        use SettlementStatus::*;
+        let before = self.settlements.insert(row.id, row.status);
+        match (before, row.status) {
+            (None, Approved) | (Some(Returned), Instructed) => {}
+            (Some(Drawn), Approved) if are_two(&row.by, &row.decided_by) => {}
+            (_, Approved) => return Some(format!("a settlement that was {before:?} is {row:?}")),
+            _ => return None,
+        }
+        self.tally.count("settlements approved");
+        if row.payout.is_positive() {
+            postings.expected((AnyId::of(row.id), LedgerAccount::PayoutsUnderWay, -row.payout));
+        }
+        None
+    }
+}
+
+impl Property for Adjustments {
+    fn name(&self) -> &'static str {
+        "an adjustment posts once"
+    }
+
+    fn clause(&self) -> &'static str {
+        "accounting 4.3 and 5.5: maker and checker"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        let Some((province, entry)) = accounted(seen) else { return Vec::new() };
+        let (mut due, mut wrong) = (Postings::new(), Vec::new());
+        for record in entry.journal {
+            match &record.body {
+                JournalBody::Adjusted(row) => wrong.extend(self.adjusted(row, &mut due)),
+                JournalBody::SettledFor(row) => wrong.extend(self.settled(row, &mut due)),
+                JournalBody::Posted { reason: PostingReason::Adjustment(id), postings, .. } => {
+                    let item = postings.iter().find(|(account, _)| *account == LedgerAccount::Suspense);
+                    match item.or(postings.first()) {
+                        // The answer to its call, which gives money back.
+                        None | Some((LedgerAccount::RailReturning(_), _)) => {}
+                        Some(&(account, debit)) => due.found((AnyId::of(*id), account, debit)),
+                    }
+                }
+                JournalBody::Posted { reason: PostingReason::Settlement(id), postings, .. } => {
+                    let payouts = postings
+                        .iter()
+                        .filter(|(account, debit)| *account == LedgerAccount::PayoutsUnderWay && debit.is_negative());
+                    payouts.for_each(|&(account, debit)| due.found((AnyId::of(*id), account, debit)));
+                }
+                _ => {}
+            }
+        }
+        wrong.extend(due.unpaired("posting"));
+        in_entry(province, entry, wrong)
+    }
+}

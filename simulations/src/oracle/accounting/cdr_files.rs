@@ -1,0 +1,117 @@
+//! Of *a charge has one record*: the CDR files of a province, as the journal ends them and as a collector finds them in the
+//! folder of each node (accounting 1.3, 1.5).
+
+use std::ops::Range;
+
+use mpss_domain::accounting::cdrs::{Cdr, CdrKind};
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{BusinessDay, JournalRecord, ProvinceId};
+
+use crate::country::Country;
+
+/// The folder on a node's disk.
+const FOLDER: &str = "cdr";
+
+/// What the journal of a province has said.
+#[derive(Default)]
+pub(super) struct CdrFiles {
+    records: Vec<(BusinessDay, Cdr)>,
+    /// Day of each file, and the places of its records.
+    files: Vec<(BusinessDay, Range<usize>)>,
+}
+
+/// The names that a collector sees.
+fn names_on(country: &Country, machine: &str) -> Vec<String> {
+    country.device(machine).names(FOLDER).into_iter().filter(|name| !name.starts_with('.')).collect()
+}
+
+/// True when every node of a province has so many files.
+pub(super) fn are_written(country: &Country, province: ProvinceId, files: u64) -> bool {
+    country.names_of(province).iter().all(|machine| names_on(country, machine).len() as u64 >= files)
+}
+
+fn digits(day: BusinessDay) -> String {
+    day.to_string().replace('-', "")
+}
+
+impl CdrFiles {
+    /// Reads the next record of the journal; gives what is wrong with it.
+    pub(super) fn follow(&mut self, record: &JournalRecord) -> Option<String> {
+        match &record.body {
+            JournalBody::Charged(cdr) => {
+                self.records.push((record.at.business_day(), (**cdr).clone()));
+                let due = self.records.len() as u64;
+                (cdr.number != due).then(|| format!("record {due} has the number {}", cdr.number))
+            }
+            JournalBody::CdrFileClosed(file) => {
+                let places = self.files.last().map_or(0, |(_, places)| places.end)..self.records.len();
+                let due = (self.files.len() as u64 + 1, places.start as u64 + 1, places.len() as u64);
+                let is_one_day = self.records[places.clone()].iter().all(|(day, _)| *day == file.day);
+                self.files.push((file.day, places));
+                ((file.number, file.first, file.records) != due || !is_one_day).then(|| {
+                    format!("number, first record and count of the next file are {due:?}, all of one day: {file:?}")
+                })
+            }
+            _ => None,
+        }
+    }
+
+    /// The folders of a province's nodes against the journal, and against each other.
+    pub(super) fn compare(&self, country: &Country, province: ProvinceId) -> Vec<String> {
+        let name =
+            |(number, (day, _)): (u64, &(BusinessDay, _))| format!("CDR-{province}-{}-{number:010}.txt", digits(*day));
+        let names: Vec<String> = (1..).zip(&self.files).map(name).collect();
+        let (mut wrong, mut first) = (Vec::new(), None);
+        for machine in country.names_of(province) {
+            let found = names_on(country, &machine);
+            if found != names {
+                let odd = names.iter().chain(&found).find(|name| found.contains(name) != names.contains(name));
+                wrong.push(format!("{machine} has {} CDR files, the journal {}: {odd:?}", found.len(), names.len()));
+                continue;
+            }
+            let device = country.device(&machine);
+            let texts: Vec<String> = names
+                .iter()
+                .map(|name| device.edit(FOLDER, name, |bytes| String::from_utf8_lossy(bytes).into_owned()))
+                .collect();
+            let (other, others) = first.get_or_insert_with(|| (machine.clone(), texts.clone()));
+            for (place, (name, text)) in names.iter().zip(&texts).enumerate() {
+                wrong.extend(self.read(place, text).map(|what| format!("{machine}: {name} {what}")));
+                if *text != others[place] {
+                    wrong.push(format!("{machine}: {name} has other bytes than on {other}"));
+                }
+            }
+        }
+        country.tally().add("CDR files compared", names.len() as u64);
+        wrong
+    }
+
+    /// Reads a file as billing would: the fields that bill, and the counts and sums around them.
+    fn read(&self, place: usize, text: &str) -> Option<String> {
+        let (day, places) = &self.files[place];
+        let (records, day) = (&self.records[places.clone()], digits(*day));
+        let takes = |cdr: &Cdr| {
+            matches!(cdr.kind, CdrKind::Charge | CdrKind::TransferOut | CdrKind::PayOut | CdrKind::CorrectionTaken)
+        };
+        let sum = |taken| {
+            records.iter().filter(|(_, cdr)| takes(cdr) == taken).map(|(_, cdr)| cdr.amount.as_fen()).sum::<i64>()
+        };
+        let count = records.len();
+        let header =
+            (&[0, 4, 5, 6, 7, 8][..], format!("H {} {day} {} {} {count}", place + 1, places.start + 1, places.end));
+        let trailer = (&[0, 1, 2, 3][..], format!("T {count} {} {}", sum(true), sum(false)));
+        let lines = records.iter().map(|(_, cdr)| {
+            let (kind, fen) = (cdr.kind.name(), cdr.amount.as_fen());
+            let payment = cdr.payment.map(|id| id.to_string()).unwrap_or_default();
+            (&[0, 1, 2, 3, 6, 10, 13][..], format!("C {} {kind} {day} {} {fen} {payment}", cdr.number, cdr.msisdn))
+        });
+        if text.lines().count() != count + 2 || !text.ends_with('\n') {
+            return Some(format!("has {} lines for {count} records", text.lines().count()));
+        }
+        [header].into_iter().chain(lines).chain([trailer]).zip(text.lines()).find_map(|((wanted, expected), line)| {
+            let fields: Vec<&str> = line.split('|').collect();
+            let found: Vec<&str> = wanted.iter().filter_map(|place| fields.get(*place).copied()).collect();
+            (found.join(" ") != expected).then(|| format!("says {line} where {expected} is due"))
+        })
+    }
+}

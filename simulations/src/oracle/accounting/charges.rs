@@ -1,0 +1,141 @@
+//! One event, one charging record (accounting 1.1): whatever moves a subscriber's money, in a wallet or at a rail, has its
+//! record in the same entry, and nothing else has one; no event has two in the nation; they are numbered without a gap, and
+//! stand in the files of every node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mpss_cluster::AppliedEntry;
+use mpss_domain::accounting::cdrs::{Cdr, CdrKind};
+use mpss_domain::rails::call::{CallStep, Phase, Subject};
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{AnyId, CallId, LedgerAccount, Money, Msisdn, ProvinceId};
+
+use super::cdr_files::CdrFiles;
+use super::record_sums::is_of_wallet;
+use super::{Pairing, accounted, in_entry};
+use crate::oracle::{AtRest, Property, Seen};
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Charges {
+    files: BTreeMap<ProvinceId, CdrFiles>,
+    /// Events that have their record; the rest of a payment that was not charged is known by the payment.
+    events: BTreeSet<(CdrKind, AnyId)>,
+    /// Calls whose approval was seen.
+    approved: BTreeSet<CallId>,
+}
+
+/// Type, subscriber and amount of a record, and the call when the money is outside.
+type Charge = (CdrKind, Msisdn, Money, Option<CallId>);
+
+/// The type of the record for a wallet that is debited by `debit`, or credited.
+fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
+    Some(match (reason, debit.is_positive()) {
+        (PostingReason::Purchase(_), true) => CdrKind::Charge,
+        (PostingReason::Reversal(_), false) => CdrKind::Reversal,
+        (PostingReason::Refund(..), false) => CdrKind::Refund,
+        (PostingReason::Award(_), false) => CdrKind::Prize,
+        (PostingReason::Transfer(_), true) => CdrKind::TransferOut,
+        (PostingReason::Transfer(_), false) => CdrKind::TransferIn,
+        (PostingReason::TransferReturned(_), false) => CdrKind::TransferReturned,
+        (PostingReason::TopUp(_), false) => CdrKind::TopUp,
+        (PostingReason::PayOut(_), true) => CdrKind::PayOut,
+        (PostingReason::Adjustment(_), true) => CdrKind::CorrectionTaken,
+        (PostingReason::Adjustment(_), false) => CdrKind::CorrectionGiven,
+        _ => return None,
+    })
+}
+
+/// The type of the record for a call that is done; none when it moves no money, or that of a wallet.
+fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
+    let call = entry.state.call(id)?;
+    let kind = match (call.step, entry.state.purpose_of(call)) {
+        (CallStep::Hold | CallStep::Release | CallStep::Undo, _) => return None,
+        (_, (_, true)) => CdrKind::CorrectionGiven,
+        (CallStep::Take | CallStep::Capture, (Subject::Payment(_), _)) => CdrKind::Charge,
+        (_, (Subject::Payment(_) | Subject::Rest(_), _)) => CdrKind::Reversal,
+        (_, (Subject::Refund(..), _)) => CdrKind::Refund,
+        (_, (Subject::Award(_), _)) => CdrKind::Prize,
+        (_, (Subject::Recharge(_) | Subject::BankTopUp(_) | Subject::GiveBack(_) | Subject::Payout(_), _)) => {
+            return None;
+        }
+    };
+    Some((kind, call.msisdn, call.amount, Some(id)))
+}
+
+impl Charges {
+    /// What the entry did to subscribers' money, against its records.
+    fn pair(&mut self, entry: &AppliedEntry<'_>) -> Vec<String> {
+        let (mut charges, mut wrong) = (Pairing::<Charge>::new(), Vec::new());
+        let adjusts = entry.journal.iter().any(|record| matches!(record.body, JournalBody::Adjusted(_)));
+        for record in entry.journal {
+            match &record.body {
+                // What goes from a closed account to the subscriber's next one stays where it was.
+                JournalBody::Posted { reason: PostingReason::PayOut(_), postings, .. }
+                    if postings.iter().all(|(account, _)| matches!(account, LedgerAccount::Wallet(_))) => {}
+                JournalBody::Posted { reason, postings, .. } => {
+                    for (account, debit) in postings {
+                        let LedgerAccount::Wallet(id) = account else { continue };
+                        match kind_of_posting(reason, *debit).zip(entry.state.account(*id)) {
+                            Some((kind, account)) => charges.expected((kind, account.msisdn, debit.abs(), None)),
+                            None => wrong.push(format!("no type of record says why {reason:?} moves {id} by {debit}")),
+                        }
+                    }
+                }
+                JournalBody::CallMoved { call, phase: Phase::Approved, .. } if self.approved.insert(*call) => {
+                    kind_of_call(entry, *call).into_iter().for_each(|charge| charges.expected(charge));
+                }
+                JournalBody::Charged(cdr) if is_of_wallet(cdr) => {
+                    charges.found((cdr.kind, cdr.msisdn, cdr.amount, None))
+                }
+                JournalBody::Charged(cdr) => {
+                    let call = cdr.call.and_then(|id| entry.state.call(id));
+                    // A late record: a file has said that a call in doubt was done.
+                    let is_late = adjusts && call.is_some_and(|call| call.phase == Phase::Abandoned);
+                    if !is_late {
+                        charges.found((cdr.kind, cdr.msisdn, cdr.amount, cdr.call));
+                    }
+                }
+                _ => {}
+            }
+        }
+        wrong.extend(charges.unpaired("record"));
+        wrong
+    }
+
+    fn is_first_of_its_event(&mut self, cdr: &Cdr) -> bool {
+        let is_correction = matches!(cdr.kind, CdrKind::CorrectionGiven | CdrKind::CorrectionTaken);
+        let event = cdr.event.or(cdr.payment.map(AnyId::of)).filter(|_| !is_correction);
+        event.is_none_or(|event| self.events.insert((cdr.kind, event)))
+    }
+}
+
+impl Property for Charges {
+    fn name(&self) -> &'static str {
+        "a charge has one record"
+    }
+
+    fn clause(&self) -> &'static str {
+        "accounting 1.1 to 1.5: one event, one record, and the same files on every node"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        let Some((province, entry)) = accounted(seen) else { return Vec::new() };
+        // Commands before the raise, in the same entry, have no records.
+        let mut wrong = if self.files.contains_key(&province) { self.pair(entry) } else { Vec::new() };
+        let files = self.files.entry(province).or_default();
+        wrong.extend(entry.journal.iter().filter_map(|record| files.follow(record)));
+        for record in entry.journal {
+            if let JournalBody::Charged(cdr) = &record.body
+                && !self.is_first_of_its_event(cdr)
+            {
+                wrong.push(format!("its event has a record already: {cdr:?}"));
+            }
+        }
+        in_entry(province, entry, wrong)
+    }
+
+    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+        self.files.iter().flat_map(|(province, files)| files.compare(rest.country, *province)).collect()
+    }
+}

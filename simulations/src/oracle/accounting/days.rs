@@ -1,0 +1,140 @@
+//! A day is closed once (accounting 2, 6): it is cut by the first entry after midnight before anything else, so that nothing of it
+//! stands behind its cut; at rest it has one certificate, and its positions are the lines of the provinces and net to zero.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::accounting::cdrs::EndReason;
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{BusinessDay, JournalRecord, LedgerAccount, ProvinceId};
+
+use super::record_sums::debit_of;
+use super::{accounted, in_entry};
+use crate::oracle::{AtRest, Property, Seen};
+use crate::tally::Tally;
+
+/// See the module.
+pub(super) struct Days {
+    tally: Tally,
+    provinces: BTreeMap<ProvinceId, Diary>,
+    /// What all provinces together are owed by the positions of each day, in fen.
+    nets: BTreeMap<BusinessDay, i128>,
+}
+
+/// The days of one province, by its journal.
+#[derive(Default)]
+struct Diary {
+    open: BusinessDay,
+    /// The oldest day without a certificate.
+    uncertified: BusinessDay,
+    /// Charging records so far, and before the open day.
+    records: (u64, u64),
+    /// What each other province owes by the lines of each day, less the positions that were posted with it; in fen.
+    owed: BTreeMap<(ProvinceId, BusinessDay), i128>,
+}
+
+impl Days {
+    pub(super) const fn new(tally: Tally) -> Self {
+        Self { tally, provinces: BTreeMap::new(), nets: BTreeMap::new() }
+    }
+}
+
+impl Diary {
+    fn follow(&mut self, index: u64, record: &JournalRecord) -> Option<String> {
+        let today = record.at.business_day();
+        match &record.body {
+            JournalBody::DayCut(cut) => {
+                let due = (self.open, index - 1, (self.records.1 + 1, self.records.0));
+                (self.open, self.records.1) = (self.open.next(), self.records.0);
+                return ((cut.day, cut.entries.1, cut.cdrs) != due || cut.day >= today)
+                    .then(|| format!("day, last entry and records of the next cut are {due:?}, on {today}: {cut:?}"));
+            }
+            JournalBody::CdrFileClosed(file) if file.reason == EndReason::DayCut && file.day == self.open => {
+                return None;
+            }
+            JournalBody::DayCertified(day, _) => {
+                let due = std::mem::replace(&mut self.uncertified, day.next());
+                if *day != due || *day >= self.open {
+                    return Some(format!("{day} is certified; the next is {due}, once it is cut"));
+                }
+            }
+            JournalBody::Charged(_) => self.records.0 += 1,
+            JournalBody::Cleared(line) => {
+                if let Some((LedgerAccount::DueFrom(peer), debit)) = debit_of(line) {
+                    *self.owed.entry((peer, line.day)).or_default() += debit;
+                }
+            }
+            _ => {}
+        }
+        (today != self.open).then(|| format!("{} is not cut before {:?} of {today}", self.open, record.body))
+    }
+}
+
+impl Property for Days {
+    fn name(&self) -> &'static str {
+        "a day is closed once"
+    }
+
+    fn clause(&self) -> &'static str {
+        "accounting 2.2 and 6: the cut, positions and the certificate"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        let Some((province, entry)) = accounted(seen) else { return Vec::new() };
+        let today = entry.state.now().business_day();
+        let diary = self.provinces.entry(province).or_insert_with(|| Diary {
+            open: today,
+            uncertified: today,
+            ..Diary::default()
+        });
+        let mut wrong: Vec<String> =
+            entry.journal.iter().filter_map(|record| diary.follow(entry.index, record)).collect();
+        if diary.open != today {
+            wrong.push(format!("it is of {today}, and leaves {} open", diary.open));
+        }
+        for record in entry.journal {
+            match &record.body {
+                JournalBody::DayCertified(..) => self.tally.count("days certified"),
+                JournalBody::Posted { reason: PostingReason::Positions(day), postings, .. } => {
+                    for (account, debit) in postings {
+                        let debit = i128::from(debit.as_fen());
+                        match *account {
+                            LedgerAccount::DueTo(peer) | LedgerAccount::DueFrom(peer) => {
+                                *diary.owed.entry((peer, *day)).or_default() += debit;
+                            }
+                            _ => *self.nets.entry(*day).or_default() += debit,
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        in_entry(province, entry, wrong)
+    }
+
+    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+        let nets = self.nets.iter().filter(|(_, net)| **net != 0);
+        let mut wrong: Vec<String> =
+            nets.map(|(day, net)| format!("the positions of {day} sum to {net} fen")).collect();
+        for (province, diary) in &self.provinces {
+            if diary.uncertified != diary.open {
+                let status = |state: &mpss_domain::State| {
+                    state.day(diary.uncertified).map(|day| (day.status, day.report.clone()))
+                };
+                let status =
+                    rest.country.leader(*province).and_then(|leader| rest.country.read(&leader, status)).flatten();
+                wrong.push(format!("{province}: {} is cut and not certified: {status:?}", diary.uncertified));
+                continue;
+            }
+            // The part of a province that was late comes with a later day.
+            let mut left = BTreeMap::<ProvinceId, i128>::new();
+            for ((peer, _), owed) in diary.owed.iter().filter(|((_, day), _)| *day < diary.open) {
+                *left.entry(*peer).or_default() += owed;
+            }
+            let left = left.into_iter().filter(|(_, owed)| *owed != 0);
+            wrong.extend(
+                left.map(|(peer, owed)| format!("{province}: positions leave {owed} fen of the lines with {peer}")),
+            );
+        }
+        wrong
+    }
+}

@@ -1,0 +1,146 @@
+//! A line is what the other side has too (accounting 2.5, 3.1). Two provinces have the same lines under the day of the one that
+//! was asked; an SP has a sale when it has delivered, and not before; the lines of a rail are in that party's own books.
+
+use std::collections::BTreeMap;
+
+use mpss_cluster::AppliedEntry;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::lines::{ClearingLine, Detail, LineKind};
+use mpss_domain::orders::OrderEvent;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{AnyId, BusinessDay, LogTime, Money, OrderId, ProvinceId, State};
+
+use super::doubts::in_doubt;
+use super::fees::Fees;
+use super::{Pairing, accounted, in_entry, lines_of, signed, states};
+use crate::oracle::{AtRest, Property, Seen};
+
+/// How far the log times of two provinces may be apart, in ms.
+const APART_MAX_MS: u64 = 12_000;
+
+/// An event between provinces: who was asked, who asked, and what for.
+type Event = (ProvinceId, ProvinceId, LineKind, AnyId);
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Lines {
+    /// Of each province, the time from which on its events with others have lines for sure.
+    since: BTreeMap<ProvinceId, LogTime>,
+    last: BTreeMap<(ProvinceId, Counterparty), u64>,
+    /// Amount and day of each event, by the asking side and by the asked one.
+    events: BTreeMap<Event, [Option<(Money, BusinessDay)>; 2]>,
+    /// What the system behind a rail has taken by the lines, in fen.
+    rails: BTreeMap<(ProvinceId, Counterparty), i128>,
+    fees: Fees,
+}
+
+/// What happened to delivered orders, against the lines of their SPs.
+fn sales(entry: &AppliedEntry<'_>) -> impl Iterator<Item = String> + use<> {
+    let mut sales = Pairing::<(Counterparty, LineKind, OrderId, Money)>::new();
+    for record in entry.journal {
+        let JournalBody::OrderMoved { order, event } = record.body else { continue };
+        let Some(order) = entry.state.order(order) else { continue };
+        let (kind, amount) = match event {
+            OrderEvent::Delivered => (LineKind::Sale, order.amount),
+            OrderEvent::Refunded(_, amount) => (LineKind::Refund, amount),
+            OrderEvent::Reversed if order.timeline.iter().any(|step| step.event == OrderEvent::Delivered) => {
+                (LineKind::Reversal, order.amount)
+            }
+            _ => continue,
+        };
+        sales.expected((Counterparty::Sp(order.sp), kind, order.id, amount));
+    }
+    for line in lines_of(entry).filter(|line| !matches!(line.kind, LineKind::ShareIn | LineKind::ShareOut)) {
+        if let Detail::Order { order, .. } = line.detail {
+            sales.found((line.counterparty.clone(), line.kind, order, line.amount));
+        }
+    }
+    sales.unpaired("line")
+}
+
+/// From when on a province that begins accounting now has both sides of its events: at once when it has had no trade.
+fn beginning(state: &State) -> LogTime {
+    let has_cleared = state.trial_balance().lines.iter().any(|line| line.name.starts_with("due_"));
+    let has_traded = has_cleared || state.orders().next().is_some() || state.payments().next().is_some();
+    if has_traded { state.now().plus_ms(APART_MAX_MS) } else { LogTime(0) }
+}
+
+impl Lines {
+    fn is_on_both_sides(&self, (asked, asking, _, id): &Event) -> bool {
+        [asked, asking].iter().all(|province| self.since.get(province).is_some_and(|since| *since <= id.issued_at()))
+    }
+
+    fn follow(&mut self, province: ProvinceId, today: BusinessDay, line: &ClearingLine) -> Option<String> {
+        let last = self.last.entry((province, line.counterparty.clone())).or_default();
+        *last += 1;
+        let is_ours = !matches!(line.detail, Detail::Province { asked: false, .. });
+        if line.number != *last || is_ours && line.day != today {
+            return Some(format!("the next line is number {last} of {today}: {line:?}"));
+        }
+        match (&line.counterparty, line.detail, line.ours) {
+            (&Counterparty::Province(peer), Detail::Province { asked, .. }, Some(id)) => {
+                let event = if asked { (province, peer, line.kind, id) } else { (peer, province, line.kind, id) };
+                let is_compared = self.is_on_both_sides(&event);
+                let sides = self.events.entry(event).or_default();
+                if sides[usize::from(asked)].replace((line.amount, line.day)).is_some() {
+                    return Some(format!("its event has a line already: {line:?}"));
+                }
+                // The asked side's line is committed before its answer leaves.
+                (!asked && is_compared && sides[0] != sides[1])
+                    .then(|| format!("{} {id} is {:?} here, and {:?} at {peer}", line.kind.name(), sides[0], sides[1]))
+            }
+            (party, Detail::Call { .. }, _) => {
+                *self.rails.entry((province, party.clone())).or_default() += signed(line);
+                None
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Property for Lines {
+    fn name(&self) -> &'static str {
+        "lines are on both sides"
+    }
+
+    fn clause(&self) -> &'static str {
+        "accounting 2.5, 3.1 and 5.1: lines with provinces, SPs and rails, and their fees"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        let Some((province, entry)) = accounted(seen) else { return Vec::new() };
+        let mut wrong = Vec::new();
+        // Commands before the raise, in the same entry, have no lines.
+        if self.since.contains_key(&province) {
+            wrong.extend(sales(entry));
+        }
+        self.since.entry(province).or_insert_with(|| beginning(entry.state));
+        let today = entry.state.now().business_day();
+        wrong.extend(lines_of(entry).filter_map(|line| self.follow(province, today, line)));
+        wrong.extend(self.fees.follow(entry));
+        in_entry(province, entry, wrong)
+    }
+
+    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+        let odd = self.events.iter().filter(|(event, sides)| sides[0] != sides[1] && self.is_on_both_sides(event));
+        let mut wrong: Vec<String> = odd
+            .map(|((asked, asking, kind, id), [here, there])| {
+                format!("{} {id} is {here:?} at {asking}, and {there:?} at {asked}", kind.name())
+            })
+            .collect();
+        for (province, state) in states(rest.country) {
+            // A repair would make the lines agree, and no correct program needs one.
+            let repaired = state.days().flat_map(|day| &day.disagreements);
+            wrong.extend(repaired.map(|(peer, what)| format!("{province} has disagreed with {peer}: {what}")));
+            for party in [Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge, Counterparty::UppAccounts] {
+                let theirs = i128::from(rest.country.rails().taken_by(&party, province).as_fen());
+                let ours = self.rails.get(&(province, party.clone())).copied().unwrap_or_default();
+                let doubt = in_doubt(&state, |call| Counterparty::of_rail(call.rail) == party);
+                if (theirs - ours).abs() > i128::from(doubt.as_fen()) {
+                    wrong.push(format!("{province}: {party} has taken {theirs} fen by its books, {ours} by our lines"));
+                }
+            }
+        }
+        wrong
+    }
+}

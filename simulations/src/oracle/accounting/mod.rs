@@ -1,0 +1,106 @@
+//! The properties of accounting (accounting 9.13). Each computes from the journal, and from the books of the parties outside,
+//! what must be so; none calls the checks that the product makes of itself.
+
+mod adjustments;
+mod cdr_files;
+mod charges;
+mod days;
+pub(super) mod doubts;
+mod fees;
+mod lines;
+mod record_sums;
+mod suspense;
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use mpss_cluster::AppliedEntry;
+use mpss_domain::accounting::days::DayStatus;
+use mpss_domain::accounting::lines::{ClearingLine, LineKind};
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{ProvinceId, State};
+
+use super::{Property, Seen};
+use crate::country::Country;
+use crate::tally::Tally;
+
+pub(super) fn all(tally: &Tally) -> [Box<dyn Property>; 6] {
+    [
+        Box::new(days::Days::new(tally.clone())),
+        Box::<charges::Charges>::default(),
+        Box::<record_sums::RecordSums>::default(),
+        Box::<lines::Lines>::default(),
+        Box::<suspense::Suspense>::default(),
+        Box::new(adjustments::Adjustments::new(tally.clone())),
+    ]
+}
+
+/// True when the work beside the log is done: files matched, days closed, CDR files written.
+pub(super) fn is_done(country: &Country) -> bool {
+    states(country).into_iter().all(|(province, state)| {
+        state.next_to_match().is_none()
+            && state.days().all(|day| day.status == DayStatus::Certified)
+            && cdr_files::are_written(country, province, state.last_cdr_file())
+    })
+}
+
+/// The state of each province that has a leader and keeps accounts.
+fn states(country: &Country) -> Vec<(ProvinceId, State)> {
+    let state = |province: &ProvinceId| Some((*province, country.read(&country.leader(*province)?, State::clone)?));
+    country.plan().provinces.iter().filter_map(state).filter(|(_, state)| state.version().has_accounting()).collect()
+}
+
+/// An entry that is applied for the first time, from the one that brings accounting on.
+fn accounted<'a>(seen: &Seen<'a>) -> Option<(ProvinceId, &'a AppliedEntry<'a>)> {
+    match *seen {
+        Seen::Applied { province, entry, first: true, .. } if entry.state.version().has_accounting() => {
+            Some((province, entry))
+        }
+        _ => None,
+    }
+}
+
+/// The lines of an entry.
+fn lines_of<'a>(entry: &AppliedEntry<'a>) -> impl Iterator<Item = &'a ClearingLine> + use<'a> {
+    entry.journal.iter().filter_map(|record| match &record.body {
+        JournalBody::Cleared(line) => Some(&**line),
+        _ => None,
+    })
+}
+
+/// A line's amount in fen, negative when it goes against the usual direction of trade with its counterparty.
+fn signed(line: &ClearingLine) -> i128 {
+    use LineKind::*;
+    let is_back = matches!(line.kind, Reversal | Refund | Void | Credit | CashOut | ShareOut | OpeningBack);
+    i128::from(line.amount.as_fen()) * if is_back { -1 } else { 1 }
+}
+
+/// Two lists that must hold the same, in whatever order.
+struct Pairing<T>(BTreeMap<T, i64>);
+
+impl<T: Ord + Debug> Pairing<T> {
+    const fn new() -> Self {
+        Self(BTreeMap::new())
+    }
+
+    fn expected(&mut self, what: T) {
+        *self.0.entry(what).or_default() += 1;
+    }
+
+    fn found(&mut self, what: T) {
+        *self.0.entry(what).or_default() -= 1;
+    }
+
+    /// A sentence for each that is in one list more often; `thing` is what is looked for.
+    fn unpaired(self, thing: &'static str) -> impl Iterator<Item = String> {
+        self.0.into_iter().filter(|(_, more)| *more != 0).map(move |(what, more)| match more {
+            1.. => format!("there is no {thing} for {what:?}"),
+            _ => format!("there is a {thing} too many for {what:?}"),
+        })
+    }
+}
+
+/// Says where it was found.
+fn in_entry(province: ProvinceId, entry: &AppliedEntry<'_>, wrong: Vec<String>) -> Vec<String> {
+    wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
+}

@@ -1,0 +1,121 @@
+//! Charging records and lines sum to the books (accounting 1.2.3, 6.2): records to `wallets`, at every cut and at rest; lines to
+//! what trade has put on the account of their counterparty.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cdrs::{Cdr, CdrKind, Source};
+use mpss_domain::accounting::lines::{ClearingLine, Detail, LineKind};
+use mpss_domain::ledger::TrialBalanceLine;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{AccountKind, LedgerAccount, ProvinceId, RailName};
+
+use super::{accounted, in_entry, lines_of, signed, states};
+use crate::oracle::{AtRest, Property, Seen};
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct RecordSums {
+    /// What the wallets of each province hold by its records, in fen.
+    wallets: BTreeMap<ProvinceId, i128>,
+    /// Debit of each account by the lines, in fen.
+    debits: BTreeMap<(ProvinceId, LedgerAccount), i128>,
+}
+
+/// True when a record is about stored value that is kept here.
+pub(super) fn is_of_wallet(cdr: &Cdr) -> bool {
+    cdr.account == AccountKind::StoredValue && cdr.source != Source::Rail(RailName::Upp)
+}
+
+/// The account that a line stands on, and by how much it debits it; none for what is no trade. A province is one account here,
+/// its `due_from`.
+pub(super) fn debit_of(line: &ClearingLine) -> Option<(LedgerAccount, i128)> {
+    let fen = signed(line);
+    Some(match (&line.counterparty, line.detail, line.kind) {
+        (&Counterparty::Province(peer), Detail::Province { asked, .. }, kind) => {
+            // Who is asked to pay owes; who is asked to credit is owed.
+            let owes = asked != matches!(kind, LineKind::Transfer | LineKind::Prize);
+            (LedgerAccount::DueFrom(peer), if owes { -fen } else { fen })
+        }
+        (.., LineKind::Prize | LineKind::PoolIn | LineKind::PoolOut | LineKind::ShareIn | LineKind::ShareOut) => {
+            return None;
+        }
+        (Counterparty::Sp(sp), ..) => (LedgerAccount::SpPayable(*sp), -fen),
+        (Counterparty::Upp, ..) => (LedgerAccount::DueToUpp, -fen),
+        (Counterparty::Agent(_), ..) => (LedgerAccount::AgentCash, fen),
+        (_, Detail::Call { rail, .. }, _) => (LedgerAccount::RailClearing(rail), fen),
+        _ => return None,
+    })
+}
+
+fn wallets_in(books: &[TrialBalanceLine]) -> i128 {
+    books.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit).sum()
+}
+
+impl Property for RecordSums {
+    fn name(&self) -> &'static str {
+        "records sum to the books"
+    }
+
+    fn clause(&self) -> &'static str {
+        "accounting 1.2.3 and 3.1.3: records and lines against the ledger"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        let Some((province, entry)) = accounted(seen) else { return Vec::new() };
+        for (account, debit) in lines_of(entry).filter_map(debit_of) {
+            *self.debits.entry((province, account)).or_default() += debit;
+        }
+        let Some(wallets) = self.wallets.get_mut(&province) else {
+            self.wallets.insert(province, wallets_in(&entry.state.trial_balance().lines));
+            return Vec::new();
+        };
+        let mut wrong = Vec::new();
+        for record in entry.journal {
+            match &record.body {
+                JournalBody::Charged(cdr) if is_of_wallet(cdr) => {
+                    use CdrKind::*;
+                    let takes = matches!(cdr.kind, Charge | TransferOut | PayOut | CorrectionTaken);
+                    *wallets += i128::from(cdr.amount.as_fen()) * if takes { -1 } else { 1 };
+                }
+                JournalBody::DayCut(cut) => {
+                    let books = entry.state.books_at(cut.day).map(|books| wallets_in(&books));
+                    if books != Some(*wallets) {
+                        wrong.push(format!(
+                            "wallets hold {books:?} fen at the cut of {}, by the records {wallets}",
+                            cut.day
+                        ));
+                    }
+                }
+                _ => {}
+            }
+        }
+        in_entry(province, entry, wrong)
+    }
+
+    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+        let mut wrong = Vec::new();
+        for (province, state) in states(rest.country) {
+            let (books, records) = (wallets_in(&state.trial_balance().lines), self.wallets.get(&province));
+            if records != Some(&books) {
+                wrong.push(format!("{province}: wallets hold {books} fen, by the records {records:?}"));
+            }
+            let sps = state.sps().map(|sp| LedgerAccount::SpPayable(sp.id));
+            let peers = rest.country.plan().provinces.iter().map(|peer| LedgerAccount::DueFrom(*peer));
+            let rails = RailName::ALL.into_iter().map(LedgerAccount::RailClearing);
+            for account in sps.chain(peers).chain(rails).chain([LedgerAccount::AgentCash, LedgerAccount::DueToUpp]) {
+                let books = match account {
+                    LedgerAccount::DueFrom(peer) => state.traded(account) + state.traded(LedgerAccount::DueTo(peer)),
+                    _ => state.traded(account),
+                };
+                let lines = self.debits.get(&(province, account)).copied().unwrap_or_default();
+                if books != lines {
+                    wrong.push(format!(
+                        "{province}: trade has debited {account} with {books} fen, by the lines {lines}"
+                    ));
+                }
+            }
+        }
+        wrong
+    }
+}

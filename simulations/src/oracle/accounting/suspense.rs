@@ -1,0 +1,91 @@
+//! `suspense` is the sum of its open items, after every entry (accounting 4.2.3); and at rest the differences with money are the
+//! errors that were planted in the files in force, and no others.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::rails::call::Phase;
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{DifferenceId, LedgerAccount, Money, ProvinceId};
+
+use super::{Pairing, accounted, in_entry, states};
+use crate::oracle::{AtRest, Property, Seen};
+use crate::people::Planted;
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Suspense {
+    /// Its credit in each province by the postings, in fen.
+    credits: BTreeMap<ProvinceId, Money>,
+    /// What was parked for each difference by the postings, in fen.
+    parked: BTreeMap<DifferenceId, Money>,
+}
+
+impl Property for Suspense {
+    fn name(&self) -> &'static str {
+        "suspense is its items"
+    }
+
+    fn clause(&self) -> &'static str {
+        "accounting 3.5 and 4.2: every difference with money is parked, as an item of its own"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        if let Seen::Applied { province, entry, first: true, .. } = seen {
+            for record in entry.journal {
+                let JournalBody::Posted { reason, postings, .. } = &record.body else { continue };
+                for (_, debit) in postings.iter().filter(|(account, _)| *account == LedgerAccount::Suspense) {
+                    *self.credits.entry(*province).or_default() -= *debit;
+                    if let PostingReason::Parked(difference) = reason {
+                        *self.parked.entry(*difference).or_default() -= *debit;
+                    }
+                }
+            }
+        }
+        let Some((province, entry)) = accounted(seen) else { return Vec::new() };
+        let open = entry.state.differences_after(None).filter(|row| !row.status.is_over());
+        let (items, credit) =
+            (open.map(|row| row.item).sum::<Money>(), self.credits.get(&province).copied().unwrap_or_default());
+        if items == credit {
+            return Vec::new();
+        }
+        in_entry(province, entry, vec![format!("{credit} was posted to suspense, and its open items are {items}")])
+    }
+
+    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+        let mut wrong = Vec::new();
+        for (province, state) in states(rest.country) {
+            let files = rest.told.files.iter().filter(|((of, ..), _)| *of == province);
+            let (mut errors, mut left_out) = (Pairing::new(), Vec::new());
+            for ((_, party, day), planted) in files {
+                if state.run_of(party, *day).is_none_or(|run| run.result.is_none() || state.is_to_match(run)) {
+                    wrong.push(format!("{province}: the file of {party} of {day} is not matched"));
+                }
+                for error in planted {
+                    match error.class {
+                        Class::OursOnly => left_out.push((party, error.fen)),
+                        _ => errors.expected((province, party, *day, *error)),
+                    }
+                }
+            }
+            for row in state.differences_after(None).filter(|row| row.run.is_some() && row.class != Class::InDoubt) {
+                let parked = self.parked.get(&row.id).copied().unwrap_or_default();
+                if parked != row.fen {
+                    wrong.push(format!("{province}: {} differs by {}, and {parked} is parked", row.id, row.fen));
+                }
+                // Of a call that was given up the last file may have the debit, and the undoing come later.
+                let is_half = row.case.as_ref().is_some_and(|case| case.call.phase == Phase::Superseded);
+                let was_left_out = left_out.iter().position(|known| *known == (&row.counterparty, row.fen));
+                match was_left_out.filter(|_| row.class == Class::OursOnly) {
+                    Some(place) => drop(left_out.swap_remove(place)),
+                    None if row.fen == Money::ZERO || is_half => {}
+                    None => {
+                        errors.found((province, &row.counterparty, row.day, Planted { class: row.class, fen: row.fen }))
+                    }
+                }
+            }
+            wrong.extend(errors.unpaired("difference"));
+        }
+        wrong
+    }
+}

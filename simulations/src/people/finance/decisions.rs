@@ -1,0 +1,76 @@
+//! What a desk decides with two people: adjustments and their undoing (accounting 4.3), and settlements (5.5). Makers try to
+//! approve their own, and checkers approve twice.
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::balancing::{Decision, Way};
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::command::{Adjust, DecideAdjustment, DecideSettlement, ReverseAdjustment, Settle};
+use mpss_domain::{BusinessDay, Outcome, Verb};
+use mpss_runtime::Clock;
+
+use super::{CHECKER, FinanceDesk, MAKER};
+use crate::world::{Midnight, SeededRandom};
+
+impl FinanceDesk {
+    /// Waits until a file is matched, and decides some of its items, each by itself.
+    pub(super) async fn decide_differences(&self, party: &Counterparty, day: BusinessDay) {
+        let matched = self.wait_for(|state| {
+            let run = state.run_of(party, day).filter(|run| run.result.is_some())?;
+            // Calls in doubt are left to the agreement.
+            let items = state.suspense_items().filter(|row| row.run == Some(run.id) && row.class != Class::InDoubt);
+            let items: Vec<_> = items.filter(|row| row.class != Class::UndoneHere).map(|row| row.id).collect();
+            Some((items, state.sps().next().map(|sp| sp.id)))
+        });
+        let Some((items, sp)) = matched.await else { return };
+        for difference in items {
+            let key = difference.to_string();
+            let random = self.random(&format!("decision {key}"));
+            self.pause(&random, 1_000).await;
+            let way = *random.pick(&[Way::WriteOff, Way::WriteOff, Way::WriteOff, Way::SpBears, Way::Claim]);
+            let decisions = vec![Decision { difference, way, note: "looked at".to_owned(), sp }];
+            let asked = self.ask(&key, Verb::Adjust(Adjust { decisions, by: MAKER.to_owned() })).await;
+            let Some(Outcome::Adjustment(adjustment)) = asked else { continue };
+            let word = |approved, by| Verb::DecideAdjustment(DecideAdjustment { adjustment, approved, by });
+            self.check(&key, &random, word).await;
+            if random.happens(250_000) {
+                let key = format!("{key} undone");
+                let undo = ReverseAdjustment { adjustment, note: "a mistake".to_owned(), by: MAKER.to_owned() };
+                self.ask(&key, Verb::ReverseAdjustment(undo)).await;
+                self.check(&key, &random, word).await;
+            }
+        }
+    }
+
+    /// Settles with some counterparties up to a day, soon after it has ended.
+    pub(super) async fn settle(&self, Midnight { day, at }: Midnight) {
+        let random = self.random(&format!("settling {day}"));
+        self.country().clock().sleep_until(at).await;
+        self.pause(&random, 10_000).await;
+        let parties = self.wait_for(|state| {
+            let parties = state.parties().map(|party| party.counterparty.clone()).filter(Counterparty::is_settled);
+            (state.open_day() > day).then(|| parties.collect::<Vec<_>>())
+        });
+        for counterparty in parties.await.unwrap_or_default() {
+            if random.happens(500_000) {
+                continue;
+            }
+            let key = format!("settle {counterparty} {day}");
+            let asked =
+                self.ask(&key, Verb::Settle(Settle { counterparty, upto_day: day, by: MAKER.to_owned() })).await;
+            let Some(Outcome::Settlement(settlement)) = asked else { continue };
+            let word = |approved, by| Verb::DecideSettlement(DecideSettlement { settlement, approved, by });
+            self.check(&key, &random, word).await;
+        }
+    }
+
+    /// The second person's `word`, mostly yes; each time under a request id of its own.
+    async fn check(&self, key: &str, random: &SeededRandom, word: impl Fn(bool, String) -> Verb) {
+        if random.happens(200_000) {
+            self.ask(&format!("{key} own"), word(true, MAKER.to_uppercase())).await;
+        }
+        self.ask(&format!("{key} word"), word(random.happens(850_000), CHECKER.to_owned())).await;
+        if random.happens(400_000) {
+            self.ask(&format!("{key} word again"), word(true, CHECKER.to_owned())).await;
+        }
+    }
+}

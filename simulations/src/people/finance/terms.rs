@@ -1,0 +1,80 @@
+//! The terms that a desk agrees before anybody lives, each with a second person (accounting 4.1, 5.1).
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::fees::{FeeRule, RefundFee, Tier};
+use mpss_domain::command::{AccountingPolicy, Agreement, AskAct, DecideAct, FeePlan};
+use mpss_domain::products::Application;
+use mpss_domain::staff::Actor;
+use mpss_domain::{BusinessDay, Money, Outcome, SpId, Verb};
+
+use super::{CHECKER, FinanceDesk, MAKER};
+
+/// Records in a CDR file: few, so that files end all the time.
+const RECORDS_MAX: u32 = 9;
+/// From here on it takes two people; about half of what a desk decides.
+const APPROVAL_FROM: Money = Money::fen(200);
+
+impl FinanceDesk {
+    /// Sets the policy, the agreements, and fee plans that change at each of the next two midnights.
+    ///
+    /// # Errors
+    /// When one is refused; nothing is wrong yet.
+    pub async fn agree_terms(&self) -> Result<(), String> {
+        let known = self.wait_for(|state| {
+            let delivering = state.sps().filter(|sp| ["accepts", "slow"].iter().any(|way| sp.name.starts_with(way)));
+            Some((state.open_day(), delivering.map(|sp| sp.id).collect::<Vec<_>>()))
+        });
+        let (today, sps) = known.await.ok_or_else(|| format!("{} has no leader", self.province))?;
+        let policy = AccountingPolicy { version: 1, records_max: RECORDS_MAX, ..AccountingPolicy::default() };
+        let mut changes = vec![Verb::SetAccountingPolicy(Box::new(policy))];
+        for party in self.parties_with_files().into_iter().chain([Counterparty::EverySp, Counterparty::EveryAgent]) {
+            let mut terms = Agreement { approval_from: APPROVAL_FROM, ..Agreement::usual(party, today) };
+            terms.settle.reserve_ppm = 50_000;
+            changes.push(Verb::SetAgreement(Box::new(terms)));
+        }
+        for (sp, other) in sps.iter().zip(sps.iter().cycle().skip(1)).take(2) {
+            changes.extend(plans(*sp, *other, today.next()).map(|plan| Verb::SetFeePlan(Box::new(plan))));
+        }
+        for (nth, verb) in changes.into_iter().enumerate() {
+            self.change(&format!("terms {nth}"), verb).await?;
+        }
+        Ok(())
+    }
+
+    async fn change(&self, key: &str, verb: Verb) -> Result<(), String> {
+        let name = verb.name();
+        let refused = |outcome| format!("{}: {name} is answered {outcome:?}", self.province);
+        let person = |name| Actor::claimed(name).map_err(|error| error.to_string());
+        let ask = AskAct { by: person(MAKER)?, reason: String::new(), verb };
+        let act = match self.ask(key, Verb::AskAct(Box::new(ask))).await {
+            Some(Outcome::ActWaits(act)) => act,
+            other => return Err(refused(other)),
+        };
+        let decision = DecideAct { act, by: person(CHECKER)?, approved: true, reason: String::new() };
+        match self.ask(&format!("{key} approved"), Verb::DecideAct(Box::new(decision))).await {
+            Some(Outcome::Done) => Ok(()),
+            other => Err(refused(other)),
+        }
+    }
+}
+
+/// Two plans that differ in everything, with rates and shares that leave odd fen.
+fn plans(sp: SpId, other: SpId, from: BusinessDay) -> [FeePlan; 2] {
+    let tiers = vec![Tier { upto: Some(Money::fen(1_100)), ppm: 52_500 }, Tier { upto: None, ppm: 17_500 }];
+    let rules = vec![
+        FeeRule { fixed: Money::fen(30), ..FeeRule::default() },
+        FeeRule { application: Some(Application::Lottery), tiers, min: Money::fen(5), ..FeeRule::default() },
+    ];
+    let later = FeeRule { ppm: 72_500, fixed: Money::fen(2), max: Some(Money::fen(33)), ..FeeRule::default() };
+    let shares = |ppm: u32| vec![(sp, ppm), (other, 1_000_000 - ppm)];
+    [
+        FeePlan { sp, valid_from: from, refund_fee: RefundFee::Returned, rules, shares: shares(666_667) },
+        FeePlan {
+            sp,
+            valid_from: from.next(),
+            refund_fee: RefundFee::Kept,
+            rules: vec![later],
+            shares: shares(500_000),
+        },
+    ]
+}

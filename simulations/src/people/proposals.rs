@@ -1,0 +1,44 @@
+//! Commands for which the simulated country has no door: they are proposed to any node of a province, with the same request
+//! id until there is an answer, as every caller does.
+
+use std::time::Duration;
+
+use mpss_domain::{Command, ProvinceId, Reply};
+use mpss_runtime::Clock;
+
+use crate::country::{Country, name_of};
+use crate::world::SeededRandom;
+
+/// Timeout of a single attempt.
+const TRY_MAX: Duration = Duration::from_secs(20);
+/// Deadline for all attempts; after it the outcome is unknown.
+const PATIENCE: Duration = Duration::from_secs(90);
+
+/// Gives the tries that it took, and the reply; none when the outcome is unknown.
+pub(super) async fn propose(
+    country: &Country,
+    province: ProvinceId,
+    command: &Command,
+    random: &SeededRandom,
+) -> (u32, Option<Reply>) {
+    let clock = country.clock();
+    let (until, mut tries) = (clock.monotonic() + PATIENCE, 0);
+    while clock.monotonic() < until {
+        tries += 1;
+        let node = name_of(province, random.between(1, country.plan().replicas));
+        if let Some(reply) = try_once(country, &node, command.clone()).await {
+            return (tries, Some(reply));
+        }
+        clock.sleep(Duration::from_millis(random.between(50, 200))).await;
+    }
+    (tries, None)
+}
+
+async fn try_once(country: &Country, node: &str, command: Command) -> Option<Reply> {
+    let replica = country.context(node)?.replica;
+    tokio::select! {
+        biased;
+        proposed = replica.propose(command) => proposed.ok(),
+        () = country.clock().sleep(TRY_MAX) => None,
+    }
+}
