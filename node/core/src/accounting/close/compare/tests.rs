@@ -1,0 +1,123 @@
+//! A real replica compares its day with a province whose lines the test writes.
+
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+use std::sync::Arc;
+
+use mpss_domain::accounting::noted::{ClearingDays, Note, Noted};
+use mpss_domain::base::ids::{AnyId, IssuedId};
+use mpss_domain::{Money, Scope, command};
+use mpss_routing::peer::PeerDoor;
+use mpss_routing::wire::{self, PeerAnswer, PeerResult};
+use mpss_routing::{Dispatch, DispatchOptions, PeerCall, PeerError, PeerReply, PeerTransport};
+use mpss_runtime::BoxFuture;
+use parking_lot::Mutex;
+
+use super::*;
+use crate::actors::leadership::LeadershipTerm;
+use crate::context::Context;
+use crate::test_province::{Trial, guangdong, sichuan};
+
+/// The asked province.
+#[derive(Default)]
+struct Asked {
+    lines: Mutex<Vec<Event>>,
+    /// Payments that it has taken, though it has no line of them in this day.
+    taken: Mutex<Vec<AnyId>>,
+    questions: Mutex<usize>,
+}
+
+impl PeerTransport for Asked {
+    fn call(
+        &self,
+        _: ProvinceId,
+        _: PeerDoor,
+        call: PeerCall,
+        _: Duration,
+    ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
+        let lines = self.lines.lock().clone();
+        *self.questions.lock() += usize::from(call.path.contains("/clearing/"));
+        let body = if let Some(id) = call.path.strip_prefix("/peer/v1/payments/") {
+            let is_taken = self.taken.lock().contains(&id.parse().unwrap());
+            let fate = if is_taken { PaymentFate::Captured } else { PaymentFate::Unknown };
+            wire::encode(&PeerAnswer { result: PeerResult::fate(fate, None), log_index: 1 })
+        } else if let Some((_, list)) = call.path.split_once("/buckets/") {
+            let wanted = lines.iter().filter(|line| list.split(',').any(|bucket| bucket == line.bucket().to_string()));
+            wire::encode(&BucketLines { lines: wanted.map(Event::to_string).collect() })
+        } else {
+            let mut all = Buckets::new();
+            lines.into_iter().for_each(|line| all.add(line));
+            let buckets = all.each.into_iter().map(Into::into).collect();
+            wire::encode(&DayDigests { total: all.total.into(), buckets, by_sums: false, open_days: Vec::new() })
+        };
+        Box::pin(async move { Ok(PeerReply { status: 200, headers: Vec::new(), body }) })
+    }
+}
+
+fn closer(trial: &Trial, asked: Arc<Asked>) -> Closer {
+    let (context, long) = (&trial.context, Duration::from_secs(60));
+    let options = DispatchOptions {
+        here: guangdong(),
+        try_deadline: long,
+        payment_deadline: long,
+        pause_min: long,
+        pause_max: long,
+        circuit_failures: 1,
+        circuit_open: long,
+    };
+    let dispatch = Dispatch::new(asked, context.seams.clock.clone(), context.seams.random.clone(), options);
+    let status = context.replica.watch().borrow().clone();
+    let term = LeadershipTerm::of(&context.replica, &status).unwrap();
+    Closer { context: Context { dispatch, ..context.clone() }, term, bell: tokio::sync::watch::Sender::new(()) }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_one_side_has_alone_is_repaired_once_within_three_questions() {
+    let trial = Trial::start().await;
+    let day = trial.until("accounting", |state| state.version().has_accounting().then(|| state.open_day())).await;
+    let (product, mut ours) = (trial.product(Scope::Roaming).await, Vec::new());
+    for _ in 0..3 {
+        let order = trial.order(trial.paying_order(product).await);
+        let verb = Verb::RecordPayment(command::RecordPayment { order: order.id, result: Ok(()) });
+        let note = Note::Days(ClearingDays { purchase: Some(day), event: None });
+        trial.propose(Verb::Noted(Box::new(Noted { note, verb }))).await;
+        ours.push(Event { kind: LineKind::Purchase, id: AnyId::of(order.payment), amount: order.amount });
+    }
+    trial.later(86_400_000).await;
+    let theirs = |serial| {
+        let id = AnyId::of(PaymentId::issue(day.start(), guangdong(), serial));
+        Event { kind: LineKind::Purchase, id, amount: Money::fen(700) }
+    };
+    let asked = Arc::new(Asked::default());
+    let closer = closer(&trial, asked.clone());
+    // As a new leader does, which remembers nothing.
+    let compare = async || {
+        Peer::default().catch_up(&closer, sichuan()).await.unwrap();
+        let parked = |state: &State| {
+            let side =
+                |row: &mpss_domain::accounting::balancing::Difference| row.ours.clone().or(row.theirs.clone()).unwrap();
+            state.suspense_items().map(|row| (side(row).our_id, row.class)).collect::<BTreeSet<_>>()
+        };
+        (closer.read(parked), std::mem::take(&mut *asked.questions.lock()))
+    };
+
+    asked.lines.lock().clone_from(&ours);
+    assert_eq!(compare().await, (BTreeSet::new(), 1));
+
+    *asked.lines.lock() = vec![ours[0], ours[1], theirs(1)];
+    let mut parked =
+        BTreeSet::from([(ours[2].id.to_string(), Class::OursOnly), (theirs(1).id.to_string(), Class::TheirsOnly)]);
+    assert_eq!(compare().await, (parked.clone(), 2 + 1), "two find them, and one more finds the day equal");
+
+    *asked.lines.lock() = vec![ours[0], theirs(1), theirs(2)];
+    asked.taken.lock().push(ours[1].id);
+    parked.insert((theirs(2).id.to_string(), Class::TheirsOnly));
+    assert_eq!(compare().await.0, parked, "what was taken there is not taken back");
+    assert_eq!(closer.read(|state| (state.suspense_items().count(), state.check_all())), (3, Ok(())));
+}
+
+#[test]
+fn buckets_are_read_in_two_questions_at_most_and_each_answer_fits() {
+    assert_eq!(pages((0..=u8::MAX).map(|bucket| (bucket, 250))), [(0..=u8::MAX).collect::<Vec<_>>()]);
+    assert_eq!(pages((0..=u8::MAX).map(|bucket| (bucket, LINES_MAX / 2))), [[0, 1], [2, 3]]);
+}
