@@ -1,0 +1,41 @@
+"""Client money against the custody account's statement (accounting 9.15)."""
+
+import json
+
+from accounting.demo import D3, D4, D
+from accounting.door import becomes, settles
+from accounting.reconciling import reconcile
+from accounting.settlement import statement
+from play import expect
+
+
+def one_fen_short(demo):
+    here = demo.here
+    here.agree("custody", D, layout="camt053", auto={})
+    for agent in ("late", "punctual"):
+        here.agree(f"agent:{agent}", D, authority="ours", auto={})
+    subscriber = here.subscriber()
+    demo.move(D)
+    here.cash(subscriber, 50_000, "late")
+    # By D + 3 the first agent's cash is overdue, and the second's is not due yet.
+    demo.move(D3)
+    here.cash(subscriber, 10_000, "punctual")
+    demo.bank.must("POST /simulator/custody/credits", {"payer": "late", "amount_fen": 49_999})
+    short = statement(demo, D3)
+    demo.bank.must("POST /simulator/custody/credits", {"payer": "late", "amount_fen": 1})
+    demo.move(D4)
+    here.checked(D3)
+
+    def custody():
+        return [here.must(f"GET /v1/custody/{D3}").get(key) for key in ("client_fen", "balance_fen", "due_fen", "strict", "with_due")]
+
+    expect("without a statement", (custody()[3:], "custody_short" in here.alarms()), (["unknown", "unknown"], False))
+    reconcile(here, "custody", D3, short, "camt053")
+    becomes("one fen short", custody, [60_000, 49_999, 10_000, "short", "short"])
+    settles("the alarm custody_short", here.alarms, lambda alarms: "custody_short" in alarms)
+    missing = json.dumps(here.must(f"GET /v1/custody/{D3}")["missing"])
+    expect(f"who is named in {missing}", ("agent:late" in missing, "agent:punctual" in missing), (True, False))
+    reconcile(here, "custody", D3, statement(demo, D3), "camt053")
+    becomes("one fen more", custody, [60_000, 50_000, 10_000, "short", "passed"])
+    becomes("the alarm custody_short", lambda: "custody_short" in here.alarms(), False)
+    return "client money 600.00, 100.00 not due yet; no statement: unknown; 499.99: custody_short names agent:late; 500.00: passed"

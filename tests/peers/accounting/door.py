@@ -1,0 +1,92 @@
+"""The HTTP door of a province or a simulator, by Python's own client."""
+
+import collections
+import http.client
+import json
+import urllib.parse
+import uuid
+
+from play import Wrong, expect, until
+
+# An upper bound for everything that is waited for, in s.
+SOON = 90
+Answer = collections.namedtuple("Answer", "status body headers")
+
+
+class Door:
+    def __init__(self, *urls):
+        self.urls = list(urls)
+
+    def once(self, url, line, body=None, headers=None):
+        """A body of bytes goes as it is, any other as JSON. What comes back is bytes unless it is JSON."""
+        connection = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=SOON)
+        try:
+            connection.request(*line.split(), body if body is None or isinstance(body, bytes) else json.dumps(body), headers or {})
+            answer = connection.getresponse()
+            content = answer.read()
+        finally:
+            connection.close()
+        is_json = content and "json" in answer.headers.get("content-type", "")
+        return Answer(answer.status, json.loads(content) if is_json else content, answer.headers)
+
+    def ask(self, line, body=None, **headers):
+        """Asks `GET /v1/…` of one node after the other, under one request id, until the outcome is known."""
+        usual = {"content-type": "text/csv" if isinstance(body, bytes) else "application/json", "idempotency-key": uuid.uuid4().hex}
+        headers, last = usual | {name.replace("_", "-"): value for name, value in headers.items()}, []
+
+        def known():
+            for url in self.urls:
+                try:
+                    answer = self.once(url, line, body, headers)
+                except (OSError, http.client.HTTPException) as error:
+                    last[:] = [error]
+                    continue
+                if answer.status not in (429, 503, 504):
+                    return answer
+                last[:] = answer[:2]
+
+        try:
+            return until(f"an answer to {line}", SOON, known)
+        except Wrong as wrong:
+            raise Wrong(f"{wrong}; the last was {last}") from None
+
+    def must(self, line, body=None, **headers):
+        answer = self.ask(line, body, **headers)
+        if answer.status >= 300:
+            raise Wrong(f"{line}: {answer.status} {answer.body}")
+        return answer.body
+
+    def refuses(self, code, line, body=None, **headers):
+        answer = self.ask(line, body, **headers)
+        if not (400 <= answer.status < 500 and isinstance(answer.body, dict) and answer.body.get("code") == code):
+            raise Wrong(f"{line}: {answer.status} {answer.body}, and must be refused with {code}")
+        return answer.body
+
+    def change(self, path, body):
+        """Terms that one person sets and a second approves."""
+        asked = self.ask(f"PUT {path}", body | {"by": "mei"})
+        expect(f"PUT {path} ({asked.body})", (asked.status, asked.body.get("status")), (202, "awaiting_approval"))
+        self.must(f"POST {path}/approval", {"decision": "approve", "by": "lin"})
+
+    def status_of(self, path, *wanted, seconds=SOON):
+        """The thing at this path, once it has one of these states."""
+        return settles(f"{path} is {' or '.join(wanted)}", lambda: self.ask(f"GET {path}").body, lambda seen: seen.get("status") in wanted, seconds)
+
+
+def settles(what, look, good, seconds=SOON):
+    """What `look` sees once it is good; else the last that it saw is told."""
+    seen = []
+
+    def looked():
+        seen[:] = [look()]
+        return good(seen[0])
+
+    try:
+        until(what, seconds, looked)
+    except Wrong as wrong:
+        raise Wrong(f"{wrong}; the last seen: {str(seen)[:1500]}") from None
+    return seen[0]
+
+
+def becomes(what, look, wanted):
+    return settles(f"{what} is {wanted!r}", look, lambda seen: seen == wanted)

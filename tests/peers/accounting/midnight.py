@@ -1,0 +1,110 @@
+"""The day cut under load, and between provinces whose clocks differ (accounting 9.4 and 9.5)."""
+
+import collections
+import datetime
+
+from accounting.demo import D1, D2, D
+from accounting.door import SOON
+from accounting.load import delivered, purchases
+from accounting.reconciling import our_lines, sums
+from bank_peer import yuan
+from play import Wrong, expect, until
+
+CHINA = datetime.timezone(datetime.timedelta(hours=8))
+ONE_DAY = datetime.timedelta(1)
+
+
+def day_of(an_id):
+    """By the clock of the province that gave the id."""
+    return datetime.datetime.strptime(f"{an_id[1:15]}Z", "%Y%m%d%H%M%S%z").astimezone(CHINA).date()
+
+
+def under_load(demo):
+    here = demo.here
+    here.raise_ceilings()
+    sp = here.sp("shop")
+    product, buyers = here.product(sp, 101), [here.subscriber(10_000_000) for _ in range(32)]
+    demo.move(D, "23:59:00")
+    load = purchases(here, buyers, product)
+    until("purchases before midnight", 50, lambda: load.count() >= 200)
+    demo.move(D, "23:59:58")
+    until("purchases after midnight", SOON, lambda: load.count() and day_of(load.kept[-200]) == D1)
+    orders = load.end()
+    delivered(here, orders)
+    demo.move(D2, "00:10:00")
+
+    charges = {day: [cdr for cdr in here.cdrs(day) if cdr.type == "10"] for day in (D, D1)}
+    sales = {day: our_lines(here, f"sp:{sp}", day) for day in (D, D1)}
+    expect("orders with a record in exactly one day", sorted(cdr.order for day in charges for cdr in charges[day]) == sorted(orders), True)
+    expect("orders with a sale in exactly one day", sorted(line.our_id for day in sales for line in sales[day]) == sorted(orders), True)
+    expect("records in another day than their payment", [cdr for day in charges for cdr in charges[day] if day_of(cdr.payment) != day], [])
+    first, second = (sums(sales[day])[0] for day in (D, D1))
+    expect("the SP's account", here.credit(f"sp_payable:{sp}"), first + second)
+    expect("what has left the wallets", len(buyers) * 10_000_000 - here.credit("wallets"), first + second)
+    return (
+        f"{len(orders)} purchases, none refused: {len(charges[D])} records before the cut and {len(charges[D1])} after, each in one day; "
+        f"lines {yuan(first)} + {yuan(second)} = the ledger's {yuan(first + second)}"
+    )
+
+
+def across_provinces(demo):
+    here, away = demo.here, demo.away
+    away.raise_ceilings()
+    film, visitor = here.product(here.sp("films"), 8000, scope="roaming"), away.subscriber(50_000_000)
+    day, said = D, []
+    for ahead in ("44", "51"):
+        # A machine that stalls for two seconds buys nothing between the two midnights: then it is the next night.
+        for _ in range(3):
+            between, text = night(demo, day, ahead, film, visitor)
+            day += 2 * ONE_DAY
+            if between:
+                said.append(text)
+                break
+        else:
+            raise Wrong("no purchase fell between the midnights of the two provinces")
+    expect("what is left between the two", (here.credit("due_from:51"), away.credit("due_to:44")), (0, 0))
+    return "; ".join(said)
+
+
+def night(demo, day, ahead, film, visitor):
+    here, away, days = demo.here, demo.away, (day, day + ONE_DAY)
+    demo.move(day, "23:50:00")
+    orders = [here.buy(visitor, film) for _ in range(2)]
+    demo.move(day, "23:59:56")
+    demo.move(day, "23:59:58", province=ahead)
+    behind = "51" if ahead == "44" else "44"
+    while len(orders) < 3 or demo.now(behind).astimezone(CHINA).date() == day:
+        orders.append(here.buy(visitor, film))
+    orders.append(here.buy(visitor, film))
+    here.refund(orders[0], 3000)
+    here.must(f"POST /v1/orders/{orders[1]}/reversal", {"reason": "the film did not play"})
+    here.status_of(f"/v1/orders/{orders[1]}", "reversed")
+    demo.move(day + 2 * ONE_DAY, "00:10:00")
+
+    owed, between, kinds = [], 0, collections.Counter()
+    for one in days:
+        cdrs = away.cdrs(one)
+        serving, home = (sorted((line.kind, line.our_id, line.amount_fen) for line in our_lines(*side, one)) for side in ((here, "province:51"), (away, "province:44")))
+        expect(f"the lines of {one} in 44, against those in 51", serving, home)
+        # The province that was asked names the day, and that is where the records are.
+        expect(f"the purchases of {one}", [id for kind, id, _ in home if kind == "purchase"], sorted(cdr.payment for cdr in cdrs if cdr.type == "10"))
+        between += sum(day_of(cdr.order) != one for cdr in cdrs if cdr.type == "10")
+        kinds.update((kind, one) if kind != "purchase" else kind for kind, _, _ in home)
+        owed.append(sum(fen if kind == "purchase" else -fen for kind, _, fen in home))
+        for province in (here, away):
+            province.status_of(f"/v1/accounting/days/{one}", "certified")
+        expect(f"the nets of {one}", nets(demo, one), {code: fen for code, fen in (("44", owed[-1]), ("51", -owed[-1])) if fen})
+    expect("the lines of both days", kinds, {"purchase": len(orders), ("refund", days[1]): 1, ("reversal", days[1]): 1})
+    expect("what 51 owes for both days", sum(owed), 8000 * len(orders) - 3000 - 8000)
+    return between, f"{ahead} ahead: {between} of {len(orders)} purchases between the midnights, 51 owes {' and '.join(map(signed, owed))} on both sides"
+
+
+def signed(fen):
+    return f"-{yuan(-fen)}" if fen < 0 else yuan(fen)
+
+
+def nets(demo, day):
+    """What each province gets by the national platform's netting, where that is not 0."""
+    positions = demo.national.must(f"GET /v1/positions/{day}")
+    expect("the sum of all positions", (positions["sum_fen"], sum(net["net_fen"] for net in positions["nets"])), (0, 0))
+    return {net["province"]: net["net_fen"] for net in positions["nets"] if net["net_fen"]}

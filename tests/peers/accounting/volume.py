@@ -1,0 +1,180 @@
+"""A large day of one SP (accounting 9.7), and the ratios of accounting 8.5.
+
+The demo has all replicas in one process, so CPU and memory are those of the three together.
+"""
+
+import concurrent.futures
+import os
+import random
+import resource
+import shutil
+import subprocess
+import time
+from pathlib import Path
+from typing import NamedTuple
+
+from accounting.collecting import names
+from accounting.demo import D1, D2, D
+from accounting.door import settles
+from accounting.load import Load, all_of, delivered, purchases, request
+from accounting.business import purchase
+from accounting.reconciling import counts, file_of, moved, send, stranger, their_lines, told
+from play import Wrong, expect
+
+# An upper bound for what grows with the day, in s.
+LONG = 1800
+
+
+class Ratio(NamedTuple):
+    """A figure of accounting 8.5, with what it was made of."""
+
+    holds: bool
+    told: str
+
+    def hold(self):
+        if not self.holds:
+            raise Wrong(self.told)
+        return self.told
+
+
+def plant(true):
+    """The SP's files of D and of D + 1."""
+    lines = list(true)
+    random.Random(7).shuffle(lines)
+    late, lines = lines[37:50], lines[50:]
+    changes = [{"amount_fen": 101}] * 11 + [{"fee_fen": 5}] * 7 + [{"status": "failed"}] * 9
+    lines[: len(changes)] = [line._replace(**change) for line, change in zip(lines, changes)]
+    lines += lines[-5:] + [stranger(D, 100, "sale", f"O20261123000000000-44-6000{at}") for at in range(3)]
+    random.Random(8).shuffle(lines)
+    return lines, [moved(line, D1) for line in late]
+
+
+def matched(demo, counterparty, day, content):
+    """The run at its end, each progress that it showed with when it first did, and the most memory meanwhile."""
+    progress, memory = {}, [demo.memory_mib()]
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        sending = pool.submit(send, demo.here, counterparty, day, content)
+        settles("the file is taken", lambda: memory.append(demo.memory_mib()), lambda _: sending.done(), LONG)
+    taken = sending.result()
+
+    def look():
+        run = demo.here.must(f"GET /v1/reconciliations/{taken['run_id']}")
+        memory.append(demo.memory_mib())
+        if run["status"] in ("reading", "matching") and run.get("progress"):
+            progress.setdefault((run["progress"]["phase"], run["progress"]["done"]), time.monotonic())
+        return run
+
+    run = settles("the run ends", look, lambda run: run["version"] == taken["version"] and run["status"] in ("matched", "differs", "closed"), LONG)
+    return run, progress, max(memory) - memory[0]
+
+
+def one_sp(demo, payments, timed):
+    here = demo.here
+    here.raise_ceilings()
+    sp, other = here.sp("large"), here.product(here.sp("other"), 1)
+    counterparty, product, buyers = f"sp:{sp}", here.product(sp, 100), [here.subscriber(50_000_000) for _ in range(1000 if timed else 32)]
+    here.agree(counterparty, D, authority="ours", auto={})
+    demo.move(D)
+    selling = purchases(here, buyers, product, payments)
+    delivered(here, selling.result())
+    cut = time.monotonic()
+    demo.move(D1, "00:10:00")
+    here.checked(D, LONG)
+    checking = time.monotonic() - cut
+
+    true = their_lines(demo.sps, D, f"?sp={sp}")
+    expect("sales in the SP's own books", len(true), payments)
+    lines, late = plant(true)
+    content = file_of(counterparty, D, lines)
+    here.status_of(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
+    cpu, begun = demo.cpu_seconds(), time.monotonic()
+    run, progress, memory = matched(demo, counterparty, D, content)
+    cpu, took = demo.cpu_seconds() - cpu, time.monotonic() - begun
+    first = {"matched": payments - 77, "waiting": 50, "repeated_line": 5, "unknown_order": 3, "amount_differs": 11, "fee_differs": 7, "status_differs": 9}
+    expect("lines and classes", (run["file"]["lines"], counts(run)), (payments - 42, first))
+
+    ratios = []
+    if timed:
+        sort, steps = cpu_of_sort(demo.folder, content), sorted(progress.values())
+        still = max((after - before for before, after in zip(steps, steps[1:])), default=took)
+        ratios = [
+            ("CPU of matching", Ratio(cpu <= 8 * sort, f"{cpu:.1f} s in {took:.1f} s, {cpu / sort:.1f} × the {sort:.2f} s of sort; at most 8")),
+            ("memory of matching", Ratio(memory <= 128, f"{memory:.0f} MiB more; at most 128")),
+            # It is looked at ten times a second, and must move once.
+            ("progress", Ratio(len(steps) > 1 and still <= 1.3, f"{len(steps)} steps seen, at most {still:.1f} s apart")),
+            ("purchases meanwhile", meanwhile(demo, buyers, other, counterparty, file_of(counterparty, D, lines[::-1]), first)),
+            ("from cut to checked", Ratio(checking <= selling.seconds / 4, f"{checking:.1f} s, {checking / selling.seconds:.3f} of the {selling.seconds:.0f} s of selling; at most 0.25")),
+            ("rendering CDR files", rendering(demo, payments / selling.seconds)),
+        ]
+
+    demo.move(D2, "00:10:00")
+    second = counts(matched(demo, counterparty, D1, file_of(counterparty, D1, late))[0])
+    expect("the classes of the next day", second, {"ours_only": 37, "wrong_day": 13})
+    expect("suspense, where our word counts", here.credit("suspense"), 0)
+    return ratios, f"{payments - 42} lines: {told(first)}; after the next file {told(second)}"
+
+
+def cpu_of_sort(folder, content):
+    (folder / "sorted.csv").write_bytes(content)
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    subprocess.run(["sort", folder / "sorted.csv"], stdout=subprocess.DEVNULL, env=os.environ | {"LC_ALL": "C"}, check=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return max(after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime, 0.001)
+
+
+def meanwhile(demo, buyers, product, counterparty, content, classes):
+    """The same lines in another order are matched while another SP sells."""
+    load = purchases(demo.here, buyers, product)
+
+    def rate(work):
+        count, begun = load.count(), time.monotonic()
+        result = work()
+        return (load.count() - count) / (time.monotonic() - begun), result
+
+    def alone(seconds):
+        end = time.monotonic() + seconds
+        return rate(lambda: settles("time passes", load.count, lambda _: time.monotonic() > end))[0]
+
+    alone(3)
+    before = alone(10)
+    during, (run, _, _) = rate(lambda: matched(demo, counterparty, D, content))
+    delivered(demo.here, load.end())
+    expect("the classes in another order of lines", counts(run), classes)
+    return Ratio(during >= 0.9 * before, f"{during:.0f} a second, {during / before:.2f} of the {before:.0f} before; at least 0.90")
+
+
+def rendering(demo, sold_a_second):
+    """A node's folder is deleted; timed from the first file that it writes anew to the last of D."""
+    rows = [row for row in demo.here.cdr_rows() if row["day"] <= str(D)]
+    folder = Path(demo.ready["cdr_folders"]["44"][2])
+    demo.clock.must("POST /simulator/nodes/44-3/stop")
+    shutil.rmtree(folder)
+    demo.clock.must("POST /simulator/nodes/44-3/start")
+    written = settles("the files are there again", lambda: names(folder), lambda found: len(found) >= len(rows), LONG)
+    took = max(written[len(rows) - 1].stat().st_mtime - written[0].stat().st_mtime, 0.001)
+    rate = sum(row["records"] for row in rows[1:]) / took
+    return Ratio(rate >= 5 * sold_a_second, f"{rate:.0f} records a second, {rate / sold_a_second:.1f} × the {sold_a_second:.0f} that the door sold; at least 5")
+
+
+def many_sps(demo, count):
+    here, few = demo.here, count // 10
+    here.raise_ceilings()
+    sps = all_of(here, (("POST /v1/sps", {"name": f"shop {at}", "notice_url": here.notice_url(f"shop{at % 50}")}) for at in range(few + count)), "sp_id")
+    terms = {"title": "茶", "application": "pay_per_use", "scope": "local", "price": "1.00", "delivery_deadline_ms": 600_000, "uploaded_by": "zhu"}
+    products = all_of(here, (("POST /v1/products", terms | {"sp_id": sp}) for sp in sps), "product_id")
+    for step, body in (("review", {"decision": "approve", "reviewed_by": "hua"}), ("publish", {})):
+        all_of(here, ((f"POST /v1/products/{product}/{step}", body) for product in products), "product_id")
+    buyers = [here.subscriber(10_000_000) for _ in range(32)]
+    demo.move(D)
+    delivered(here, all_of(here, (("POST /v1/orders", purchase(buyers[at % 32], product)) for at, product in enumerate(products)), "order_id"))
+    demo.move(D1, "09:00:00")
+    here.status_of(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
+
+    def settling(some):
+        load = Load(here, [request("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D), "by": "mei"}) for sp in some], "settlement_id")
+        expect("settlements", len(set(load.result())), len(some))
+        return load.seconds
+
+    small, large = settling(sps[:few]), settling(sps[few:])
+    expect("payouts under way", here.credit("payouts_under_way"), 100 * len(sps))
+    return Ratio(large <= 10 * small, f"{large:.2f} s, {large / small:.1f} × the {small:.2f} s of {few}; at most 10").hold()
