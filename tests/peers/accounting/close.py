@@ -7,7 +7,7 @@ import re
 import subprocess
 
 from accounting.demo import D1, D2, D
-from accounting.door import SOON, settles
+from accounting.door import SOON, becomes, settles
 from accounting.midnight import nets
 from play import Wrong, expect
 
@@ -25,19 +25,26 @@ def visits(demo):
 
 
 def disagreement(demo):
-    payments = visits(demo)
-    path = f"/v1/accounting/days/{D}"
+    """The fault is in 44, which does not book what visitors have paid at home."""
+    here, away, payments, path = demo.here, demo.away, visits(demo)[:3], f"/v1/accounting/days/{D}"
+    named = lambda: sorted(set(re.findall(r"P\d{17}-\d\d-\d{5}", json.dumps(here.ask(f"GET {path}").body.get("disagreements")))))
+    becomes("the payments that the close names", named, sorted(payments))
+    # The totals are asked again and again while they differ; one round is these, and the questions for lines.
+    questions = [1 + questions_for_lines(province) for province in (here, away)]
+    expect(f"{questions} questions to the two sides are three at most", max(questions) <= 3, True)
+    settles("the alarm close_failed", here.alarms, lambda alarms: "close_failed" in alarms)
 
-    def told():
-        return [door.ask(f"GET {path}").body for door in demo.provinces.values()] + [demo.national.ask(f"GET /v1/positions/{D}").body]
-
-    seen = settles("the close names every payment", told, lambda seen: all(payment in json.dumps(seen) for payment in payments))
-    # Past positions_due, when the others are netted without whoever is not ready.
+    # Past positions_due the others are netted without a province that is not ready.
     demo.move(D1, "07:00:00")
-    for code, province in demo.provinces.items():
-        expect(f"the certificate of {code}", 400 <= province.ask(f"GET {path}/certificate").status < 500, True)
-        expect(f"the day in {code} is certified", province.must(f"GET {path}")["status"] == "certified", False)
-    return f"all {len(payments)} payments are named; the days are {[day['status'] for day in seen[:3]]}, nothing is signed"
+    settles("the others are netted", lambda: demo.national.ask(f"GET /v1/positions/{D}").body, lambda seen: seen.get("netted"))
+    expect("what is netted", nets(demo, D), {})
+    expect("the day in 44, and its certificate", (here.must(f"GET {path}")["status"], here.ask(f"GET {path}/certificate").status // 100), ("cut", 4))
+    return f"the 3 payments are named after {questions[0]} and {questions[1]} questions to 44 and 51; the day stays cut, none of its positions is netted or signed"
+
+
+def questions_for_lines(province):
+    metrics = "".join(province.once(url, "GET /metrics").body.decode() for url in province.urls)
+    return sum(map(int, re.findall(r'^mpss_http_requests_total.*/peer/v1/clearing/[^"]*/buckets/.* (\d+)$', metrics, re.MULTILINE)))
 
 
 def decoded(text):

@@ -33,7 +33,7 @@ def one_fen_short(demo):
     reconcile(here, "custody", D3, short, "camt053")
     becomes("one fen short", custody, [60_000, 49_999, 10_000, "short", "short"])
     settles("the alarm custody_short", here.alarms, lambda alarms: "custody_short" in alarms)
-    missing = json.dumps(here.must(f"GET /v1/custody/{D3}")["missing"])
+    missing = json.dumps([alarm for alarm in here.must("GET /v1/accounting/alarms")["alarms"] if alarm["code"] == "custody_short"])
     expect(f"who is named in {missing}", ("agent:late" in missing, "agent:punctual" in missing), (True, False))
     reconcile(here, "custody", D3, statement(demo, D3), "camt053")
     becomes("one fen more", custody, [60_000, 50_000, 10_000, "short", "passed"])

@@ -21,8 +21,8 @@ D = datetime.date(2026, 11, 23)
 EVE, D1, D2, D3, D4, D5 = (D + datetime.timedelta(days) for days in (-1, 1, 2, 3, 4, 5))
 # All callers have one address here, and all nodes one machine, which may stall.
 SETTINGS = [
-    "replication.election_min_ms = 2000",
-    "replication.election_max_ms = 3000",
+    "replication.election_min_ms = 800",
+    "replication.election_max_ms = 1200",
     "door.address_requests_per_second = 100000",
     "door.subscriber_requests_per_second = 100000",
     "door.address_connections_max = 1024",

@@ -1,5 +1,6 @@
 """Many requests over bare keep-alive sockets, so that Python is not what is measured."""
 
+import collections
 import concurrent.futures
 import itertools
 import json
@@ -30,10 +31,11 @@ def leader_url(province):
 
 
 class Load:
-    """Asks the leader for each of the requests, in a thread of its own. A refusal ends it."""
+    """Asks the leader for each of the requests, in a thread of its own. A refusal ends it, unless it says to ask again; `put_off` counts those."""
 
     def __init__(self, province, requests, keep, connections=32):
         self.requests, self.keep, self.kept, self.ending = enumerate(requests), re.compile(b'"%s":"([^"]+)"' % keep.encode()), [], False
+        self.asked, self.put_off = {}, collections.Counter()
         url = urllib.parse.urlsplit(leader_url(province))
         sockets = [socket.create_connection((url.hostname, url.port), SOON) for _ in range(connections)]
         pool = concurrent.futures.ThreadPoolExecutor(1)
@@ -62,7 +64,8 @@ class Load:
     def ask_next(self, waiting, one):
         number, asked = (0, None) if self.ending or told_to_end.is_set() else next(self.requests, (0, None))
         if asked:
-            one.sendall(asked % number)
+            self.asked[one] = asked % number
+            one.sendall(self.asked[one])
         else:
             waiting.unregister(one)
 
@@ -75,7 +78,13 @@ class Load:
         if head < 0 or len(read) < head + 4 + int(LENGTH.search(read, 0, head)[1]):
             return False
         if not read.startswith(b"HTTP/1.1 2"):
-            raise Wrong(f"refused after {len(self.kept)}: {read[9:12].decode()} {read[head + 4 :].decode()}")
+            problem = json.loads(read[head + 4 :])
+            if not problem["retryable"] or self.put_off.total() > len(self.kept) + 1000 or told_to_end.wait(0.02):
+                raise Wrong(f"refused after {len(self.kept)}: {problem}")
+            self.put_off[problem["code"]] += 1
+            read.clear()
+            one.sendall(self.asked[one])
+            return False
         self.kept.append(self.keep.search(read, head)[1].decode())
         read.clear()
         return True

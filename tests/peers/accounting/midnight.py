@@ -24,12 +24,11 @@ def under_load(demo):
     here.raise_ceilings()
     sp = here.sp("shop")
     product, buyers = here.product(sp, 101), [here.subscriber(10_000_000) for _ in range(32)]
-    demo.move(D, "23:59:00")
+    demo.move(D, "23:59:57")
     load = purchases(here, buyers, product)
-    until("purchases before midnight", 50, lambda: load.count() >= 200)
-    demo.move(D, "23:59:58")
-    until("purchases after midnight", SOON, lambda: load.count() and day_of(load.kept[-200]) == D1)
+    until("purchases after midnight", SOON, lambda: load.count() >= 200 and day_of(load.kept[-200]) == D1)
     orders = load.end()
+    expect("refusals", load.put_off, {})
     delivered(here, orders)
     demo.move(D2, "00:10:00")
 
@@ -38,6 +37,7 @@ def under_load(demo):
     expect("orders with a record in exactly one day", sorted(cdr.order for day in charges for cdr in charges[day]) == sorted(orders), True)
     expect("orders with a sale in exactly one day", sorted(line.our_id for day in sales for line in sales[day]) == sorted(orders), True)
     expect("records in another day than their payment", [cdr for day in charges for cdr in charges[day] if day_of(cdr.payment) != day], [])
+    expect("both days have records", all(charges.values()), True)
     first, second = (sums(sales[day])[0] for day in (D, D1))
     expect("the SP's account", here.credit(f"sp_payable:{sp}"), first + second)
     expect("what has left the wallets", len(buyers) * 10_000_000 - here.credit("wallets"), first + second)

@@ -31,14 +31,14 @@ def written_by_us(demo):
         fee_plan(here, one)
         here.payout_account(one, number, "=1+1")
     here.agree("bank", D)
-    products = [here.product(sp, 1001 + at, title, scope="roaming") for at, title in enumerate(HOSTILE)]
+    products = [here.product(sp, 1001 + at, title) for at, title in enumerate(HOSTILE)]
     bet, holder, visitor = here.product(other, 200, "=2+2", "lottery"), demo.card_holder(), away.subscriber(10_000)
     here.raise_ceilings()
     demo.move(D)
     here.cash(holder, 10_000, "007")
     orders = [here.buy(holder, product, "bank") for product in products]
     here.refund(orders[0], 500)
-    here.buy(visitor, products[1])
+    here.buy(visitor, here.product(sp, 300, scope="roaming"))
     here.status_of(f"/v1/awards/{here.prize(other, here.buy(holder, bet), holder, 1_200_000, 'bank')}", "accepted", "awaiting_approval")
     demo.move(D1)
     strangers = [stranger(D, 100 + at, their_id='"' + name.replace('"', '""') + '"') for at, name in enumerate(HOSTILE)]

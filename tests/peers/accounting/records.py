@@ -26,7 +26,7 @@ def one_record_each(demo):
     here.status_of(f"/v1/transfers/{here.must('POST /v1/transfers', transfer)['transfer_id']}", "completed")
     here.status_of(f"/v1/awards/{here.prize(sp, winning, local, 5000, 'virtual')}", "accepted")
     here.buy(local, song, "communication")
-    here.buy(local, film, "bank")
+    here.buy(local, here.product(sp, 8000), "bank")
     demo.move(D1, "00:10:00")
 
     found = {code: province.cdrs(D) for code, province in demo.provinces.items()}
