@@ -164,7 +164,7 @@ impl ReplicaTasks {
         if !pristine {
             link.starts.keep_waiting(members.keys().copied().filter(|node| *node != options.node));
         }
-        let raft = Raft::build(options.node, config, clients, log.clone(), machine)
+        let raft = Box::pin(Raft::build(options.node, config, clients, log.clone(), machine))
             .await
             .map_err(|error| StartError::Raft(error.to_string()))?;
 

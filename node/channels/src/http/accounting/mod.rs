@@ -6,11 +6,11 @@ use super::api_state::ApiState;
 
 mod alarms;
 mod balancing;
-mod cdr_files;
+mod cdrs;
 mod custody;
 mod days;
 mod download;
-mod our_lines;
+mod lines;
 mod positions;
 mod reconciliations;
 mod reports;
@@ -22,10 +22,10 @@ pub(crate) mod uploads;
 
 /// Routes of every module, in the order of the OpenAPI document.
 const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
-    cdr_files::routes,
+    cdrs::routes,
     uploads::routes,
     reconciliations::routes,
-    our_lines::routes,
+    lines::routes,
     alarms::routes,
     terms::routes,
     balancing::routes,
