@@ -1,4 +1,4 @@
-//! What provinces tell each other for accounting, beside a message and its answer (accounting 1.1.5, 2.5).
+//! What provinces tell each other for accounting, beside a message and its answer (accounting 1.1, 2).
 //!
 //! Messages refuse unknown fields and answers do not, so a note goes there as a header and comes back as fields. A program
 //! that knows neither passes over both.

@@ -1,4 +1,4 @@
-//! Time travel for tests: a clock whose business time is set apart from the machine's (accounting 2.9).
+//! Time travel for tests: a clock whose business time is set apart from the machine's (accounting 2).
 //!
 //! Only [`Clock::wall_ms`] is moved. Deadlines and [`Clock::real_ms`] stay, so that a move neither times a request out
 //! nor makes a signature stale.

@@ -23,7 +23,7 @@ pub trait Spawner: Send + Sync + 'static {
 }
 
 impl dyn Spawner {
-    /// Computes `work` with the processor time that requests leave, one piece of work at a time (accounting 0.3.6). It is not
+    /// Computes `work` with the processor time that requests leave, one piece of work at a time (decision 0500). It is not
     /// begun when its caller has gone away before its turn. `None` when it panics or the node ends first.
     pub async fn long_work<R: Send + 'static>(
         &self,

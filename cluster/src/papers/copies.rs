@@ -25,7 +25,7 @@ const DEADLINE: Duration = Duration::from_secs(10);
 const BYTES_PER_SECOND_MIN: u64 = 2 << 20;
 
 impl Papers {
-    /// Returns once a majority of the voters has the paper synced, so that the log may name it (accounting 0.3.5). Works on
+    /// Returns once a majority of the voters has the paper synced, so that the log may name it (accounting 3.4). Works on
     /// any replica. The remaining replicas, learners too, go on copying afterwards.
     ///
     /// # Errors

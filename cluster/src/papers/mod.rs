@@ -1,4 +1,4 @@
-//! Papers: files that are too large for the log, such as a counterparty's statement (accounting 0.3.5). A paper is named by
+//! Papers: files that are too large for the log, such as a counterparty's statement (accounting 3.4). A paper is named by
 //! its SHA-256 and never changes, so any copy that has the right hash is as good as another.
 //!
 //! ```text

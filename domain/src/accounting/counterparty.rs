@@ -1,4 +1,4 @@
-//! Counterparties (对方): whoever must have in their own books what we have in ours (accounting 0.1).
+//! Counterparties (对方): whoever must have in their own books what we have in ours (decision 0500).
 
 use std::fmt;
 use std::str::FromStr;

@@ -20,11 +20,11 @@ pub struct Noted<V> {
 /// What another province has said beside a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Note {
-    /// What a payment buys, for its charging records (accounting 1.1.5).
+    /// What a payment buys, for its charging records (accounting 1.1).
     Goods(PaymentId, Goods),
     /// Tax that was withheld from a prize, in fen.
     Tax(AwardId, Money),
-    /// The days of the asked province's lines (accounting 2.5).
+    /// The days of the asked province's lines (accounting 2).
     Days(ClearingDays),
 }
 

@@ -1,4 +1,4 @@
-//! The upgrade to state version 8 (accounting 0.3.7): what the books hold becomes opening lines and suspense items, so that
+//! The upgrade to state version 8 (decision 0500): what the books hold becomes opening lines and suspense items, so that
 //! every rule holds from the first entry on. It walks the rows once.
 
 use crate::accounting::balancing::{Difference, suspense};

@@ -191,7 +191,7 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
     })
 }
 
-/// What makes a well-formed line unreadable; that refuses nothing (accounting 3.4.2).
+/// What makes a well-formed line unreadable; that refuses nothing (accounting 3.4).
 fn meaningless(at: u64, line: &Line<'_>) -> Option<Fault> {
     if !KINDS.contains(&line.kind) {
         Some(Fault::not(at, "kind", line.kind, "a kind of line"))
@@ -218,7 +218,7 @@ fn total(at: u64, line: &Line<'_>, sums: Sums) -> Result<(), Fault> {
     Ok(())
 }
 
-/// The balances of the custody account, each with its line (accounting 5.7.1).
+/// The balances of the custody account, each with its line (accounting 5.7).
 #[derive(Default)]
 struct Balances {
     opening: Option<(u64, i64)>,

@@ -16,7 +16,7 @@ pub struct Fault {
     pub reason: String,
 }
 
-/// Why a file is not taken (accounting 3.4.2).
+/// Why a file is not taken (accounting 3.4).
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// `file_incomplete`, with the first place that is wrong. It goes before [`Self::NotThisOne`] (accounting 8.1).

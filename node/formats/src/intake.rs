@@ -6,7 +6,7 @@ use mpss_domain::BusinessDay;
 use crate::amount::FEN_MAX;
 use crate::{Fault, Line, ReadError, Status};
 
-/// Faults that a check lists at most (accounting 3.4.1).
+/// Faults that a check lists at most (accounting 3.4).
 const LISTED_MAX: usize = 100;
 
 /// Whose file it should be.
@@ -16,7 +16,7 @@ pub struct Expected<'a> {
     pub counterparty: &'a str,
     /// The accounting day.
     pub day: BusinessDay,
-    /// The closing balance of the statement before, which this one's opening balance must equal (accounting 5.7.1).
+    /// The closing balance of the statement before, which this one's opening balance must equal (accounting 5.7).
     pub last_closing_fen: Option<i64>,
 }
 

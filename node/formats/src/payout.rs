@@ -28,7 +28,7 @@ pub struct Payout<'a> {
     pub to: Account<'a>,
     /// How much.
     pub amount_fen: u64,
-    /// The payout reference, which comes back on the statement (accounting 5.6.2).
+    /// The payout reference, which comes back on the statement (accounting 5.6).
     pub reference: &'a str,
     /// What the payee reads.
     pub note: &'a str,

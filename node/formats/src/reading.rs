@@ -6,7 +6,7 @@ use crate::intake::{Intake, Notes};
 use crate::layout::Format;
 use crate::{Bounds, Expected, Fault, Layout, Line, ReadError, Summary, canonical, statement, table};
 
-/// What a file would give if it were taken (accounting 3.4.1).
+/// What a file would give if it were taken (accounting 3.4).
 #[derive(Debug)]
 pub struct Checked {
     /// The lines that can be read.

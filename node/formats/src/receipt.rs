@@ -1,4 +1,4 @@
-//! Billing's receipt 回执 for a CDR file (accounting 1.6.1).
+//! Billing's receipt 回执 for a CDR file (accounting 1.6).
 //!
 //! ```text
 //! H|MPSS-CDR-RECEIPT|1|44|57|<SHA-256 of the whole file>|<accepted>|<rejected>

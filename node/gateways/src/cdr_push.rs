@@ -1,4 +1,4 @@
-//! CDR files to the billing system (accounting 1.5.4): `PUT {url}/{name}`, signed as notices to the bank are. Any answer of 2xx
+//! CDR files to the billing system (accounting 1.5): `PUT {url}/{name}`, signed as notices to the bank are. Any answer of 2xx
 //! is its word that it has the file.
 
 use std::time::Duration;

@@ -26,7 +26,7 @@ const USUAL_PROVINCE: &str = "44";
 pub struct BookLine {
     /// Whose file it is in: a province's two digits, or an SP's id. In everybody's when the party can not tell.
     pub customer: Option<String>,
-    /// Its kind, in the words of accounting 3.1.1.
+    /// Its kind, in the words of accounting 3.1.
     pub kind: &'static str,
     /// The platform's id of it; empty when the party was not told one.
     pub our_id: String,

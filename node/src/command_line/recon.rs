@@ -1,4 +1,4 @@
-//! `mpss recon`: sends a counterparty's file, shows the progress of its matching, and prints the result (accounting 3.4.3).
+//! `mpss recon`: sends a counterparty's file, shows the progress of its matching, and prints the result (accounting 3.4).
 
 use std::time::Duration;
 

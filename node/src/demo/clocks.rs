@@ -1,4 +1,4 @@
-//! Business time of a nation in one process (accounting 2.9): a clock for each province, and one for the parties outside.
+//! Business time of a nation in one process (accounting 2): a clock for each province, and one for the parties outside.
 //!
 //! Their offsets from the machine's clock are kept in the data folder, so that a nation that is started again goes on
 //! in its own time: its logs could not go back.

@@ -1,4 +1,4 @@
-//! The testers' door to a nation in one process (accounting 2.9): its clocks are set forward, its nodes stopped and
+//! The testers' door to a nation in one process (accounting 2): its clocks are set forward, its nodes stopped and
 //! started. A node that serves has none of it.
 //!
 //! ```text

@@ -1,5 +1,5 @@
 //! Clearing nets to zero: for each pair of provinces, what one says it owes is what the other says it is owed: by
-//! trade alone, and with the positions that were posted (accounting 0.2.2).
+//! trade alone, and with the positions that were posted (decision 0500).
 
 use std::collections::BTreeMap;
 

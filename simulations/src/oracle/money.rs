@@ -1,7 +1,7 @@
 //! Money is neither made nor lost: every set of postings sums to zero; in each province debits equal
 //! credits, wallets hold what the books say, none is below zero; and over all, what was paid in is in
 //! wallets, owed to SPs, the UPP, winners or the tax office, or on its way between two provinces. That is
-//! trade alone: what settlements and adjustments have moved balances by itself (accounting 0.2.2).
+//! trade alone: what settlements and adjustments have moved balances by itself (decision 0500).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Business time (accounting 2.9): it is moved so that days end within a run, and may differ from province to province.
+//! Business time (accounting 2): it is moved so that days end within a run, and may differ from province to province.
 //! Deadlines of requests, and the clocks that a group compares, stay as they are.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Adjustments with maker and checker (accounting 4.3.1, 4.3.2). Where callers are proved, the table of acts puts the proved name
+//! Adjustments with maker and checker (accounting 4.3). Where callers are proved, the table of acts puts the proved name
 //! into `by`, so that people are compared and not words.
 
 use std::collections::BTreeSet;

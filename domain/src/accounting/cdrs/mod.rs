@@ -28,7 +28,7 @@ pub const RECORD_BYTES_MAX: usize = 512;
 pub const LAYOUT: u16 = 1;
 
 words! {
-    /// The event of a charging record; its word is the type's two digits (accounting 1.1.2).
+    /// The event of a charging record; its word is the type's two digits (accounting 1.1).
     CdrKind {
         /// 扣费: money was taken for a purchase.
         Charge "10",
@@ -153,7 +153,7 @@ pub struct Cdr {
 }
 
 impl Cdr {
-    /// Change of the ledger's `wallets` by this record, in fen (accounting 1.2.3).
+    /// Change of the ledger's `wallets` by this record, in fen (accounting 1.2).
     #[must_use]
     pub fn wallet_change(&self) -> Money {
         match self {
@@ -183,7 +183,7 @@ words! {
     }
 }
 
-/// A closed file: all that its header says (accounting 1.3.2).
+/// A closed file: all that its header says (accounting 1.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CdrFile {
     /// From 1 on without a gap, never reset.

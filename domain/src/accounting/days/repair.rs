@@ -1,4 +1,4 @@
-//! Repair between provinces (accounting 3.6.3): the asked side is right. The asking province has compared its lines of a day
+//! Repair between provinces (accounting 3.6): the asked side is right. The asking province has compared its lines of a day
 //! with the asked one's, and books the difference against `suspense`, where a person finds it under the event's id.
 
 use serde::{Deserialize, Serialize};

@@ -135,13 +135,13 @@ pub struct ClearingLine {
     pub amount: Money,
     /// Our fee that is charged or given back with it, in fen; never negative.
     pub fee: Money,
-    /// The day of its log entry; between provinces, the asked one's (accounting 2.5).
+    /// The day of its log entry; between provinces, the asked one's (accounting 2).
     pub day: BusinessDay,
     /// What else is known of it.
     pub detail: Detail,
 }
 
-/// The first 16 bytes of the SHA-256 of `kind|id|amount_fen` (accounting 3.6.1).
+/// The first 16 bytes of the SHA-256 of `kind|id|amount_fen` (accounting 3.6).
 #[must_use]
 pub fn line_digest(kind: LineKind, id: Option<AnyId>, amount: Money) -> u128 {
     let mut text = Vec::with_capacity(64);

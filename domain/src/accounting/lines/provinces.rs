@@ -1,4 +1,4 @@
-//! Lines between provinces (accounting 2.5, 3.6). The asked province writes its line when the event is firm there, and its
+//! Lines between provinces (accounting 2, 3.6). The asked province writes its line when the event is firm there, and its
 //! answer names the day; the asking one writes its line under that day. So both have the same lines for each day, whatever
 //! their clocks say.
 

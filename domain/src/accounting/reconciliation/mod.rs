@@ -30,7 +30,7 @@ use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
 words! {
-    /// What matching says of a line, in the order in which it is tried (accounting 3.5.2).
+    /// What matching says of a line, in the order in which it is tried (accounting 3.5).
     Class {
         /// A word of it means nothing here.
         Unreadable "unreadable",

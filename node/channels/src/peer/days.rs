@@ -1,4 +1,4 @@
-//! The days that an answer names, so that the asking province writes its lines under them (accounting 2.5).
+//! The days that an answer names, so that the asking province writes its lines under them (accounting 2).
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::AnyId;

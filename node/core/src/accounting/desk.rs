@@ -33,7 +33,7 @@ impl Phase {
     }
 }
 
-/// How far a run is (accounting 3.4.3).
+/// How far a run is (accounting 3.4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
     /// The step.

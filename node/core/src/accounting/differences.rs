@@ -1,4 +1,4 @@
-//! Differences as the finance desk works on them: chosen, aged, and as a file to fill in (accounting 4.3.3, 4.3.4).
+//! Differences as the finance desk works on them: chosen, aged, and as a file to fill in (accounting 4.3).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The inbox (accounting 1.6.1, 3.4.1): counterparties' files and billing's receipts that are renamed into a folder.
+//! The inbox (accounting 1.6, 3.4): counterparties' files and billing's receipts that are renamed into a folder.
 //!
 //! ```text
 //!  NAME ─▶ .taking.NAME ─┬─ taken ─────▶ removed

@@ -1,4 +1,4 @@
-//! Sees to it that this replica has every paper that the state names (accounting 0.3.5).
+//! Sees to it that this replica has every paper that the state names (accounting 3.4).
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! CSV for people and their spreadsheets (accounting 3.2.3), written part by part.
+//! CSV for people and their spreadsheets (accounting 3.2), written part by part.
 
 use bytes::Bytes;
 use futures::stream::BoxStream;

@@ -1,4 +1,4 @@
-//! Statements (结算单, accounting 5.5.2): every line of a settlement or of a day, and how they come to the payout.
+//! Statements (结算单, accounting 5.5): every line of a settlement or of a day, and how they come to the payout.
 //!
 //! The column `net_fen` of all rows above the last sums to that of the last.
 

@@ -236,7 +236,7 @@ pub(crate) fn confirmation_message(state: &State, id: OrderId) -> Option<Payment
     Some(PaymentMessage { confirmation: Some(confirmation), ..message(state, order)? })
 }
 
-/// What the home province is told of the goods of an order, for its charging records (accounting 1.1.5).
+/// What the home province is told of the goods of an order, for its charging records (accounting 1.1).
 pub(crate) fn goods_note(state: &State, id: OrderId) -> Option<Note> {
     let order = state.order(id)?;
     Some(Note::Goods(order.payment, state.goods_of(order)?))

@@ -109,7 +109,7 @@ impl Fields {
     }
 }
 
-/// A field without the `'` that keeps spreadsheets from interpreting it (accounting 3.2.3).
+/// A field without the `'` that keeps spreadsheets from interpreting it (accounting 3.2).
 pub(crate) fn unguarded(field: &str) -> &str {
     field.strip_prefix('\'').unwrap_or(field)
 }

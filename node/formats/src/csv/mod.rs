@@ -1,4 +1,4 @@
-//! CSV in the dialect of all our files (accounting 3.2.2 and 3.2.3), written, and read by the names in its header.
+//! CSV in the dialect of all our files (accounting 3.2), written, and read by the names in its header.
 
 pub(crate) mod fields;
 mod rows;

@@ -1,4 +1,4 @@
-//! Reading a CSV that a person has filled in, such as decisions on differences (accounting 4.3.3).
+//! Reading a CSV that a person has filled in, such as decisions on differences (accounting 4.3).
 
 use std::io::Read;
 

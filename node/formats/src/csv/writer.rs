@@ -1,4 +1,4 @@
-//! Writing CSV that a spreadsheet opens without losing a zero or running a formula (accounting 3.2.3, CWE-1236).
+//! Writing CSV that a spreadsheet opens without losing a zero or running a formula (accounting 3.2, CWE-1236).
 
 use std::io::{self, Write};
 

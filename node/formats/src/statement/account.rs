@@ -5,7 +5,7 @@ use mpss_domain::{BusinessDay, LogTime};
 use crate::intake::Intake;
 use crate::{Fault, Line, ReadError, Status};
 
-/// Digits of a payout reference (accounting 5.6.2).
+/// Digits of a payout reference (accounting 5.6).
 const REFERENCE_DIGITS: usize = 16;
 
 /// One movement, as the bank tells it.
@@ -116,7 +116,7 @@ pub(super) struct Balance {
     pub(super) day: BusinessDay,
 }
 
-/// What tells the next entry from an equal one where the bank gives no reference: its place (accounting 5.7.3).
+/// What tells the next entry from an equal one where the bank gives no reference: its place (accounting 5.7).
 pub(crate) fn place(intake: &Intake<'_>) -> String {
     format!("{}#{}", intake.expected.day, intake.summary.lines + 1)
 }

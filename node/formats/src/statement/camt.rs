@@ -1,4 +1,4 @@
-//! Reading `camt.053.001.02` and `.08`: the elements that reconciliation needs, one entry at a time (accounting 5.7.2).
+//! Reading `camt.053.001.02` and `.08`: the elements that reconciliation needs, one entry at a time (accounting 5.7).
 
 use std::io::Read;
 

@@ -1,4 +1,4 @@
-//! Reading SWIFT MT940, one field at a time (accounting 5.7.2). Fields that reconciliation does not need, and the envelope
+//! Reading SWIFT MT940, one field at a time (accounting 5.7). Fields that reconciliation does not need, and the envelope
 //! around a message, are passed over.
 
 use std::io::Read;

@@ -1,4 +1,4 @@
-//! Files of rows, delimited or of fixed width, read by what a layout says of them (accounting 3.3.1).
+//! Files of rows, delimited or of fixed width, read by what a layout says of them (accounting 3.3).
 
 mod archive;
 mod description;

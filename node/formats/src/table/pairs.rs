@@ -1,4 +1,4 @@
-//! A transaction and its reversal or void in one file drop out together (accounting 3.3.2).
+//! A transaction and its reversal or void in one file drop out together (accounting 3.3).
 //!
 //! They may stand in any order and far apart, so the file is read twice beforehand: for the rows that undo, and for what
 //! they name. A row that undoes something of another file stays. A void that is itself reversed undoes nothing.

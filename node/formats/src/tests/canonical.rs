@@ -1,4 +1,4 @@
-//! The canonical dialect (accounting 3.2.2), and files that are not right (3.4.2, 9.8).
+//! The canonical dialect (accounting 3.2), and files that are not right (3.4.2, 9.8).
 
 use super::{Reader, SP, at, day, edited, golden, outcomes};
 use crate::{CanonicalWriter, Line, Status, Summary};

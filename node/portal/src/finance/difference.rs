@@ -1,4 +1,4 @@
-//! One difference: both sides beside each other, what it is about, and the ways in which it can be decided (accounting 3.5.6).
+//! One difference: both sides beside each other, what it is about, and the ways in which it can be decided (accounting 3.5).
 
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;

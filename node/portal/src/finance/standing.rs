@@ -1,4 +1,4 @@
-//! The standing of one counterparty, as finance and the merchant itself see it (accounting 5.5.3); drawing its settlement.
+//! The standing of one counterparty, as finance and the merchant itself see it (accounting 5.5); drawing its settlement.
 
 use mpss_channels::http::{ApiProblem, encoded};
 use mpss_domain::accounting::Counterparty;

@@ -1,4 +1,4 @@
-//! A settlement's statement (结算单, accounting 5.5.2): its sum, and every line of it down to the order. Finance and the merchant
+//! A settlement's statement (结算单, accounting 5.5): its sum, and every line of it down to the order. Finance and the merchant
 //! see the same.
 
 use mpss_channels::http::ApiProblem;

@@ -1,4 +1,4 @@
-//! Suspense: its balance over a month, its items by counterparty and age, and the items themselves (accounting 4.3.4).
+//! Suspense: its balance over a month, its items by counterparty and age, and the items themselves (accounting 4.3).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A merchant's settlement (accounting 5.5.3): what it is paid next and when, each payout down to the order, its fees, and where
+//! A merchant's settlement (accounting 5.5): what it is paid next and when, each payout down to the order, its fees, and where
 //! its own files differ from our books.
 
 use axum::response::Response;

@@ -75,7 +75,7 @@ impl Property for Days {
     }
 
     fn clause(&self) -> &'static str {
-        "accounting 2.2 and 6: the cut, positions and the certificate"
+        "accounting 2 and 6: the cut, positions and the certificate"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! A line is what the other side has too (accounting 2.5, 3.1). Two provinces have the same lines under the day of the one that
+//! A line is what the other side has too (accounting 2, 3.1). Two provinces have the same lines under the day of the one that
 //! was asked; an SP has a sale when it has delivered, and not before; the lines of a rail are in that party's own books.
 
 use std::collections::BTreeMap;
@@ -104,7 +104,7 @@ impl Property for Lines {
     }
 
     fn clause(&self) -> &'static str {
-        "accounting 2.5, 3.1 and 5.1: lines with provinces, SPs and rails, and their fees"
+        "accounting 2, 3.1 and 5.1: lines with provinces, SPs and rails, and their fees"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! Charging records and lines sum to the books (accounting 1.2.3, 6.2): records to `wallets`, at every cut and at rest; lines to
+//! Charging records and lines sum to the books (accounting 1.2, 6.2): records to `wallets`, at every cut and at rest; lines to
 //! what trade has put on the account of their counterparty.
 
 use std::collections::BTreeMap;
@@ -58,7 +58,7 @@ impl Property for RecordSums {
     }
 
     fn clause(&self) -> &'static str {
-        "accounting 1.2.3 and 3.1.3: records and lines against the ledger"
+        "accounting 1.2 and 3.1: records and lines against the ledger"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

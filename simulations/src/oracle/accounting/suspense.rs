@@ -1,4 +1,4 @@
-//! `suspense` is the sum of its open items, after every entry (accounting 4.2.3); and at rest the differences with money are the
+//! `suspense` is the sum of its open items, after every entry (accounting 4.2); and at rest the differences with money are the
 //! errors that were planted in the files in force, and no others.
 
 use std::collections::BTreeMap;

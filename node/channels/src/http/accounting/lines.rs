@@ -1,4 +1,4 @@
-//! Our side of a day with a counterparty, as the canonical file (accounting 3.2.1).
+//! Our side of a day with a counterparty, as the canonical file (accounting 3.2).
 
 use std::io;
 

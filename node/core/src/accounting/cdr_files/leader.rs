@@ -1,4 +1,4 @@
-//! What the leader does with CDR files: it records their digests, and pushes them to billing in order (accounting 1.5.4).
+//! What the leader does with CDR files: it records their digests, and pushes them to billing in order (accounting 1.5).
 
 use std::time::Duration;
 

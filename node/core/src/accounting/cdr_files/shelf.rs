@@ -22,7 +22,7 @@ pub(in crate::accounting) async fn on_disk<R: Send + 'static>(
         .unwrap_or_else(|| Err(io::Error::other("the node stops")))
 }
 
-/// Writes a file so that whoever sees its name sees all of it, also after a power cut (accounting 1.5.1).
+/// Writes a file so that whoever sees its name sees all of it, also after a power cut (accounting 1.5).
 pub(in crate::accounting) async fn put(folder: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
     let hidden = format!(".{name}.tmp");
     let file = folder.create(&hidden, MODE).await?;

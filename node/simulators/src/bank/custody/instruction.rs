@@ -63,7 +63,7 @@ impl Payout {
         })
     }
 
-    /// The province that a payout reference of 16 digits begins with (accounting 5.6.2).
+    /// The province that a payout reference of 16 digits begins with (accounting 5.6).
     pub(super) fn province(&self) -> Option<ProvinceId> {
         self.reference.get(..2).filter(|_| self.reference.len() == 16)?.parse().ok()
     }

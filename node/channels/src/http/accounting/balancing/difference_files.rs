@@ -1,4 +1,4 @@
-//! Many differences decided by one file (accounting 4.3.3): each line has a result of its own, and the good ones become one
+//! Many differences decided by one file (accounting 4.3): each line has a result of its own, and the good ones become one
 //! adjustment, so that the checker gets one list with one sum.
 
 use std::collections::{BTreeMap, BTreeSet};

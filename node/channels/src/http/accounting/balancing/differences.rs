@@ -1,4 +1,4 @@
-//! Differences, with both sides beside each other (accounting 3.5.6).
+//! Differences, with both sides beside each other (accounting 3.5).
 
 use axum::extract::State;
 use mpss_core::accounting::differences::{Filter, ways_of};

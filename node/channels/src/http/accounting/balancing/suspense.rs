@@ -1,4 +1,4 @@
-//! The items of `suspense` (挂账) and their ages (accounting 4.2.3, 4.3.4).
+//! The items of `suspense` (挂账) and their ages (accounting 4.2, 4.3).
 
 use axum::extract::State;
 use mpss_core::accounting::differences::{BANDS, ageing};

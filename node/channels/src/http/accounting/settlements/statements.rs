@@ -1,4 +1,4 @@
-//! Statements of settlements and of days, as CSV (accounting 5.5.2).
+//! Statements of settlements and of days, as CSV (accounting 5.5).
 
 use axum::extract::State;
 use mpss_core::accounting::statements::Statement;

@@ -1,4 +1,4 @@
-//! The bank accounts that counterparties are paid into (accounting 5.6.5). A number stands in the clear in the request's
+//! The bank accounts that counterparties are paid into (accounting 5.6). A number stands in the clear in the request's
 //! body and in a payout file, and nowhere else.
 
 use axum::extract::State;
