@@ -168,6 +168,10 @@ pub(crate) fn places_of<const COLUMNS: usize>(
 /// A row with as many fields as there are columns; `None` when nothing stands in it.
 fn understood(row: &str, columns: usize) -> Option<Result<StringRecord, Problem>> {
     let refuse = |detail: String| Some(Err(Problem::field(EdgeCode::InvalidText, "line", detail)));
+    // Empty lines count towards no bound, so they must not cost a reader each.
+    if row.trim().is_empty() {
+        return None;
+    }
     if !closes_its_quotes(row) {
         return refuse("a quote is not closed".to_owned());
     }
