@@ -17,6 +17,7 @@ pub mod netting;
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::{Outcome, ProvinceId, Refusal, State, Verb};
 use mpss_routing::{PeerCall, PeerError};
 use serde::de::DeserializeOwned;
@@ -30,7 +31,7 @@ use crate::request_error::RequestError;
 /// Names the province that asks; under mutual TLS it must be that of the certificate.
 pub const ASKING_HEADER: &str = "mpss-asking";
 
-/// Between two looks at the open day: all that an idle closer does.
+/// Between two looks at the days: all that an idle closer does.
 const LOOK: Duration = Duration::from_millis(250);
 /// First pause of a stage that has to wait.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
@@ -41,7 +42,7 @@ const TRIES_QUIET: u32 = 10;
 pub(crate) async fn close_days(context: Context, term: LeadershipTerm) {
     let closer = Closer { context, term, bell: watch::Sender::new(()) };
     futures::join!(
-        closer.watch_for_cuts(),
+        closer.watch_the_days(),
         closer.drive(check::Checking::default()),
         closer.drive(compare::Comparing::default()),
         closer.drive(netting::Netting::default()),
@@ -98,11 +99,18 @@ struct Closer {
 }
 
 impl Closer {
-    async fn watch_for_cuts(&self) {
-        let mut open = None;
+    /// A day also moves on by no stage's doing: by its cut, and by a command that an earlier leader proposed or whose reply was
+    /// lost.
+    async fn watch_the_days(&self) {
+        let progress = |state: &State| {
+            let unfinished = state.days().filter(|row| row.status < DayStatus::Certified);
+            (state.open_day(), unfinished.map(|row| row.status).collect::<Vec<_>>(), state.next_to_net())
+        };
+        let mut known = None;
         loop {
-            let now_open = Some(self.read(State::open_day));
-            if std::mem::replace(&mut open, now_open) != now_open {
+            let now = Some(self.read(progress));
+            if known != now {
+                known = now;
                 self.bell.send_replace(());
             }
             self.context.seams.clock.sleep(LOOK).await;
