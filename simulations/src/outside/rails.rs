@@ -203,8 +203,9 @@ impl SimRails {
     /// The ways of one process of a province to them.
     #[must_use]
     pub fn ways(self: &Arc<Self>, province: ProvinceId, spawner: &SimSpawner) -> Rails {
+        // By this code the bank knows in whose file a line belongs.
         let acquirer = Acquirer {
-            institution: Institution::new(&format!("0001{province}00")).expect("a code"),
+            institution: Institution::new(&format!("4802{province}00")).expect("a code"),
             forwarder: None,
             terminal: "MPSS0001".into(),
             merchant: "898110048140001".into(),
