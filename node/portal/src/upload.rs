@@ -1,12 +1,10 @@
 //! Forms with a file: `multipart/form-data`. The fields before the file are read, and judged like those of any form; the file
 //! is passed on as it comes, and is never held whole.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-
 use axum::body::Body;
-use futures::StreamExt;
-use multer::{Constraints, Multipart, SizeLimit};
+use futures::channel::oneshot;
+use futures::{FutureExt, StreamExt, stream};
+use multer::Multipart;
 
 use crate::form::{FIELDS_MAX, Fields};
 
@@ -24,45 +22,49 @@ impl Upload {
     }
 }
 
-/// The fields before the file, and the file; `None` for what is no such form, or has more than `bytes_max` before the file.
+/// The fields before the file, and the file; `None` for what is no such form, or whose file does not begin within about
+/// `bytes_max`.
 pub(crate) async fn read(content_type: &str, body: Body, bytes_max: usize) -> Option<(Fields, Upload)> {
-    // The parser takes all that has arrived, and keeps a part's headers however long they are. Until the form has shown whose
-    // it is, it is given one piece at a time, and no more than a form may have.
-    let (is_at_file, mut taken) = (Arc::new(AtomicBool::new(false)), 0_usize);
-    let is_unbounded = Arc::clone(&is_at_file);
-    let pieces = body.into_data_stream().then(move |piece| {
-        let is_too_much = taken > bytes_max && !is_unbounded.load(Relaxed);
-        taken = taken.saturating_add(piece.as_ref().map_or(0, |bytes| bytes.len()));
-        async move {
-            not_yet().await;
-            if is_too_much { Err(axum::Error::new("too much before the file")) } else { piece }
-        }
-    });
-    let bounds = Constraints::new().size_limit(SizeLimit::new().per_field(bytes_max as u64).for_field(FILE, u64::MAX));
-    let mut parts = Multipart::with_constraints(pieces, multer::parse_boundary(content_type).ok()?, bounds);
+    let boundary = multer::parse_boundary(content_type).ok()?;
+    let (mut rest, mut head) = (body.into_data_stream().fuse(), Vec::new());
+    while head.len() <= bytes_max
+        && let Some(piece) = rest.next().await
+    {
+        head.extend_from_slice(&piece.ok()?);
+    }
 
-    let mut fields = Vec::new();
+    // The parser keeps all that it is given until it finds what it looks for. So it gets no more than the head before it has
+    // found the file, and has to find that without waiting.
+    let (go_on, is_at_file) = oneshot::channel::<()>();
+    let pieces = stream::iter([Ok(head.into())]).chain(is_at_file.map(|_| rest).flatten_stream());
+    let (mut parts, mut fields) = (Multipart::new(pieces, boundary), Vec::new());
     while fields.len() < FIELDS_MAX {
-        let part = parts.next_field().await.ok()??;
+        let part = parts.next_field().now_or_never()?.ok()??;
         let name = part.name()?.to_owned();
         if name == FILE {
-            is_at_file.store(true, Relaxed);
+            go_on.send(()).ok()?;
             return Some((fields.into_iter().collect(), Upload(part)));
         }
-        fields.push((name, part.text().await.ok()?));
+        fields.push((name, part.text().now_or_never()?.ok()?));
     }
     None
 }
 
-/// Is pending once, so that whoever polls goes on with what it has.
-async fn not_yet() {
-    let mut was_asked = false;
-    std::future::poll_fn(|context| {
-        if std::mem::replace(&mut was_asked, true) {
-            return std::task::Poll::Ready(());
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_file_larger_than_a_form_comes_whole_in_pieces_of_any_size() {
+        let (file, part) = ("1,sale\r\n".repeat(1_000), "--cut\r\ncontent-disposition: form-data; name=");
+        let form = format!("{part}\"day\"\r\n\r\nmonday\r\n{part}\"file\"\r\n\r\n{file}\r\n--cut--\r\n");
+        for size in [1, 7, 300, form.len()] {
+            let pieces: Vec<_> =
+                form.as_bytes().chunks(size).map(|piece| std::io::Result::Ok(piece.to_vec())).collect();
+            let read = read("multipart/form-data; boundary=cut", Body::from_stream(stream::iter(pieces)), 200).await;
+            let (fields, upload) = read.expect("it is a form");
+            let bytes = axum::body::to_bytes(upload.into_body(), usize::MAX).await.expect("it is whole");
+            assert_eq!((fields.get("day"), &bytes[..]), ("monday", file.as_bytes()), "{size}");
         }
-        context.waker().wake_by_ref();
-        std::task::Poll::Pending
-    })
-    .await;
+    }
 }

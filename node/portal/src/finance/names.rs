@@ -108,7 +108,7 @@ named! {
         Cut "已日切" "Cut" Warn;
         Checked "已核对" "Checked";
         Netted "已清算" "Netted";
-        Certified "已签证" "Certified" Good;
+        Certified "已签发证书" "Certified" Good;
     }
     Cover {
         Passed "足额" "Covered" Good;

@@ -27,6 +27,7 @@ pub(crate) struct Taken {
 struct Checked {
     lines: u64,
     unreadable: Vec<Fault>,
+    refusal: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -101,13 +102,16 @@ pub(super) async fn take(mut visit: Visit) -> Shown {
     Ok(answer.unwrap_or_else(|why| today::page(&desk, Some(&why))))
 }
 
-fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable }: Checked) -> axum::response::Response {
+fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable, refusal }: Checked) -> axum::response::Response {
     let mut sheet = desk.sheet(desk.t("文件校验结果", "File check"), TODAY);
     sheet.note(&say!(
         desk.lang,
         "共读取 {lines} 笔。仅作校验，文件未入库。",
         "Lines read: {lines}. This was a check only: nothing was kept."
     ));
+    if let Some(code) = refusal {
+        sheet.warning(&desk.visit.page("", "").because(&code));
+    }
     let mut faults = Table::new([desk.t("行", "Line"), desk.t("列", "Column"), desk.t("原因", "Reason")]);
     for Fault { line, column, reason } in unreadable {
         faults.row([Cell::text(line), Cell::text(column), Cell::text(reason)]);

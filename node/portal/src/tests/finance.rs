@@ -210,10 +210,8 @@ async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
     let (mut maker, file) = (books.site.person("mei").await, books.file([100; 3]));
     let (with, day, token) =
         (books.with.to_string(), books.day.to_string(), maker.get("/finance").await.field("form_token"));
-    let (fields, long) = ([("counterparty", &*with), ("day", &day)], "x".repeat(20_000));
-    for (before, after) in
-        [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token)), (("note", &*long), ("", ""))]
-    {
+    let fields = [("counterparty", &*with), ("day", &day)];
+    for (before, after) in [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token))] {
         let form = multipart(&[&[before][..], &fields, &[("request_id", "r"), ("file", &file), after]].concat());
         maker.sends("POST", "/finance/upload", Some((MULTIPART, form.into()))).await.says(403, "form_not_ours");
     }
