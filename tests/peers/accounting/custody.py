@@ -31,11 +31,11 @@ def one_fen_short(demo):
 
     expect("without a statement", (custody()[3:], "custody_short" in here.alarms()), (["unknown", "unknown"], False))
     reconcile(here, "custody", D3, short, "camt053")
-    becomes("one fen short", custody, [60_000, 49_999, 10_000, "short", "short"])
+    becomes("one fen short", custody, [60_000, 49_999, 10_000, "failed", "failed"])
     settles("the alarm custody_short", here.alarms, lambda alarms: "custody_short" in alarms)
     missing = json.dumps([alarm for alarm in here.must("GET /v1/accounting/alarms")["alarms"] if alarm["code"] == "custody_short"])
     expect(f"who is named in {missing}", ("agent:late" in missing, "agent:punctual" in missing), (True, False))
     reconcile(here, "custody", D3, statement(demo, D3), "camt053")
-    becomes("one fen more", custody, [60_000, 50_000, 10_000, "short", "passed"])
+    becomes("one fen more", custody, [60_000, 50_000, 10_000, "failed", "passed"])
     becomes("the alarm custody_short", lambda: "custody_short" in here.alarms(), False)
     return "client money 600.00, 100.00 not due yet; no statement: unknown; 499.99: custody_short names agent:late; 500.00: passed"

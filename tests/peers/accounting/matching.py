@@ -69,7 +69,7 @@ def files_not_right(demo):
     rows = whole.splitlines(keepends=True)
 
     def runs():
-        return [(run["status"], run["version"]) for run in here.must(f"GET /v1/reconciliations?day={D}&counterparty=bank")["reconciliations"]]
+        return [(run["status"], run["version"]) for run in here.must(f"GET /v1/reconciliations?day={D}&counterparty=bank")["runs"]]
 
     expect("alarms before the file is due", "file_missing" in here.alarms(), False)
     demo.move(D1, "10:30:00")

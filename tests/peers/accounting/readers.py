@@ -31,6 +31,7 @@ def written_by_us(demo):
         fee_plan(here, one)
         here.payout_account(one, number, "=1+1")
     here.agree("bank", D)
+    here.agree("sp:*", D, authority="ours", auto={})
     products = [here.product(sp, 1001 + at, title) for at, title in enumerate(HOSTILE)]
     bet, holder, visitor = here.product(other, 200, "=2+2", "lottery"), demo.card_holder(), away.subscriber(10_000)
     here.raise_ceilings()
@@ -59,7 +60,8 @@ def written_by_us(demo):
         "/v1/differences": ["/v1/differences"],
         "/v1/settlements/{id}/statement": [f"/v1/settlements/{one['settlement_id']}/statement" for one in settlements],
         "/v1/sps/{id}/statements/{day}": [f"/v1/sps/{sp}/statements/{D}"],
-        # The same bytes as the line above, behind the SP's signature.
+        # The same statements once more, behind the SP's signature.
+        "/v1/sp/settlements/{id}/statement": [],
         "/v1/sp/statements/{day}": [],
         "/v1/payout-files/{id}": [payout_file],
         "/v1/reports/{name}": [f"/v1/reports/{name}?from={D}&to={D1}" + ("&account=suspense" if name == "journal" else "") for name in reports],

@@ -95,15 +95,13 @@ def three_periods(demo):
     reconcile(here, "custody", D3, statement(demo, D3), "camt053")
     here.status_of(f"/v1/settlements/{first['settlement_id']}", "returned")
     expect("under way and payable after the return", ledger()[::3], [5666, 13_243])
-    refused = here.ask("POST /v1/payout-files", {"settlement_ids": [third["settlement_id"]], "format": "csv", "by": "lin"})
+    refused = here.ask("POST /v1/payout-files", {"settlement_ids": [first["settlement_id"]], "format": "csv", "by": "lin"})
     expect(f"a payout to the account that is closed ({refused.body})", 400 <= refused.status < 500, True)
     here.payout_account(sp, OPEN)
-    anew = settle(here, sp, D3)
-    expect("what is paid anew", anew["payout_fen"], 13_243)
-    pay(demo, [third, anew])
+    pay(demo, [first, third])
     demo.move(D5)
     reconcile(here, "custody", D4, statement(demo, D4), "camt053")
-    for one in (third, anew):
+    for one in (first, third):
         here.status_of(f"/v1/settlements/{one['settlement_id']}", "paid")
     expect("the books in the end", (ledger(), here.credit("settlement_account"), suspense(here)), ([0, 121, 1000, 0], 18_909, (0, 0)))
     here.checked(D4)
@@ -133,6 +131,7 @@ def shares(demo):
     products = {price: here.product(sps[0], price) for price in (1, 7, 83, 101, 997, 1003, 3331)}
     for sp in sps:
         here.payout_account(sp, OPEN)
+    here.agree("sp:*", D, authority="ours", auto={})
     demo.move(D)
     bought = [(list(products)[at % 7], 1 + 2 * (at % 23)) for at in range(990)]
     asked = (("POST /v1/orders", purchase(buyers[at % 8], products[price], quantity=quantity)) for at, (price, quantity) in enumerate(bought))

@@ -159,6 +159,7 @@ def rendering(demo, sold_a_second):
 def many_sps(demo, count):
     here, few = demo.here, count // 10
     here.raise_ceilings()
+    here.agree("sp:*", D, authority="ours", auto={})
     sps = all_of(here, (("POST /v1/sps", {"name": f"shop {at}", "notice_url": here.notice_url(f"shop{at % 50}")}) for at in range(few + count)), "sp_id")
     terms = {"title": "茶", "application": "pay_per_use", "scope": "local", "price": "1.00", "delivery_deadline_ms": 600_000, "uploaded_by": "zhu"}
     products = all_of(here, (("POST /v1/products", terms | {"sp_id": sp}) for sp in sps), "product_id")
