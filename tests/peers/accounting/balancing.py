@@ -4,6 +4,7 @@ import csv
 import io
 import json
 
+import read_cdr
 from accounting.business import PASSWORD
 from accounting.demo import D1, D2, D3, D
 from accounting.door import becomes, settles
@@ -67,7 +68,8 @@ def doubt_ends(demo):
     of = lambda subscriber: [(cdr.type, cdr.amount_fen) for cdr in cdrs if cdr.msisdn == subscriber.msisdn]
     wanted = [[("10", 1000)], [("10", 2000), ("30", 2000)], [("10", 1000), ("40", 3000)], [("60", 5000)], [("60", 4000)]]
     expect("the records", [of(one) for one in (captured, refunded, winner, carded, topped)], wanted)
-    expect("the record of the 60.00 that came back", [cdr for cdr in of(taken) if cdr[0] != "10"], [("20", 6000)])
+    # A reversal must point to a charge, and the books had none: what an adjustment gives is a correction.
+    expect("the record of the 60.00 that came back", [cdr for cdr in of(taken) if cdr[0] in read_cdr.GIVEN], [("91", 6000)])
     return (
         "before the files: suspense 50.00 in debit, 5 items; after them: 0.00, no item; the bank paid back 20.00 and 60.00, once each, "
         f"and both were told; {len(cdrs)} records, of the 60.00: {of(taken)}"

@@ -1,7 +1,5 @@
 """Client money against the custody account's statement (accounting 9.15)."""
 
-import json
-
 from accounting.demo import D3, D4, D
 from accounting.door import becomes, settles
 from accounting.reconciling import reconcile
@@ -33,8 +31,9 @@ def one_fen_short(demo):
     reconcile(here, "custody", D3, short, "camt053")
     becomes("one fen short", custody, [60_000, 49_999, 10_000, "failed", "failed"])
     settles("the alarm custody_short", here.alarms, lambda alarms: "custody_short" in alarms)
-    missing = json.dumps([alarm for alarm in here.must("GET /v1/accounting/alarms")["alarms"] if alarm["code"] == "custody_short"])
-    expect(f"who is named in {missing}", ("agent:late" in missing, "agent:punctual" in missing), (True, False))
+    (alarm,) = (alarm["about"] for alarm in here.must("GET /v1/accounting/alarms")["alarms"] if alarm["code"] == "custody_short")
+    expect(f"the fen and the agent are named in {alarm!r}", "-0.01" in alarm and "agent:late" in alarm, True)
+    expect("who is overdue", [one["counterparty"] for one in here.must(f"GET /v1/custody/{D3}")["receivables"] if one["overdue"]], ["agent:late"])
     reconcile(here, "custody", D3, statement(demo, D3), "camt053")
     becomes("one fen more", custody, [60_000, 50_000, 10_000, "failed", "passed"])
     becomes("the alarm custody_short", lambda: "custody_short" in here.alarms(), False)

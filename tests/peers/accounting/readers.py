@@ -40,7 +40,10 @@ def written_by_us(demo):
     orders = [here.buy(holder, product, "bank") for product in products]
     here.refund(orders[0], 500)
     here.buy(visitor, here.product(sp, 300, scope="roaming"))
-    here.status_of(f"/v1/awards/{here.prize(other, here.buy(holder, bet), holder, 1_200_000, 'bank')}", "accepted", "awaiting_approval")
+    taxed = f"/v1/awards/{here.prize(other, here.buy(holder, bet), holder, 1_200_000, 'bank')}"
+    if here.must(f"GET {taxed}")["status"] == "awaiting_approval":
+        here.must(f"POST {taxed}/decision", {"approved": True, "by": "lin"})
+    here.status_of(taxed, "accepted")
     demo.move(D1)
     strangers = [stranger(D, 100 + at, their_id='"' + name.replace('"', '""') + '"') for at, name in enumerate(HOSTILE)]
     reconcile(here, "bank", D, [line._replace(fee_fen=3) for line in their_lines(demo.bank, D)] + strangers)
@@ -131,7 +134,8 @@ def read_by_others(demo):
     cells = collections.Counter()
     for (name, content), opened in zip(files.items(), sheets):
         rows = list(csv.reader(io.StringIO(content.decode())))
-        expect(f"{name} has lines", len(rows) > 1, True)
+        if len(rows) < 2:
+            raise Wrong(f"{name} has no lines")
         hold(f"{name} by pandas as text", rows, by_pandas(content, dtype=str, keep_default_na=False))
         hold(f"{name} by pandas with types", rows, by_pandas(content))
         hold(f"{name} by LibreOffice", rows, opened)
