@@ -32,10 +32,7 @@ pub(super) fn balance(desk: &Desk<'_>) -> Cell {
 
 /// What the sign of an amount in suspense means.
 pub(super) fn signs(desk: &Desk<'_>) -> &'static str {
-    desk.t(
-        "挂账金额正数为贷方（对方多于我方账面），负数为借方。",
-        "In suspense a positive amount is a credit (they have more than our books), a negative one a debit.",
-    )
+    desk.t("挂账金额正数为贷方，负数为借方。", "In suspense a positive amount is a credit, a negative one a debit.")
 }
 
 pub(super) async fn show(visit: Visit) -> Shown {

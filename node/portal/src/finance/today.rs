@@ -79,6 +79,8 @@ fn about(desk: &Desk<'_>, alarm: &Alarm) -> String {
     if alarm.code == AlarmCode::CdrReceiptMissing {
         return say!(desk.lang, "第 {text} 号文件", "File {text}");
     }
+    // Who owes the missing money is on the page that the alarm leads to.
+    let text = text.split_once(';').filter(|_| alarm.code == AlarmCode::CustodyShort).map_or(&**text, |(sum, _)| sum);
     let named =
         |word: &str| word.trim_end_matches(':').parse().map_or_else(|_| word.to_owned(), |party| desk.party(&party));
     text.split(' ').map(named).collect::<Vec<_>>().join(" ")

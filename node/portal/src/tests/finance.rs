@@ -91,6 +91,7 @@ impl Books {
         self.site.trial.until("the file is matched", found).await
     }
 
+    /// In fen; negative in debit, as when a merchant says that it has sold more.
     fn suspense(&self) -> i64 {
         self.read(|state| state.suspense_items().map(|row| row.item.as_fen()).sum())
     }
@@ -154,7 +155,10 @@ async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
     let marked = ["<mark class=\"sum\">¥1.00</mark>", "<mark class=\"sum\">¥3.50</mark>", "value=\"write_off\""];
     let shown = maker.reads(&page, &marked).await;
     assert_eq!(shown.matches("<mark").count(), 2, "the amounts alone differ");
-    assert!(!shown.contains("value=\"claim\"") && !shown.contains("value=\"explain\""), "only ways that are possible");
+    assert!(
+        !shown.contains("value=\"give_back\"") && !shown.contains("value=\"explain\""),
+        "only ways that are possible"
+    );
     assert!(shown.contains(&local(1).masked()) && !shown.contains(&local(1).to_string()), "{shown}");
     maker.reads(&format!("/finance/differences/orders/{}", books.orders[1]), &["Completed"]).await;
 
@@ -167,16 +171,16 @@ async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
     let refused = maker.fills(&adjustment, &adjustment, &[("decision", "approve")]).await;
     assert!(refused.text.contains("data-code=\"decided_by_maker\""), "{}", refused.text);
     maker.reads("/finance", &["Submitted by me"]).await;
-    assert_eq!(books.suspense(), 220);
+    assert_eq!(books.suspense(), -220);
 
     checker.reads("/finance/approvals", &["Approve: ¥2.50"]).await;
     let decision = [("id", adjustment.rsplit('/').next().unwrap()), ("decision", "approve")];
     checker.fills("/finance/approvals", "/finance/approvals/adjustments", &decision).await;
-    assert_eq!(books.suspense(), -30);
+    assert_eq!(books.suspense(), 30);
     let reversal =
         maker.fills(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await.location;
     checker.fills(&reversal, &reversal, &[("decision", "approve")]).await;
-    assert_eq!(books.suspense(), 220);
+    assert_eq!(books.suspense(), -220);
 }
 
 #[tokio::test]
@@ -190,7 +194,7 @@ async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line(
     let filled = rows.records().map(|row| format!("{},claim,by the contract\n", &row.unwrap()[column]));
     let filled = format!("difference_id,way,note\n{}", filled.collect::<String>());
 
-    // What they have more than we can not be claimed from them.
+    // Of the two items, only the debit can be claimed.
     let result = maker.uploads("/finance/differences", "/finance/differences/upload", &[], &filled).await;
     assert!(
         result.text.contains("badge good\">Posted") && result.text.contains("badge bad\">Refused"),
@@ -307,7 +311,7 @@ async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
         };
         seen.says(404, "not_found");
     }
-    assert_eq!(books.suspense(), 220);
+    assert_eq!(books.suspense(), -220);
 
     let (mut reviewer, mut merchant) = (books.site.person("rita").await, books.site.person("sam").await);
     for page in &pages {
