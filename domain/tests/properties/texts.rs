@@ -299,6 +299,21 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
             "您已拒绝该笔支付，未扣款。",
             "You have declined the payment: nothing was taken.",
         ),
+        (
+            SmsText::GivenBack { amount, kind: AccountKind::Bank },
+            "经对账，多扣的12.30元已退回您的银行账户。",
+            "12.30 yuan was charged in error and went back to your bank account.",
+        ),
+        (
+            SmsText::Corrected { amount, balance },
+            "退款12.30元无法原路退回，已转入您的虚拟账户，余额987.70元。",
+            "Your bank declined a refund of 12.30 yuan, so it is in your stored value. Balance 987.70 yuan.",
+        ),
+        (
+            SmsText::Corrected { amount: -amount, balance },
+            "经对账更正，已从您的账户扣回12.30元，余额987.70元。",
+            "A correction took back 12.30 yuan. Balance 987.70 yuan.",
+        ),
     ]
 }
 
