@@ -503,10 +503,10 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn openraft_accepts_the_stores_on_a_real_disk() {
-    openraft::testing::log::Suite::test_all(Builder { real: true }).await.unwrap();
+    Box::pin(openraft::testing::log::Suite::test_all(Builder { real: true })).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn openraft_accepts_the_stores_on_a_disk_in_memory() {
-    openraft::testing::log::Suite::test_all(Builder { real: false }).await.unwrap();
+    Box::pin(openraft::testing::log::Suite::test_all(Builder { real: false })).await.unwrap();
 }

@@ -144,7 +144,7 @@ impl Browser<'_> {
 
 #[tokio::test]
 async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
-    let books = Books::open().await;
+    let books = Box::pin(Books::open()).await;
     let (mut maker, mut checker) = (books.site.person("mei").await, books.site.person("lan").await);
     let (run, differences) = books.differing(&mut maker).await;
     maker.reads(&run, &["Amount differs", "¥2.20"]).await;
@@ -185,7 +185,7 @@ async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
 
 #[tokio::test]
 async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line() {
-    let books = Books::open().await;
+    let books = Box::pin(Books::open()).await;
     let mut maker = books.site.person("mei").await;
     books.differing(&mut maker).await;
     let empty = maker.reads("/finance/differences.csv?class=amount_differs&status=all", &[]).await;
@@ -210,7 +210,7 @@ async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line(
 
 #[tokio::test]
 async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
-    let books = Books::open().await;
+    let books = Box::pin(Books::open()).await;
     let (mut maker, file) = (books.site.person("mei").await, books.file([100; 3]));
     let (with, day, token) =
         (books.with.to_string(), books.day.to_string(), maker.get("/finance").await.field("form_token"));
@@ -235,7 +235,7 @@ async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
 
 #[tokio::test]
 async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
-    let books = Books::open().await;
+    let books = Box::pin(Books::open()).await;
     let (mut maker, mut merchant) = (books.site.person("mei").await, books.site.person("sam").await);
     merchant.reads("/sp/settlement", &["Next payout</span><b><span class=\"sum\">¥3.00"]).await;
     maker.reads("/finance/settlements", &["Ready to settle"]).await;
@@ -265,7 +265,7 @@ async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
 
 #[tokio::test]
 async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
-    let books = Books::open().await;
+    let books = Box::pin(Books::open()).await;
     let (run, differences) = books.differing(&mut books.site.person("mei").await).await;
     let (mut auditor, with) = (books.site.person("shen").await, encoded(&books.with.to_string()));
     let lists = [
