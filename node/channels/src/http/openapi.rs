@@ -203,7 +203,8 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
         }
     }
     problem(operation, "400", "Malformed: `field` names what to blame", false);
-    if path.contains('{') {
+    // An approval may name the act that it decides.
+    if path.contains('{') || path.ends_with("/approval") {
         problem(operation, "404", "Not found", false);
     }
     problem(operation, "405", "The method is not allowed here; `Allow` names those that are", false);

@@ -217,7 +217,8 @@ struct CloseAsk {
 async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     call.query(&[])?;
-    let ask: CloseAsk = if call.body.iter().all(u8::is_ascii_whitespace) { CloseAsk::default() } else { call.json()? };
+    let ask: CloseAsk =
+        if matches!(call.body.trim_ascii(), b"" | b"null") { CloseAsk::default() } else { call.json()? };
     ask.by.as_deref().map(|name| text::person("by", name)).transpose()?;
     let reply = api.propose(call.request(key, &ask), Verb::CloseCdrFile).await?;
     let Outcome::CdrFile(number) = reply.outcome else { return Err(EdgeCode::Internal.into()) };

@@ -215,6 +215,10 @@ async fn send_own(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 async fn take(api: &ApiState, call: &ApiRequest, query: &Query, offer: Offer, body: (Body, Option<u64>)) -> Answer {
     let layout = query.get("layout").map(|name| field::id("layout", name)).transpose()?;
     let is_check = query.flag("check")?;
+    // Before a gigabyte has come in vain.
+    if call.headers().contains_key(IDEMPOTENCY_KEY) {
+        call.key()?;
+    }
     if call
         .headers()
         .get_all(CONTENT_ENCODING)
