@@ -167,7 +167,9 @@ fn of_value(value: &mut Object, description: &str, example: Option<&Value>) {
 /// Says that the words in backticks are all there are, when the example is one of them and they are not examples too. A single
 /// word is a remark about that value and no list.
 fn of_its_words(value: &mut Object, description: &str, example: Option<&Value>) -> bool {
-    let words: Vec<&str> = description.split('`').skip(1).step_by(2).collect();
+    // Generators of clients refuse a list that has a word twice.
+    let mut seen = BTreeSet::new();
+    let words: Vec<&str> = description.split('`').skip(1).step_by(2).filter(|word| seen.insert(*word)).collect();
     let is_open = ["such as", "and so on"].iter().any(|open| description.contains(open));
     let is_one = example.and_then(Value::as_str).is_some_and(|example| words.contains(&example));
     let is_list = is_one && !is_open && words.len() > 1;
@@ -230,6 +232,7 @@ mod tests {
         assert_eq!(formed("How much", "86.50"), (Some(AMOUNT.to_owned()), None));
         assert_eq!(formed("Where", "44"), (None, Some(ProvinceId::ALL.len() + 1)));
         assert_eq!(formed("`agree` or `refuse`", "agree"), (None, Some(2)));
+        assert_eq!(formed("`open` or `cut`; it may stay `cut`", "cut"), (None, Some(2)));
         assert_eq!(formed("As of any order: `delivering` until it is answered", "delivering"), (None, None));
         assert_eq!(formed("Anything", "2026-a"), (None, None));
         let (pattern, _) = formed("What", "G20260101120000000-44-00001");
