@@ -48,7 +48,7 @@ struct HeadBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DayCheck)]
 struct CheckBody {
-    /// `K1` to `K9`.
+    /// `K1`, `K2`, `K3`, `K4`, `K5`, `K6`, `K7`, `K8` or `K9`.
     #[schema(example = "K1")]
     id: String,
     /// True when it holds for every account.

@@ -417,6 +417,7 @@ fn words_of_answers_are_all_there_are() {
     let names = |all: &[&str]| all.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>();
     assert_eq!(said("Order", "status"), names(&mpss_domain::OrderStatus::ALL.map(mpss_domain::OrderStatus::name)));
     assert_eq!(said("Notice", "application"), names(&Application::ALL.map(Application::name)));
+    assert_eq!(said("DayCheck", "id"), (1..=9).map(|number| format!("K{number}")).collect());
     assert!(said("TrialBalanceLine", "name").is_empty(), "names of accounts are open");
 }
 
