@@ -20,6 +20,7 @@ import urllib.parse
 import requests
 import schemathesis
 from http_message_signatures import HTTPMessageSigner, HTTPSignatureKeyResolver, algorithms
+from schemathesis.core.failures import AcceptedNegativeData
 
 sys.dont_write_bytecode = True
 
@@ -229,6 +230,13 @@ def a_refusal_names_itself(ctx, response, case):
     missing = [name for name in ("type", "title", "status", "code", "number", "detail_zh") if name not in problem]
     if missing or problem["status"] != response.status_code:
         raise AssertionError(f"{response.status_code} without {missing}: {response.content[:300]!r}")
+
+
+@schemathesis.hook
+def filter_failure(context, failure, case, response):
+    """The check of a file answers 200 to say with which code the file would be refused: it has not accepted a bad body."""
+    is_about_body = isinstance(failure, AcceptedNegativeData) and "body" in failure.message
+    return not (is_about_body and b'"refusal":"file_incomplete"' in response.content)
 
 
 @schemathesis.hook
