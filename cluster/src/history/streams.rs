@@ -14,7 +14,7 @@ const READ_PLACES: usize = 4_096;
 pub struct StreamPart {
     /// From the number that was asked for on, without a hole.
     pub records: Vec<JournalRecord>,
-    /// Why there are no more.
+    /// Tells the end of the stream from a full page or a gap.
     pub stop: StreamStop,
 }
 

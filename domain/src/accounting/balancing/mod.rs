@@ -84,7 +84,7 @@ impl DifferenceStatus {
 }
 
 words! {
-    /// What is known of a call in doubt.
+    /// The fate of a call in doubt, by the peer's files.
     Verdict {
         /// No file has said anything yet.
         Unknown "unknown",
@@ -129,7 +129,7 @@ impl Side {
         self.status == "done"
     }
 
-    /// What it says has moved, in fen.
+    /// Its amount in fen when it is done, else zero.
     pub(crate) fn done_amount(&self) -> Money {
         if self.is_done() { self.amount } else { Money::ZERO }
     }
@@ -161,7 +161,7 @@ pub struct Difference {
     pub run: Option<RunId>,
     /// Its class by that run.
     pub class: Class,
-    /// Where it is in its life cycle.
+    /// Changed by adjustments and by later files.
     pub status: DifferenceStatus,
     /// Our line.
     pub ours: Option<Box<Side>>,
@@ -193,7 +193,7 @@ pub struct Difference {
     pub claim_due: Option<BusinessDay>,
     /// The account that it is parked against.
     pub(crate) account: Option<LedgerAccount>,
-    /// What matching knows it by.
+    /// Given by matching; the same across corrected files, so that the difference keeps its id.
     pub(crate) key: u128,
     /// Calls that give its money back.
     pub(crate) calls: Vec<CallId>,
@@ -251,7 +251,7 @@ pub struct Adjustment {
     pub id: AdjustmentId,
     /// Each decision with the item that it was made about, in fen.
     pub decisions: Vec<(Decision, Money)>,
-    /// Where it is in its life cycle.
+    /// `Proposed` while it waits for a second person.
     pub status: AdjustmentStatus,
     /// The adjustment that this one undoes.
     pub reverses: Option<AdjustmentId>,

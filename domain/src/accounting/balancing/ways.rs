@@ -23,7 +23,7 @@ use crate::sms::templates::SmsText;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// What a decision does with an item.
+/// The effect of a decision on an item of suspense.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Move {
     /// A call in doubt was done.

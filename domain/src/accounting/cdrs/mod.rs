@@ -196,7 +196,7 @@ pub struct CdrFile {
     pub first: u64,
     /// Number of its records.
     pub records: u64,
-    /// Why it ended.
+    /// The header's closing reason, numbered as in 3GPP TS 32.297.
     pub reason: EndReason,
     /// Log times of its first and last record; `None` when it is empty.
     pub times: Option<(LogTime, LogTime)>,
@@ -227,7 +227,7 @@ pub struct Rendered {
     pub bytes: u64,
 }
 
-/// What billing has said of a file.
+/// Billing's answer to a file (回执): records accepted and rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// Records accepted.

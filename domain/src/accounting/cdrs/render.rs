@@ -13,7 +13,7 @@ use crate::rails::funding::Billing;
 /// Most bytes of the peer's reference, and of the outside number, as they are written.
 const GIVEN_BYTES_MAX: usize = 64;
 
-/// Why a file can not be rendered.
+/// A file that can not be rendered from the records given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RenderError {
     /// A newer program has ended the file.

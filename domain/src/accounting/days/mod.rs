@@ -43,7 +43,7 @@ words! {
     }
 }
 
-/// What the journal is told of a cut.
+/// The journal record of a cut: the day's ranges of entries, records and files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DayCut {
     /// The day that has ended.
@@ -76,7 +76,7 @@ pub struct Check {
 /// Money that a counterparty has collected for us and not paid in yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receivable {
-    /// Who has it.
+    /// The party that has collected the money and not paid it in yet.
     pub counterparty: Counterparty,
     /// In fen.
     pub amount: Money,
@@ -188,7 +188,7 @@ pub struct Day {
     pub cut: DayCut,
     /// Log time of the entry that cut it.
     pub cut_at: LogTime,
-    /// Where it is in its life cycle.
+    /// Stays `Cut` while a check fails.
     pub status: DayStatus,
     /// The newest result of its checks.
     pub report: Option<DayReport>,

@@ -77,7 +77,7 @@ pub struct Settlement {
     pub from_day: BusinessDay,
     /// Its last day.
     pub upto_day: BusinessDay,
-    /// Where it is in its life cycle.
+    /// `Drawn` while it waits for a second person.
     pub status: SettlementStatus,
     /// Its lines and their sums. For others than SPs, `fees` are those that their files charge.
     pub sums: Sums,

@@ -64,7 +64,7 @@ struct FileBody {
     receipt: Option<ReceiptBody>,
 }
 
-/// What billing has said of a file.
+/// Billing's answer to a file: records accepted and rejected.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrReceipt)]
 struct ReceiptBody {

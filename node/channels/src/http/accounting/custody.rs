@@ -43,7 +43,7 @@ struct CustodyBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CustodyReceivable)]
 struct ReceivableBody {
-    /// Who has it.
+    /// The party that has collected the money and not paid it in yet.
     #[schema(example = "bank")]
     counterparty: String,
     /// The amount.
