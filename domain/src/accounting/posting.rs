@@ -2,11 +2,12 @@
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::lines::write;
+use crate::accounts::movement;
 use crate::base::ids::RailName;
 use crate::base::money::Money;
 use crate::ledger::LedgerAccount;
 use crate::state::State;
-use crate::state::journal::{JournalBody, PostingReason};
+use crate::state::journal::PostingReason;
 
 impl State {
     /// Balance of an account other than a wallet, in fen: positive in debit.
@@ -31,10 +32,8 @@ pub(crate) fn post(
     amount: Money,
 ) {
     if amount != Money::ZERO {
-        let postings = vec![(debit, amount), (credit, -amount)];
-        state.books.post(&postings);
-        state.accounting.moved.post(&postings);
-        state.entry.record(None, JournalBody::Posted { reason, postings, statement: None });
+        movement::post(state, reason, debit, credit, amount);
+        state.accounting.moved.post(&[(debit, amount), (credit, -amount)]);
     }
 }
 
