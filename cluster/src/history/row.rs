@@ -9,6 +9,8 @@ use crate::codec;
 
 /// Largest value, in bytes, when it holds more than one record.
 const ROW_BYTES_MAX: usize = 32 << 10;
+/// More than most records take, in bytes.
+const RECORD_BYTES_USUAL: usize = 128;
 
 /// Key of a row: the position of its first record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -88,34 +90,27 @@ pub(crate) fn decode_rows(value: &[u8]) -> Result<Vec<JournalRecord>, StoreError
 
 /// Cuts the records of one entry into rows.
 pub(crate) fn rows_of(records: &[JournalRecord]) -> Vec<Row> {
-    let mut rows = Vec::new();
-    let mut from = 0;
-    let mut bytes = 0;
-    let mut encoded: Vec<Vec<u8>> = Vec::new();
+    let (mut rows, mut from) = (Vec::new(), 0);
+    let mut encoded = Vec::with_capacity(ROW_BYTES_MAX.min(records.len() * RECORD_BYTES_USUAL));
     for (place, record) in records.iter().enumerate() {
-        let mut one = Vec::new();
-        codec::encode_onto(record, &mut one);
-        if bytes + one.len() > ROW_BYTES_MAX && !encoded.is_empty() {
-            rows.push(row(&records[from], &encoded));
-            encoded.clear();
-            (from, bytes) = (place, 0);
+        let before = encoded.len();
+        codec::encode_onto(record, &mut encoded);
+        if encoded.len() > ROW_BYTES_MAX && before > 0 {
+            rows.push(row(&records[from..place], &encoded[..before]));
+            encoded.drain(..before);
+            from = place;
         }
-        bytes += one.len();
-        encoded.push(one);
     }
-    if let Some(first) = records.get(from).filter(|_| !encoded.is_empty()) {
-        rows.push(row(first, &encoded));
+    if !encoded.is_empty() {
+        rows.push(row(&records[from..], &encoded));
     }
     rows
 }
 
-fn row(first: &JournalRecord, encoded: &[Vec<u8>]) -> Row {
-    let mut value = vec![codec::FORMAT_VERSION];
-    codec::encode_onto(&(encoded.len() as u64), &mut value);
-    for record in encoded {
-        value.extend_from_slice(record);
-    }
-    Row { key: RowKey::of(first.position), value: Bytes::from(value) }
+fn row(records: &[JournalRecord], encoded: &[u8]) -> Row {
+    let mut value = codec::encode(&(records.len() as u64));
+    value.extend_from_slice(encoded);
+    Row { key: RowKey::of(records[0].position), value: Bytes::from(value) }
 }
 
 /// Adds where those of `records` stand that are numbered in a stream.
