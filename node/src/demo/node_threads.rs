@@ -3,6 +3,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_config::Settings;
@@ -26,6 +27,7 @@ pub(crate) struct NodeThreads {
     #[expect(dead_code, reason = "the threads end with the node")]
     runtime: Threads,
     spawner: Arc<TokioSpawner>,
+    is_killed: Arc<AtomicBool>,
     pub(super) context: mpss_core::context::Context,
 }
 
@@ -65,6 +67,8 @@ impl NodeThreads {
         let name = place.name();
         let handle = runtime.handle().clone();
         let runtime = Threads(Some(runtime));
+        let is_killed = Arc::new(AtomicBool::new(false));
+        let was_killed = is_killed.clone();
         handle.spawn(async move {
             // The node lives inside this task, so that a kill takes it along with everything else.
             let node = match Box::pin(start_when_free(settings, clock)).await {
@@ -78,12 +82,15 @@ impl NodeThreads {
                 }
             };
             let why = node.wait_fatal().await;
-            fatal.send_replace(Some(format!("node {name} must not go on: {why}")));
+            // Unlike a process, it dies task by task, and those that are left see the others fail.
+            if !was_killed.load(Ordering::Acquire) {
+                fatal.send_replace(Some(format!("node {name} must not go on: {why}")));
+            }
             node.kill();
         });
         let panicked = Failure::start("its start ended in a panic");
         match started.await.unwrap_or(Err(panicked)) {
-            Ok((spawner, context)) => Ok(Self { runtime, spawner, context }),
+            Ok((spawner, context)) => Ok(Self { runtime, spawner, is_killed, context }),
             Err(failure) => Err(Failure { what: format!("node {}: {}", place.name(), failure.what), ..failure }),
         }
     }
@@ -92,6 +99,7 @@ impl NodeThreads {
 /// Ends the node as a crash would.
 impl Drop for NodeThreads {
     fn drop(&mut self) {
+        self.is_killed.store(true, Ordering::Release);
         self.spawner.abort_all();
     }
 }
