@@ -352,7 +352,7 @@ pub(crate) fn pool_funded(state: &mut State, sp: SpId, amount: Money) {
 pub(crate) fn cash_taken(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, agent: &str) {
     since_accounting!(state);
     let record = cdrs::plain(state, CdrKind::TopUp, msisdn, amount).about(id);
-    cash(state, record, LineKind::CashIn, AnyId::of(id), agent);
+    cash(state, Cdr { reason: agent.to_owned(), ..record }, LineKind::CashIn, AnyId::of(id), agent);
 }
 
 /// An agent has paid out the balance of a closed account.
@@ -363,7 +363,7 @@ pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, a
 
 fn cash(state: &mut State, record: Cdr, kind: LineKind, id: AnyId, agent: &str) {
     let line = write::plain(state, Counterparty::agent(agent), kind, Some(id), record.amount);
-    cdrs::charge(state, |_| Cdr { source: Source::Agent, reason: agent.to_owned(), ..record });
+    cdrs::charge(state, |_| Cdr { source: Source::Agent, ..record });
     write::write(state, line);
 }
 

@@ -220,6 +220,9 @@ impl Stage {
                 (terms.tolerance, terms.write_off_auto) = (amount("tolerance")?, amount("write_off_auto")?);
                 terms.settle.reserve_ppm = words.get("reserve_ppm").map_or(Ok(0), number)?;
                 terms.settle.payout_min = amount("payout_min")?;
+                if let Some(last) = words.get("weekly") {
+                    terms.settle.period = mpss_domain::accounting::terms::Period::Weekly(number(last)?);
+                }
                 Verb::SetAgreement(Box::new(terms))
             }
             _ => {

@@ -226,6 +226,7 @@ impl Stage {
                 "status" => (*value).clone_into(&mut line.status),
                 "kind" => (*value).clone_into(&mut line.kind),
                 "our_id" => (*value).clone_into(&mut line.our_id),
+                "their_id" => (*value).clone_into(&mut line.their_id),
                 other => return Err(format!("a line has no {other}")),
             }
         }

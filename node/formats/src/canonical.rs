@@ -191,13 +191,16 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
     })
 }
 
+/// Events that have no id on either side.
+const KINDS_WITHOUT_ID: [&str; 4] = ["opening", "opening_back", "pool_in", "pool_out"];
+
 /// What makes a well-formed line unreadable; that refuses nothing (accounting 3.4).
 fn meaningless(at: u64, line: &Line<'_>) -> Option<Fault> {
     if !KINDS.contains(&line.kind) {
         Some(Fault::not(at, "kind", line.kind, "a kind of line"))
     } else if line.status == Status::Unknown {
         Some(Fault::new(at, "status", "the status is none of done, failed and open"))
-    } else if line.our_id.is_empty() && line.their_id.is_empty() && !matches!(line.kind, "opening" | "opening_back") {
+    } else if line.our_id.is_empty() && line.their_id.is_empty() && !KINDS_WITHOUT_ID.contains(&line.kind) {
         Some(Fault::new(at, "our_id", "the line has neither our id nor theirs"))
     } else {
         None

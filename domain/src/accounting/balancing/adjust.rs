@@ -224,6 +224,17 @@ pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay
     }
 }
 
+/// Writes off what the matched lines of a run differ by within the tolerance, whenever a file has changed it: the
+/// counterparty pays by its file, and nobody is to look at it. Any other difference is left alone.
+pub(crate) fn write_off_tolerated(state: &mut State, id: DifferenceId) {
+    if state.difference(id).is_some_and(|row| row.class == Class::Matched && row.item != Money::ZERO) {
+        let decision =
+            Decision { difference: id, way: Way::WriteOff, note: "within the tolerance".to_owned(), sp: None };
+        let adjustment = new_adjustment(state, &[decision], "");
+        post(state, adjustment);
+    }
+}
+
 fn new_adjustment(state: &mut State, decisions: &[Decision], by: &str) -> Adjustment {
     let item = |decision: &Decision| state.difference(decision.difference).map_or(Money::ZERO, |row| row.item);
     Adjustment {

@@ -5,6 +5,8 @@ pub mod provinces;
 pub mod queries;
 pub(crate) mod write;
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -155,6 +157,16 @@ pub fn line_digest(kind: LineKind, id: Option<AnyId>, amount: Money) -> u128 {
 }
 
 impl ClearingLine {
+    /// The counterparty's id of it; may be empty. A bank knows a call by field 37, its serial: the authorisation code that
+    /// it answers with has six digits, and comes again.
+    #[must_use]
+    pub fn their_id(&self) -> Cow<'_, str> {
+        match (&self.counterparty, self.detail) {
+            (Counterparty::Bank, Detail::Call { serial: serial @ 1.., .. }) => format!("{serial:012}").into(),
+            _ => self.theirs.as_str().into(),
+        }
+    }
+
     /// See [`line_digest`].
     #[must_use]
     pub fn digest(&self) -> u128 {

@@ -61,12 +61,16 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
             let awaited = state
                 .awaited()
                 .filter(|row| row.amount == moved && is_free(row.met_in) && !met.contains(&Met::Moved(row.line)));
+            // By the id of its settlement first, then by its payer, and last one that anybody may pay.
             let named = awaited.filter_map(|row| {
+                if row.settlement.is_some_and(|id| entry.our_id.parse() == Ok(id)) {
+                    return Some((0, row.line));
+                }
                 let terms = state.terms_on(&row.payer, run.day);
                 [&entry.note, &entry.their_id, &entry.our_id]
                     .iter()
                     .any(|text| text.contains(&terms.payer))
-                    .then_some((terms.payer.is_empty(), row.line))
+                    .then_some((1 + u8::from(terms.payer.is_empty()), row.line))
             });
             match named.min() {
                 Some((_, line)) => {

@@ -46,6 +46,8 @@ enum Key {
     Stranger(LineKind, String, String),
     /// Kind and both ids as they stand.
     Unreadable(String, String, String),
+    /// All amounts that differ within the tolerance, together.
+    Tolerated,
 }
 
 /// One run being matched.
@@ -60,6 +62,8 @@ pub struct Matcher<'a> {
     /// Number of their lines so far.
     theirs: u64,
     fees: i128,
+    /// What their lines have more than ours within the tolerance, in the direction of trade.
+    tolerated: Money,
     /// Their lines that are not plainly matched, and how many these are.
     odd: (BTreeMap<Key, Vec<Side>>, usize),
     /// Of a custody statement, all entries.
@@ -80,6 +84,7 @@ impl<'a> Matcher<'a> {
             ours: OurLines::default(),
             theirs: 0,
             fees: 0,
+            tolerated: Money::ZERO,
             odd: (BTreeMap::new(), 0),
             entries: Vec::new(),
             findings: Findings::default(),
@@ -223,8 +228,11 @@ impl<'a> Matcher<'a> {
         }
     }
 
-    fn compare(&self, ours: &Ours, theirs: Side) -> Found {
+    fn compare(&mut self, ours: &Ours, theirs: Side) -> Found {
         let more = theirs.done_amount() - ours.amount;
+        if theirs.is_done() && more.abs() <= self.terms.tolerance {
+            self.tolerated += ours.kind.signed(more);
+        }
         let (class, more) = match () {
             () if !theirs.is_done() => (Class::StatusDiffers, more),
             () if more.abs() > self.terms.tolerance => (Class::AmountDiffers, more),
@@ -317,6 +325,11 @@ impl<'a> Matcher<'a> {
             custody::match_entries(state, run, std::mem::take(&mut self.entries), &mut self.findings);
         }
         let ours = self.judge_ours(&repeated);
+        if self.tolerated != Money::ZERO && self.terms.parks() {
+            let fen = self.tolerated;
+            let rest = Found { key: 0, class: Class::Matched, ours: None, theirs: None, fen, about: None };
+            self.findings.keep(&Key::Tolerated, rest);
+        }
         let Findings { counts, mut all, mut open_calls, halves } = self.findings;
         let counts: Vec<_> = Class::ALL.iter().copied().zip(counts).filter(|(_, count)| count.lines > 0).collect();
         let differing: u64 = counts

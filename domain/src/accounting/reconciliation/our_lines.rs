@@ -10,6 +10,9 @@ use crate::base::ids::AnyId;
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 
+/// On average: they fill one cache line.
+const KEYS_IN_BUCKET: usize = 4;
+
 /// One line of ours.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ours {
@@ -94,6 +97,8 @@ pub(super) struct OurLines {
     /// Ascending by number.
     pub(super) lines: Vec<Ours>,
     index: Vec<(u64, u32)>,
+    /// Keys are hashes, so their first bits say where in `index` they stand: for each value of those, the first place.
+    buckets: Vec<u32>,
 }
 
 impl OurLines {
@@ -105,8 +110,9 @@ impl OurLines {
         let place = self.lines.len() as u32;
         let mut name = |name: Name<'_>| self.index.push((name.key(line.kind), place));
         name(Name::Id(line.ours));
-        if !line.theirs.is_empty() {
-            name(Name::Theirs(&line.theirs));
+        let their_id = line.their_id();
+        if !their_id.is_empty() {
+            name(Name::Theirs(&their_id));
         }
         let mut their_day = terms.their_day(at);
         if let Detail::Call { serial, original, their_day: named, .. } = line.detail {
@@ -135,11 +141,25 @@ impl OurLines {
     /// No more lines come.
     pub(super) fn seal(&mut self) {
         self.index.sort_unstable();
+        self.buckets = vec![0; self.index.len() / KEYS_IN_BUCKET + 2];
+        for (key, _) in &self.index {
+            let next = self.bucket_of(*key) + 1;
+            self.buckets[next] += 1;
+        }
+        for bucket in 1..self.buckets.len() {
+            self.buckets[bucket] += self.buckets[bucket - 1];
+        }
+    }
+
+    fn bucket_of(&self, key: u64) -> usize {
+        ((u128::from(key) * (self.buckets.len() as u128 - 1)) >> 64) as usize
     }
 
     fn named(&self, kind: LineKind, name: Name<'_>) -> &[(u64, u32)] {
         let key = name.key(kind);
-        let from = &self.index[self.index.partition_point(|(known, _)| *known < key)..];
+        let bucket = self.bucket_of(key);
+        let bucket = &self.index[self.buckets[bucket] as usize..self.buckets[bucket + 1] as usize];
+        let from = &bucket[bucket.partition_point(|(known, _)| *known < key)..];
         &from[..from.iter().take_while(|(known, _)| *known == key).count()]
     }
 

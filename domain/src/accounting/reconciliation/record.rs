@@ -62,6 +62,7 @@ pub(crate) fn record_match(state: &mut State, told: &RecordMatch) -> Result<Outc
             Finding::Doubt(id, verdict, theirs) => doubt_judged(state, &run, *id, *verdict, theirs.clone()),
             Finding::Gone(id) => {
                 gone(state, *id);
+                adjust::write_off_tolerated(state, *id);
                 None
             }
             Finding::Met(met) => {
@@ -104,6 +105,7 @@ fn differs(state: &mut State, run: &Run, found: &Found, parks: bool) -> Differen
     // What a seller has more is more that we owe.
     let credit = if run.counterparty.is_seller() { -found.fen } else { found.fen };
     suspense::park(state, id, if parks { credit } else { Money::ZERO });
+    adjust::write_off_tolerated(state, id);
     id
 }
 

@@ -28,11 +28,15 @@ pub(super) enum Stranger<'a> {
 /// Judges a line by its id.
 pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Side) -> Stranger<'a> {
     let id = theirs.our_id.parse::<AnyId>().ok();
-    let serial = theirs.our_id.parse::<u64>().ok();
+    // Field 37 is a bank's id of a call as much as ours; a top-up that it pushes has a number of its own.
+    let by_field_37 = theirs.our_id.is_empty() && run.counterparty == Counterparty::Bank && kind != LineKind::Push;
+    let serial = if by_field_37 { &theirs.their_id } else { &theirs.our_id }.parse::<u64>().ok();
     let call =
         id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)).or_else(|| state.call_with_serial(serial?));
     let class = match (call, id) {
-        (Some(call), _) if Counterparty::of_rail(call.rail) != run.counterparty => Class::UnknownOrder,
+        (Some(call), _) if Counterparty::of_rail(call.rail) != run.counterparty => {
+            return Stranger::Plain(if by_field_37 { Class::TheirsOnly } else { Class::UnknownOrder }, None);
+        }
         (Some(call), _) if theirs.is_done() => return judge_call(state, run, kind, call),
         (None, Some(id)) => judge_id(state, &run.counterparty, kind, id),
         (None, None)
@@ -43,8 +47,8 @@ pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Si
         }
         _ => Class::TheirsOnly,
     };
-    // What they have not done and we have no line of, both agree on.
-    let agreed = !theirs.is_done() && class != Class::UnknownOrder;
+    // A call or an order of ours that they have not done, and that we have no line of, both agree on.
+    let agreed = !theirs.is_done() && class != Class::UnknownOrder && (call.is_some() || !theirs.our_id.is_empty());
     Stranger::Plain(if agreed { Class::Matched } else { class }, id.filter(|_| class != Class::UnknownOrder))
 }
 

@@ -131,14 +131,18 @@ impl Findings {
     }
 
     /// Counts a line, and keeps it as a difference under `key` unless it agrees or waits.
-    pub(super) fn add(&mut self, key: &impl Serialize, mut found: Found) {
+    pub(super) fn add(&mut self, key: &impl Serialize, found: Found) {
         self.count(found.class, found.theirs.as_ref().or(found.ours.as_ref()).map_or(Money::ZERO, |side| side.amount));
         if !matches!(found.class, Class::Matched | Class::Waiting) {
-            let mut digest = ContentDigest::default();
-            digest.feed(key);
-            found.key = digest.finish();
-            self.all.push(Finding::Differs(Box::new(found)));
+            self.keep(key, found);
         }
+    }
+
+    /// Keeps a difference under `key`.
+    pub(super) fn keep(&mut self, key: &impl Serialize, found: Found) {
+        let mut digest = ContentDigest::default();
+        digest.feed(key);
+        self.all.push(Finding::Differs(Box::new(Found { key: digest.finish(), ..found })));
     }
 }
 

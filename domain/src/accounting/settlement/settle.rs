@@ -27,7 +27,7 @@ const LOOK_AGAIN_MS: u64 = 3_600_000;
 pub struct Settle {
     /// With whom.
     pub counterparty: Counterparty,
-    /// The last day; it must be cut.
+    /// The last day; the period that it is in must be over.
     pub upto_day: BusinessDay,
     /// The maker.
     pub by: String,
@@ -119,9 +119,9 @@ fn drawn<'a>(state: &'a State, party: &Party) -> Option<&'a Settlement> {
 /// while another settlement, which has the first of its days, waits for approval), [`Refusal::NothingToSettle`].
 pub(crate) fn settle(state: &mut State, ask: &Settle) -> Result<Outcome, Refusal> {
     state.check_counterparty(&ask.counterparty)?;
-    let approval_from =
-        state.agreement_on(&ask.counterparty, state.open_day()).ok_or(Refusal::NoAgreement)?.approval_from;
-    if ask.upto_day >= state.open_day() {
+    let terms = state.agreement_on(&ask.counterparty, state.open_day()).ok_or(Refusal::NoAgreement)?;
+    let approval_from = terms.approval_from;
+    if terms.settle.period.end_of(ask.upto_day) >= state.open_day() {
         return Err(Refusal::DayOpen);
     }
     if state

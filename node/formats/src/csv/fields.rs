@@ -84,8 +84,12 @@ impl Fields {
     /// Splits a line of our own dialect. `columns` name the fields in a fault.
     pub(crate) fn split_ours(&mut self, line: &TextLine<'_>, columns: &[impl AsRef<str>]) -> Result<(), Fault> {
         let column = |at: usize| columns.get(at).map_or("", AsRef::as_ref);
-        let text = line.bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-        let control = text.bytes().position(|byte| byte < b' ' && byte != b'\t');
+        let valid_part = |_| line.bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+        let text = std::str::from_utf8(line.bytes).unwrap_or_else(valid_part);
+        let is_control = |byte: u8| byte < b' ' && byte != b'\t';
+        // Without an early end the processor looks at many bytes at once.
+        let has_any = text.bytes().fold(false, |found, byte| found | is_control(byte));
+        let control = has_any.then(|| text.bytes().position(is_control)).flatten();
         let sound = control.unwrap_or(text.len());
         let split = self.split(&text[..sound], b',', StrayQuote::Refused);
         if sound < line.bytes.len() {

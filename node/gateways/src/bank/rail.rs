@@ -31,6 +31,9 @@ use super::iso8583::{
 };
 use crate::rail::{Lost, RailGateway, RailRequest};
 
+/// Length of field 38.
+const AUTHORIZATION_CODE_BYTES: usize = 6;
+
 /// Calls whose answer is still listened for after they were given up.
 const GIVEN_UP_MAX: usize = 4_096;
 
@@ -217,7 +220,8 @@ impl BankRail {
         message.set(number::TERMINAL, self.acquirer.terminal.as_bytes())?;
         message.set(number::MERCHANT, self.acquirer.merchant.as_bytes())?;
         if let Some(original) = original {
-            if !original.reference.is_empty() {
+            // Of a debit that is known from the bank's file alone, the reference is whatever that file calls it.
+            if original.reference.len() == AUTHORIZATION_CODE_BYTES {
                 message.set(number::AUTHORIZATION_CODE, original.reference.as_bytes())?;
             }
             let key = self.keyed(kind_of(original), original.keys)?;

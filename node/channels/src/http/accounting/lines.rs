@@ -26,11 +26,12 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 
 fn write(file: &mut CanonicalWriter<Vec<u8>>, at: LogTime, line: &ClearingLine) -> io::Result<()> {
     let id = line.ours.map(|id| id.to_string()).unwrap_or_default();
+    let theirs = line.their_id();
     let (our_id, their_id) = match line.counterparty {
         // The bank knows a payout by its reference alone.
         Counterparty::Custody if line.kind == LineKind::Payout && !line.theirs.is_empty() => (&*line.theirs, ""),
         Counterparty::Province(_) if line.theirs.is_empty() => (&*id, &*id),
-        _ => (&*id, &*line.theirs),
+        _ => (&*id, &*theirs),
     };
     file.line(&Line {
         kind: line.kind.name(),

@@ -162,7 +162,7 @@ struct DifferencePage<'a> {
     get, path = "/v1/differences", tag = "accounting", operation_id = "list_differences",
     params(
         ("run_id" = Option<String>, Query, description = "Of this run only", example = "X20260101120000000-44-00001"),
-        ("class" = Option<String>, Query, example = "theirs_only", description = "Of this class only: `unreadable`, `repeated_line`, `unknown_order`, `undone_here`, `late_acceptance`, `theirs_only`, `status_differs`, `amount_differs`, `fee_differs`, `wrong_day`, `matched`, `waiting`, `ours_only`, `in_doubt` or `billing_rejected`; lines that are matched or wait are no differences"),
+        ("class" = Option<String>, Query, example = "theirs_only", description = "Of this class only: `unreadable`, `repeated_line`, `unknown_order`, `undone_here`, `late_acceptance`, `theirs_only`, `status_differs`, `amount_differs`, `fee_differs`, `wrong_day`, `matched`, `waiting`, `ours_only`, `in_doubt` or `billing_rejected`; a matched one is what a file differs by within the tolerance"),
         ("status" = Option<String>, Query, description = "In this status only: `open`, `proposed`, `decided`, `to_look_at` or `gone`", example = "open"),
         ("counterparty" = Option<String>, Query, description = "With this counterparty only", example = "bank"),
         ("day" = Option<String>, Query, format = Date, description = "Of this day only", example = "2026-11-23"),
