@@ -15,7 +15,7 @@ pub trait Spawner: Send + Sync + 'static {
     /// like any other task.
     fn spawn_dedicated(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle;
 
-    /// Runs `task`, which computes for long, on a thread of the lowest priority, after those that came before it. Where
+    /// Runs `task`, which computes for long, on a thread of the lowest priority, after earlier ones of its name. Where
     /// there are no threads, as in the simulator, it is a dedicated task.
     fn spawn_low_priority(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
         self.spawn_dedicated(name, task)
@@ -23,7 +23,7 @@ pub trait Spawner: Send + Sync + 'static {
 }
 
 impl dyn Spawner {
-    /// Computes `work` with the processor time that requests leave, one piece of work at a time (decision 0500). It is not
+    /// Computes `work` with the processor time that requests leave, one piece of each name at a time (decision 0500). It is not
     /// begun when its caller has gone away before its turn. `None` when it panics or the node ends first.
     pub async fn long_work<R: Send + 'static>(
         &self,

@@ -1,5 +1,6 @@
 //! Tasks on tokio, dedicated work on threads of its own.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use futures::future::{AbortHandle, Abortable};
@@ -15,8 +16,8 @@ pub struct TokioSpawner {
     tasks: Mutex<JoinSet<()>>,
     /// Each with a mark that goes when its thread ends.
     threads: Mutex<Vec<(AbortHandle, Weak<()>)>>,
-    /// Held by the task of low priority that runs.
-    low_priority: Arc<tokio::sync::Mutex<()>>,
+    /// By name, what the task of low priority that runs holds.
+    turns: Mutex<BTreeMap<&'static str, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 impl TokioSpawner {
@@ -30,7 +31,7 @@ impl TokioSpawner {
             runtime: Handle::current(),
             tasks: Mutex::new(JoinSet::new()),
             threads: Mutex::new(Vec::new()),
-            low_priority: Arc::default(),
+            turns: Mutex::default(),
         }
     }
 
@@ -40,6 +41,10 @@ impl TokioSpawner {
         for (thread, _) in self.threads.lock().unwrap_or_else(PoisonError::into_inner).drain(..) {
             thread.abort();
         }
+    }
+
+    fn turn_of(&self, name: &'static str) -> Arc<tokio::sync::Mutex<()>> {
+        self.turns.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_default().clone()
     }
 
     /// Number of tasks still running.
@@ -105,7 +110,7 @@ impl Spawner for TokioSpawner {
     }
 
     fn spawn_low_priority(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
-        let turn = self.low_priority.clone();
+        let turn = self.turn_of(name);
         let lowered = async move {
             let _turn = turn.lock().await;
             lower_priority();
@@ -181,7 +186,7 @@ mod tests {
     async fn long_work_runs_alone_at_the_lowest_priority_and_a_panic_ends_only_itself() {
         let priority = || rustix::process::getpriority_process(None).expect("a priority");
         let (before, real) = (priority(), TokioSpawner::new());
-        let (spawner, turn): (&dyn Spawner, _) = (&real, real.low_priority.clone());
+        let (spawner, turn): (&dyn Spawner, _) = (&real, real.turn_of("looks"));
         assert_eq!(spawner.long_work("fails", || -> u8 { panic!("on purpose") }).await, None);
         let seen = spawner.long_work("looks", move || (priority(), turn.try_lock().is_err())).await;
         assert_eq!(seen, Some((19, true)));

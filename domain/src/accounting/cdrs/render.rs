@@ -32,28 +32,68 @@ pub fn render<'a>(
     file: &CdrFile,
     records: impl IntoIterator<Item = (LogTime, &'a Cdr)>,
 ) -> Result<Vec<u8>, RenderError> {
-    if file.layout != 1 {
-        return Err(RenderError::Layout(file.layout));
+    let mut renderer = Renderer::new(*file)?;
+    for (at, cdr) in records.into_iter().take(file.records as usize) {
+        renderer.record(at, cdr);
     }
-    let mut out = Line(Vec::with_capacity(256 * (file.records as usize + 1)));
-    out.0.extend_from_slice(b"H|MPSS-CDR|1");
-    out.province(file.province).number(file.number).day(file.day.start());
-    out.number(file.first).number(file.last()).number(file.records).word(file.reason.name());
-    match file.times {
-        Some((first, last)) => out.time(first).time(last),
-        None => out.word("").word(""),
-    };
-    out.0.extend_from_slice(b"|28\n");
-    let (mut records, mut taken, mut given) = (records.into_iter(), 0, 0);
-    for number in file.first..=file.last() {
-        let (at, cdr) = records.next().filter(|(_, cdr)| cdr.number == number).ok_or(RenderError::Missing(number))?;
-        out.record(at, cdr);
-        *(if cdr.kind.takes() { &mut taken } else { &mut given }) += cdr.amount.as_fen().unsigned_abs();
+    renderer.finish()
+}
+
+/// Renders a file record by record, so that nobody has to hold them all.
+#[derive(Debug)]
+pub struct Renderer {
+    file: CdrFile,
+    out: Line,
+    /// Number of the record that has to come next.
+    next: u64,
+    /// Sums in fen.
+    taken: u64,
+    given: u64,
+}
+
+impl Renderer {
+    /// Writes the header.
+    ///
+    /// # Errors
+    /// [`RenderError::Layout`].
+    pub fn new(file: CdrFile) -> Result<Self, RenderError> {
+        if file.layout != 1 {
+            return Err(RenderError::Layout(file.layout));
+        }
+        let mut out = Line(Vec::with_capacity(256 * (file.records as usize + 1)));
+        out.0.extend_from_slice(b"H|MPSS-CDR|1");
+        out.province(file.province).number(file.number).day(file.day.start());
+        out.number(file.first).number(file.last()).number(file.records).word(file.reason.name());
+        match file.times {
+            Some((first, last)) => out.time(first).time(last),
+            None => out.word("").word(""),
+        };
+        out.0.extend_from_slice(b"|28\n");
+        Ok(Self { file, out, next: file.first, taken: 0, given: 0 })
     }
-    let digest = hex::encode(Sha256::digest(&out.0));
-    out.0.push(b'T');
-    out.number(file.records).number(taken).number(given).word(&digest).0.push(b'\n');
-    Ok(out.0)
+
+    /// Writes the next record, with its log time; any other is passed over.
+    pub fn record(&mut self, at: LogTime, cdr: &Cdr) {
+        if cdr.number == self.next && self.next <= self.file.last() {
+            self.next += 1;
+            self.out.record(at, cdr);
+            *(if cdr.kind.takes() { &mut self.taken } else { &mut self.given }) += cdr.amount.as_fen().unsigned_abs();
+        }
+    }
+
+    /// Writes the trailer, and gives the bytes.
+    ///
+    /// # Errors
+    /// [`RenderError::Missing`].
+    pub fn finish(mut self) -> Result<Vec<u8>, RenderError> {
+        if self.next <= self.file.last() {
+            return Err(RenderError::Missing(self.next));
+        }
+        let digest = hex::encode(Sha256::digest(&self.out.0));
+        self.out.0.push(b'T');
+        self.out.number(self.file.records).number(self.taken).number(self.given).word(&digest).0.push(b'\n');
+        Ok(self.out.0)
+    }
 }
 
 impl Rendered {
@@ -65,6 +105,7 @@ impl Rendered {
 }
 
 /// Appends fields, each behind its `|`. Without `format!`, which would take most of the time.
+#[derive(Debug)]
 struct Line(Vec<u8>);
 
 impl Line {

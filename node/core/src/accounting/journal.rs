@@ -17,7 +17,7 @@ use crate::context::Context;
 use crate::request_error::RequestError;
 
 /// Records that are held at once.
-const PART: u64 = 4_096;
+const PART: u64 = 1_024;
 /// Time to wait for records that are decided, and not in this replica's journal yet.
 const WAIT: Duration = Duration::from_secs(5);
 
@@ -215,7 +215,7 @@ impl Lines {
         })
     }
 
-    /// The next few thousand, ascending, each with its log time; `None` behind the last. A part may be empty.
+    /// The next thousand, ascending, each with its log time; `None` behind the last. A part may be empty.
     ///
     /// # Errors
     /// As [`read`].

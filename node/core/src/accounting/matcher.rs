@@ -31,6 +31,9 @@ use crate::request_error::accepted;
 /// Pauses of a run that fails; others are matched meanwhile.
 const BACKOFF: Backoff = Backoff { min: RETRY, max: Duration::from_secs(60) };
 
+/// Lines between two steps of the progress.
+const SHOWN_EVERY: u64 = 64;
+
 /// A pass of a run that has failed.
 struct Failed {
     pass: u32,
@@ -99,7 +102,9 @@ struct Meter(Weak<Mutex<(RunId, Progress)>>);
 
 impl Meter {
     fn show(&self, phase: Phase, done: u64, of: u64) {
-        if let Some(meter) = self.0.upgrade() {
+        if done.is_multiple_of(SHOWN_EVERY)
+            && let Some(meter) = self.0.upgrade()
+        {
             meter.lock().1 = Progress { phase, done, of };
         }
     }

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use mpss_cluster::History;
-use mpss_domain::accounting::cdrs::render::render;
+use mpss_domain::accounting::CDR_FILES;
+use mpss_domain::accounting::cdrs::render::{RenderError, Renderer};
 use mpss_domain::accounting::cdrs::{CdrFile, Rendered};
 use mpss_domain::{Refusal, State};
 
@@ -24,15 +25,32 @@ pub async fn rendered(context: &Context, number: u64) -> Result<(CdrFile, Bytes)
     if !(1..=last).contains(&number) {
         return Err(RequestError::refused(Refusal::CdrFileNotFound));
     }
-    let render = journal::read(context, move |history| bytes_of(history, number));
-    if number < last {
-        return render.await;
+    // A request does not wait for work of the lowest priority.
+    let known = context.desk.rendered().try_lock().ok().and_then(|last| last.clone());
+    match known.filter(|(file, _)| file.number == number) {
+        Some(known) => Ok(known),
+        None => journal::read(context, move |history| bytes_of(history, number)).await,
     }
-    let mut newest = context.desk.rendered().lock().await;
-    if let Some(known) = newest.as_ref().filter(|(file, _)| file.number == number) {
+}
+
+/// The same for workers, with the processor time that purchases leave: at a peak files are late, and buyers are not.
+async fn rendered_in_background(context: &Context, number: u64) -> Result<(CdrFile, Bytes), RequestError> {
+    let mut last = context.desk.rendered().lock().await;
+    if let Some(known) = last.as_ref().filter(|(file, _)| file.number == number) {
         return Ok(known.clone());
     }
-    Ok(newest.insert(render.await?).clone())
+    journal::wait_for(context, CDR_FILES, number).await?;
+    let history = context.replica.history().clone();
+    let file = in_background(context, move || bytes_of(&history, number)).await??;
+    Ok(last.insert(file).clone())
+}
+
+async fn in_background<R: Send + 'static>(
+    context: &Context,
+    work: impl FnOnce() -> R + Send + 'static,
+) -> Result<R, RequestError> {
+    let done = context.seams.spawner.long_work("CDR files", work).await;
+    done.ok_or_else(|| RequestError::Unavailable("the node stops".to_owned()))
 }
 
 /// Digest and size of a closed file: as recorded, else rendered now.
@@ -50,8 +68,9 @@ pub async fn digest(context: &Context, number: u64) -> Result<Rendered, RequestE
 }
 
 fn bytes_of(history: &History, number: u64) -> Result<(CdrFile, Bytes), JournalError> {
-    let (file, mut records) = (journal::cdr_file(history, number)?, Vec::new());
-    journal::each_cdr(history, file.first..=file.last(), |at, cdr| records.push((at, cdr)))?;
-    let bytes = render(&file, records.iter().map(|(at, cdr)| (*at, cdr)));
-    Ok((file, bytes.map_err(|error| JournalError::Unreadable(error.to_string()))?.into()))
+    let unreadable = |error: RenderError| JournalError::Unreadable(error.to_string());
+    let file = journal::cdr_file(history, number)?;
+    let mut renderer = Renderer::new(file).map_err(unreadable)?;
+    journal::each_cdr(history, file.first..=file.last(), |at, cdr| renderer.record(at, &cdr))?;
+    Ok((file, renderer.finish().map_err(unreadable)?.into()))
 }
