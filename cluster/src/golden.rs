@@ -235,7 +235,7 @@ fn wired() -> Vec<(&'static str, Vec<u8>)> {
         ("propose results", body(&ProposeAnswer::Results(results))),
         ("read index answers", body(&[ReadIndexAnswer::Index(9), ReadIndexAnswer::NotLeader])),
         ("history", body(&HistoryAsked { after: 1, upto: 300 })),
-        ("history answer", body(&HistoryAnswer { after: 1, upto: 2, rows: vec![(2 << 16, vec![1, 2, 3])] })),
+        ("history answer", body(&HistoryAnswer { after: 1, upto: 2, rows: vec![(2 << 16, vec![1, 2, 3].into())] })),
         ("doubt", body(&[DoubtAsked::Begin, DoubtAsked::End])),
         ("doubt answers", body(&[DoubtAnswer::Leads { vote: vote(), last: Some(row_id(7)) }, DoubtAnswer::NotLeader])),
         ("log end", body(&LogEndAnswer { last: Some(row_id(7)) })),

@@ -216,7 +216,7 @@ impl HistoryPart {
     }
 
     fn into_rows(self) -> (u64, u64, Vec<Row>) {
-        let row = |(key, value): (u64, Vec<u8>)| Row { key: RowKey::from_number(key), value: value.into() };
+        let row = |(key, value): (u64, Vec<u8>)| Row::new(RowKey::from_number(key), value.into());
         (self.after, self.upto, self.rows.into_iter().map(row).collect())
     }
 }

@@ -8,6 +8,7 @@ use mpss_runtime::Clock;
 use tokio::sync::{mpsc, oneshot};
 
 use super::History;
+use super::row::Encoded;
 use super::store::StoreError;
 use crate::fatal::Fatal;
 
@@ -18,14 +19,31 @@ const BATCH_ENTRIES_MAX: usize = 512;
 /// How long entries gather before they are written: a write costs the store much the same whatever
 /// is in it, and a reader who wants the newest waits for it.
 const GATHER: Duration = Duration::from_millis(50);
+/// The same once so many numbered records have come in that time: each stream of each SP then costs the store a row for more of them.
+const GATHER_BUSY: (usize, Duration) = (400, Duration::from_millis(200));
 /// Longest time between two flushes of the store.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
 enum Item {
-    Entry { index: u64, records: Vec<JournalRecord>, version: Option<StateVersion> },
-    Jump { index: u64 },
-    Flush { done: oneshot::Sender<()> },
-    Close { done: oneshot::Sender<()> },
+    Entry {
+        index: u64,
+        records: Vec<JournalRecord>,
+        version: Option<StateVersion>,
+    },
+    /// An entry that the feeder has taken.
+    Encoded {
+        entry: Encoded,
+        version: Option<StateVersion>,
+    },
+    Jump {
+        index: u64,
+    },
+    Flush {
+        done: oneshot::Sender<()>,
+    },
+    Close {
+        done: oneshot::Sender<()>,
+    },
 }
 
 /// Hands applied entries to the feeder.
@@ -131,9 +149,18 @@ impl Feeder {
 
     /// Takes more entries as they come, for [`GATHER`], or until one of the items is waited for.
     async fn gather(&mut self, items: &mut Vec<Item>, clock: &dyn Clock) {
-        let until = clock.monotonic() + GATHER;
-        while items.len() < BATCH_ENTRIES_MAX && items.iter().all(|item| matches!(item, Item::Entry { .. })) {
-            let room = BATCH_ENTRIES_MAX - items.len();
+        let (begun, mut encoded, mut numbered) = (clock.monotonic(), 0, 0);
+        loop {
+            // At once, while the records are in the processor's cache.
+            for item in &mut items[encoded..] {
+                let Item::Entry { index, records, version } = item else { return };
+                let entry = Encoded::of(*index, records);
+                numbered += entry.streams.len();
+                *item = Item::Encoded { entry, version: *version };
+            }
+            encoded = items.len();
+            let room = BATCH_ENTRIES_MAX - encoded;
+            let until = begun + if numbered < GATHER_BUSY.0 { GATHER } else { GATHER_BUSY.1 };
             tokio::select! {
                 biased;
                 received = self.queue.recv_many(items, room) => if received == 0 {
@@ -151,17 +178,15 @@ impl Feeder {
         for item in items.drain(..) {
             match item {
                 Item::Entry { index, records, version } => {
-                    if let Some(version) = version {
-                        self.history.is_read_by(version);
-                    }
-                    entries.push((index, records));
+                    entries.push(self.read_by(version, Encoded::of(index, &records)))
                 }
+                Item::Encoded { entry, version } => entries.push(self.read_by(version, entry)),
                 Item::Jump { index } => {
-                    self.history.record(&std::mem::take(&mut entries))?;
+                    self.history.record_encoded(std::mem::take(&mut entries))?;
                     self.history.jump(index)?;
                 }
                 Item::Flush { done } => {
-                    self.history.record(&std::mem::take(&mut entries))?;
+                    self.history.record_encoded(std::mem::take(&mut entries))?;
                     self.history.flush()?;
                     // Whoever asked may have been ended.
                     let _ = done.send(());
@@ -169,8 +194,13 @@ impl Feeder {
                 Item::Close { done } => closed = Some(done),
             }
         }
-        self.history.record(&entries)?;
+        self.history.record_encoded(entries)?;
         Ok(closed)
+    }
+
+    fn read_by(&self, version: Option<StateVersion>, entry: Encoded) -> Encoded {
+        version.inspect(|version| self.history.is_read_by(*version));
+        entry
     }
 }
 

@@ -64,7 +64,7 @@ impl Filler {
             let rows: Vec<Row> = answer
                 .rows
                 .into_iter()
-                .map(|(key, value)| Row { key: RowKey::from_number(key), value: Bytes::from(value) })
+                .map(|(key, value)| Row::new(RowKey::from_number(key), Bytes::from(value.into_vec())))
                 .collect();
             if rows.iter().any(|row| row.key.index() <= answer.after || row.key.index() > answer.upto) {
                 continue;

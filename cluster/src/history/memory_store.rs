@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use parking_lot::RwLock;
 
 use super::row::{Row, RowKey};
@@ -16,7 +15,7 @@ pub(crate) struct MemoryStore {
 
 #[derive(Default)]
 struct Tables {
-    rows: BTreeMap<RowKey, Bytes>,
+    rows: BTreeMap<RowKey, Row>,
     days: BTreeMap<u32, u64>,
     /// Stream and number to position.
     streams: BTreeMap<(u64, u64), u64>,
@@ -26,7 +25,7 @@ struct Tables {
 impl JournalStore for MemoryStore {
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
         let mut tables = self.tables.write();
-        tables.rows.extend(batch.rows.into_iter().map(|row| (row.key, row.value)));
+        tables.rows.extend(batch.rows.into_iter().map(|row| (row.key, row)));
         for (day, position) in batch.days {
             let first = tables.days.entry(day).or_insert(position);
             *first = (*first).min(position);
@@ -39,13 +38,13 @@ impl JournalStore for MemoryStore {
 
     fn last_at_or_before(&self, key: RowKey) -> Result<Option<Row>, StoreError> {
         let tables = self.tables.read();
-        Ok(tables.rows.range(..=key).next_back().map(|(key, value)| Row { key: *key, value: value.clone() }))
+        Ok(tables.rows.range(..=key).next_back().map(|(_, row)| row.clone()))
     }
 
     fn rows_from(&self, key: RowKey, limit: usize) -> Result<Vec<Row>, StoreError> {
         let tables = self.tables.read();
         let rows = tables.rows.range(key..).take(limit);
-        Ok(rows.map(|(key, value)| Row { key: *key, value: value.clone() }).collect())
+        Ok(rows.map(|(_, row)| row.clone()).collect())
     }
 
     fn day(&self, day: u32) -> Result<Option<u64>, StoreError> {

@@ -18,6 +18,7 @@ pub(crate) mod pages;
 pub(crate) mod progress;
 pub(crate) mod renewable_store;
 pub(crate) mod row;
+mod row_files;
 pub(crate) mod sled_store;
 pub(crate) mod store;
 pub(crate) mod streams;
@@ -26,7 +27,7 @@ pub(crate) mod streams;
 mod tests;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU16, Ordering};
 
 use mpss_domain::{BusinessDay, JournalRecord, RecordPosition, StateVersion};
 use parking_lot::Mutex;
@@ -34,7 +35,7 @@ use tokio::sync::watch;
 
 use progress::Progress;
 use renewable_store::RenewableStore;
-use row::{Row, RowKey};
+use row::{Encoded, Row, RowCursor, RowKey};
 use store::{JournalStore, StoreError, WriteBatch};
 
 /// Rows read from the store at once.
@@ -51,8 +52,8 @@ struct Inner {
     progress: Mutex<Progress>,
     /// Raised when the progress changed.
     changed: watch::Sender<u64>,
-    /// No program reads this store that knows places of streams one by one only.
-    in_runs: AtomicBool,
+    /// No program reads this store that knows less than this state version.
+    read_by: AtomicU16,
 }
 
 /// The read side can not answer.
@@ -99,10 +100,7 @@ impl History {
     fn read(&self, position: RecordPosition) -> Result<JournalRecord, HistoryError> {
         let missing = || HistoryError::Missing(position);
         let row = self.inner.store.last_at_or_before(RowKey::of(position))?.ok_or_else(missing)?;
-        if row.key.index() != position.index() {
-            return Err(missing());
-        }
-        row.records()?.into_iter().find(|record| record.position == position).ok_or_else(missing)
+        RowCursor::new(row)?.advance_to(position)?.ok_or_else(missing)
     }
 
     /// Up to `limit` records of one account's chain, newest first, starting with `newest`.
@@ -195,7 +193,7 @@ impl History {
         };
         let changed = watch::Sender::new(progress.cursor);
         Ok(Self {
-            inner: Arc::new(Inner { store, progress: Mutex::new(progress), changed, in_runs: AtomicBool::new(false) }),
+            inner: Arc::new(Inner { store, progress: Mutex::new(progress), changed, read_by: AtomicU16::new(0) }),
         })
     }
 
@@ -229,22 +227,23 @@ impl History {
     /// Stores records of entries, in order. Entries that are here already are passed over, entries
     /// in a gap fill it.
     pub(crate) fn record(&self, entries: &[(u64, Vec<JournalRecord>)]) -> Result<(), StoreError> {
+        self.record_encoded(entries.iter().map(|(index, records)| Encoded::of(*index, records)).collect())
+    }
+
+    fn record_encoded(&self, entries: Vec<Encoded>) -> Result<(), StoreError> {
         self.change(|progress, batch| {
-            for (index, records) in entries {
-                if progress.take(*index) {
-                    for row in row::rows_of(records) {
-                        batch.rows.push(row);
-                    }
-                    row::note_days(records, &mut batch.days);
-                    row::note_streams(records, &mut batch.streams);
-                }
+            for entry in entries.into_iter().filter(|entry| progress.take(entry.index)) {
+                batch.rows.extend(entry.rows);
+                batch.days.extend(entry.days);
+                batch.streams.extend(entry.streams);
             }
+            batch.days.dedup_by_key(|(day, _)| *day);
         })
     }
 
     /// Programs that know less than this state version can not go back to this store any more.
     pub(crate) fn is_read_by(&self, version: StateVersion) {
-        self.inner.in_runs.store(version.has_safeguards(), Ordering::Relaxed);
+        self.inner.read_by.store(version.0, Ordering::Relaxed);
     }
 
     /// Notes that the state jumped to `index`: what is between is a gap.
@@ -253,10 +252,10 @@ impl History {
     }
 
     /// Fills (part of) a gap: all rows of entries after `after`, up to and with `upto`.
-    pub(crate) fn fill(&self, after: u64, upto: u64, rows: Vec<Row>) -> Result<(), StoreError> {
+    pub(crate) fn fill(&self, after: u64, upto: u64, mut rows: Vec<Row>) -> Result<(), StoreError> {
         let (mut days, mut streams) = (Vec::new(), Vec::new());
-        for row in &rows {
-            let records = row.records()?;
+        for row in &mut rows {
+            let records = row.index()?;
             row::note_days(&records, &mut days);
             row::note_streams(&records, &mut streams);
         }
@@ -314,7 +313,8 @@ impl History {
             return Ok(());
         }
         batch.progress = crate::codec::encode(&next);
-        batch.in_runs = self.inner.in_runs.load(Ordering::Relaxed);
+        let read_by = StateVersion(self.inner.read_by.load(Ordering::Relaxed));
+        (batch.in_runs, batch.in_files) = (read_by.has_safeguards(), read_by.has_accounting());
         self.inner.store.write(batch)?;
         self.inner.changed.send_replace(next.cursor);
         *progress = next;

@@ -1,6 +1,6 @@
 //! Rows: the records of one entry, in pieces of bounded size.
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use mpss_domain::{JournalRecord, RecordPosition};
 use serde::{Deserialize, Serialize};
 
@@ -47,34 +47,60 @@ impl RowKey {
 pub(crate) struct Row {
     pub(crate) key: RowKey,
     pub(crate) value: Bytes,
+    /// Where each record begins in `value`, two bytes each; empty when that is not known. Replicas do not exchange it.
+    pub(crate) starts: Bytes,
 }
 
 impl Row {
+    pub(crate) const fn new(key: RowKey, value: Bytes) -> Self {
+        Self { key, value, starts: Bytes::new() }
+    }
+
     pub(crate) fn records(&self) -> Result<Vec<JournalRecord>, StoreError> {
         decode_rows(&self.value)
     }
+
+    /// Its records; it knows where they begin from now on.
+    pub(crate) fn index(&mut self) -> Result<Vec<JournalRecord>, StoreError> {
+        let records = self.records()?;
+        if let [again] = &rows_of(&records)[..]
+            && again.value == self.value
+        {
+            self.starts = again.starts.clone();
+        }
+        Ok(records)
+    }
 }
 
-/// Decodes a row from its front, no further than is asked for.
+/// Decodes no more of a row than is asked for.
 pub(crate) struct RowCursor {
-    index: u64,
-    rest: Bytes,
+    row: Row,
+    /// Where the first record begins that was not passed yet.
+    next: usize,
 }
 
 impl RowCursor {
     pub(crate) fn new(row: Row) -> Result<Self, StoreError> {
-        let ((version, _records), used) = codec::decode_part::<(u8, u64)>(&row.value)?;
+        let ((version, _records), next) = codec::decode_part::<(u8, u64)>(&row.value)?;
         if version != codec::FORMAT_VERSION {
             return Err(codec::CodecError::Version { found: version }.into());
         }
-        Ok(Self { index: row.key.index(), rest: row.value.slice(used..) })
+        Ok(Self { row, next })
     }
 
     /// The record at `position`, when it is among those not passed yet.
     pub(crate) fn advance_to(&mut self, position: RecordPosition) -> Result<Option<JournalRecord>, StoreError> {
-        while self.index == position.index() && !self.rest.is_empty() {
-            let (record, used) = codec::decode_part::<JournalRecord>(&self.rest)?;
-            self.rest.advance(used);
+        let Row { key, value, starts } = &self.row;
+        let Some(place) = position.number().checked_sub(key.0).filter(|_| key.index() == position.index()) else {
+            return Ok(None);
+        };
+        if !starts.is_empty() {
+            let Some(start) = starts.as_chunks().0.get(place as usize) else { return Ok(None) };
+            self.next = u16::from_le_bytes(*start).into();
+        }
+        while let Some(rest) = value.get(self.next..).filter(|rest| !rest.is_empty()) {
+            let (record, used) = codec::decode_part::<JournalRecord>(rest)?;
+            self.next += used;
             if record.position == position {
                 return Ok(Some(record));
             }
@@ -92,25 +118,52 @@ pub(crate) fn decode_rows(value: &[u8]) -> Result<Vec<JournalRecord>, StoreError
 pub(crate) fn rows_of(records: &[JournalRecord]) -> Vec<Row> {
     let (mut rows, mut from) = (Vec::new(), 0);
     let mut encoded = Vec::with_capacity(ROW_BYTES_MAX.min(records.len() * RECORD_BYTES_USUAL));
+    let mut starts = Vec::with_capacity(records.len());
     for (place, record) in records.iter().enumerate() {
-        let before = encoded.len();
+        let mut start = encoded.len();
         codec::encode_onto(record, &mut encoded);
-        if encoded.len() > ROW_BYTES_MAX && before > 0 {
-            rows.push(row(&records[from..place], &encoded[..before]));
-            encoded.drain(..before);
-            from = place;
+        if encoded.len() > ROW_BYTES_MAX && start > 0 {
+            rows.push(row(&records[from], &encoded[..start], &starts));
+            encoded.drain(..start);
+            starts.clear();
+            (from, start) = (place, 0);
         }
+        starts.push(start);
     }
-    if !encoded.is_empty() {
-        rows.push(row(&records[from..], &encoded));
+    if !starts.is_empty() {
+        rows.push(row(&records[from], &encoded, &starts));
     }
     rows
 }
 
-fn row(records: &[JournalRecord], encoded: &[u8]) -> Row {
-    let mut value = codec::encode(&(records.len() as u64));
-    value.extend_from_slice(encoded);
-    Row { key: RowKey::of(records[0].position), value: Bytes::from(value) }
+fn row(first: &JournalRecord, encoded: &[u8], starts: &[usize]) -> Row {
+    let head = codec::encode(&(starts.len() as u64));
+    let mut bytes = Vec::with_capacity(head.len() + encoded.len() + 2 * starts.len());
+    bytes.extend_from_slice(&head);
+    bytes.extend_from_slice(encoded);
+    // No record begins behind ROW_BYTES_MAX.
+    bytes.extend(starts.iter().flat_map(|start| ((head.len() + start) as u16).to_le_bytes()));
+    let mut value = Bytes::from(bytes);
+    let starts = value.split_off(head.len() + encoded.len());
+    Row { key: RowKey::of(first.position), value, starts }
+}
+
+/// The records of one entry, as the store takes them.
+#[derive(Debug)]
+pub(crate) struct Encoded {
+    pub(crate) index: u64,
+    pub(crate) rows: Vec<Row>,
+    pub(crate) days: Vec<(u32, u64)>,
+    pub(crate) streams: Vec<StreamPlace>,
+}
+
+impl Encoded {
+    pub(crate) fn of(index: u64, records: &[JournalRecord]) -> Self {
+        let mut entry = Self { index, rows: rows_of(records), days: Vec::new(), streams: Vec::new() };
+        note_days(records, &mut entry.days);
+        note_streams(records, &mut entry.streams);
+        entry
+    }
 }
 
 /// Adds where those of `records` stand that are numbered in a stream.

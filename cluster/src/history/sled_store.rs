@@ -1,14 +1,14 @@
-//! Rows in sled. Its `flush` is no sync of the device, which is why this is never the only copy of
+//! Rows by their keys in sled, their bytes in files beside it. sled's `flush` is no sync of the device, which is why this is never the only copy of
 //! anything: what a power cut takes is fed again.
 
 use std::fs::{File, TryLockError};
 use std::path::Path;
 use std::time::Duration;
 
-use bytes::Bytes;
 use mpss_runtime::Clock;
 
 use super::row::{Row, RowKey};
+use super::row_files::{FILE_BYTES, RowFiles};
 use super::store::{JournalStore, StoreError, StreamPlace, WriteBatch};
 
 const ROW: u8 = b'r';
@@ -21,6 +21,8 @@ const RUN_MAX: usize = 64;
 const CACHE_BYTES: u64 = 32 << 20;
 /// The file sled locks as long as it is open.
 const LOCKED: &str = "db";
+/// The folder of the files of rows.
+const FILES: &str = "rows";
 /// Timeout for closing a store that was dropped.
 const CLOSING: Duration = Duration::from_secs(10);
 const LOOK_AGAIN: Duration = Duration::from_millis(10);
@@ -28,6 +30,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(10);
 /// A store in sled.
 pub(crate) struct SledStore {
     tree: sled::Db,
+    files: RowFiles,
 }
 
 impl SledStore {
@@ -54,7 +57,11 @@ impl SledStore {
             // Flushed by the feeder, which knows when.
             .flush_every_ms(None)
             .open()?;
-        Ok(Self { tree })
+        Ok(Self { tree, files: RowFiles::new(path.join(FILES), FILE_BYTES) })
+    }
+
+    fn row(&self, (key, stored): (sled::IVec, sled::IVec)) -> Result<Row, StoreError> {
+        self.files.row(RowKey::from_number(number(key.get(1..).unwrap_or_default())?), &stored)
     }
 }
 
@@ -96,16 +103,15 @@ fn number(bytes: &[u8]) -> Result<u64, StoreError> {
     Ok(u64::from_be_bytes(bytes.try_into().map_err(|_| StoreError::Key(bytes.len()))?))
 }
 
-fn row((key, value): (sled::IVec, sled::IVec)) -> Result<Row, StoreError> {
-    let key = RowKey::from_number(number(key.get(1..).unwrap_or_default())?);
-    Ok(Row { key, value: Bytes::copy_from_slice(&value) })
-}
-
 impl JournalStore for SledStore {
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
         let mut all = sled::Batch::default();
-        for row in &batch.rows {
-            all.insert(&row_key(row.key), row.value.as_ref());
+        let stored = match batch.in_files {
+            true => self.files.append(&batch.rows)?,
+            false => batch.rows.iter().map(|row| row.value.to_vec()).collect(),
+        };
+        for (row, stored) in batch.rows.iter().zip(stored) {
+            all.insert(&row_key(row.key), stored);
         }
         for (day, position) in batch.days {
             if self.day(day)?.is_none_or(|first| position < first) {
@@ -128,12 +134,12 @@ impl JournalStore for SledStore {
 
     fn last_at_or_before(&self, key: RowKey) -> Result<Option<Row>, StoreError> {
         let rows = row_key(RowKey::from_number(0))..=row_key(key);
-        self.tree.range(rows).next_back().map(|found| row(found?)).transpose()
+        self.tree.range(rows).next_back().map(|found| self.row(found?)).transpose()
     }
 
     fn rows_from(&self, key: RowKey, limit: usize) -> Result<Vec<Row>, StoreError> {
         let rows = row_key(key)..=row_key(RowKey::from_number(u64::MAX));
-        self.tree.range(rows).take(limit).map(|found| row(found?)).collect()
+        self.tree.range(rows).take(limit).map(|found| self.row(found?)).collect()
     }
 
     fn day(&self, day: u32) -> Result<Option<u64>, StoreError> {

@@ -3,6 +3,10 @@
 use super::row::{Row, RowKey};
 use crate::codec::CodecError;
 
+// Too many open files, in the system and in the process; the standard library has no kind for them.
+const ENFILE: i32 = 23;
+const EMFILE: i32 = 24;
+
 /// Rows and what is known of progress, written in one step.
 #[derive(Debug, Default)]
 pub(crate) struct WriteBatch {
@@ -13,6 +17,8 @@ pub(crate) struct WriteBatch {
     pub(crate) streams: Vec<StreamPlace>,
     /// Places may be written many to a row, which programs before state version 5 can not read.
     pub(crate) in_runs: bool,
+    /// Rows may be written into files beside sled, which programs before state version 8 can not read.
+    pub(crate) in_files: bool,
     pub(crate) progress: Vec<u8>,
 }
 
@@ -31,6 +37,9 @@ pub(crate) enum StoreError {
     /// sled failed.
     #[error("sled failed")]
     Sled(#[from] sled::Error),
+    /// A file of rows failed.
+    #[error("a file of rows failed")]
+    File(#[from] std::io::Error),
     /// Somebody has the store open.
     #[error("the store is open already and stays so")]
     Held,
@@ -50,11 +59,13 @@ pub(crate) enum StoreError {
 
 impl StoreError {
     /// True when nothing is wrong with what is stored: the disk has no room for what the store wanted to
-    /// write, or somebody has the store open.
+    /// write, no more files can be opened, or somebody has the store open.
     pub(crate) fn is_no_damage(&self) -> bool {
         match self {
-            Self::Sled(sled::Error::Io(error)) => {
-                matches!(error.kind(), std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded)
+            Self::Sled(sled::Error::Io(error)) | Self::File(error) => {
+                let lacks_handles = matches!(error.raw_os_error(), Some(ENFILE | EMFILE));
+                lacks_handles
+                    || matches!(error.kind(), std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded)
             }
             Self::Held => true,
             _ => false,

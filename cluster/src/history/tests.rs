@@ -39,7 +39,7 @@ fn sled_at(path: &Path) -> SledStore {
 }
 
 fn row(index: u64, place: u16, value: &'static [u8]) -> Row {
-    Row { key: RowKey::of(RecordPosition::new(index, place)), value: bytes::Bytes::from_static(value) }
+    Row::new(RowKey::of(RecordPosition::new(index, place)), bytes::Bytes::from_static(value))
 }
 
 fn key(index: u64, place: u16) -> RowKey {
@@ -59,6 +59,7 @@ fn rows_are_kept_in_order() {
                 days: vec![],
                 streams: vec![],
                 in_runs: false,
+                in_files: true,
                 progress: b"p".to_vec(),
             })
             .unwrap();
@@ -84,6 +85,7 @@ fn the_first_position_of_a_day_counts_whatever_the_order() {
                     days: vec![(3, position)],
                     streams: vec![],
                     in_runs: false,
+                    in_files: true,
                     progress: vec![],
                 })
                 .unwrap();
@@ -456,4 +458,47 @@ fn a_late_answer_of_another_replica_does_not_shorten_a_run_that_was_fed_meanwhil
         history.fill(0, 1, row::rows_of(&told(1, 7, 1, 2).1)).unwrap();
         assert_eq!(numbers(&history, 7, 0, 9), [1, 2, 3, 4]);
     });
+}
+
+#[test]
+fn rows_in_files_are_found_beside_older_ones_and_a_turned_bit_is_damage() {
+    let folder = tempfile::tempdir().unwrap();
+    let history = History::open(Box::new(sled_at(folder.path()))).unwrap();
+    let entries = [told(1, 7, 1, 2), told(2, 7, 3, 2_000), told(3, 7, 2_003, 2)];
+    history.record(&entries[..1]).unwrap();
+    assert!(!folder.path().join("rows").exists(), "an older program could not read them");
+    history.is_read_by(StateVersion::NEWEST);
+    history.record(&entries[1..2]).unwrap();
+    history.flush().unwrap();
+    drop(history);
+
+    let file = folder.path().join("rows/00000000");
+    let mut bytes = std::fs::read(&file).unwrap();
+    std::fs::write(&file, [&bytes[..], b"half of a row"].concat()).unwrap();
+    let history = History::open(Box::new(sled_at(folder.path()))).unwrap();
+    history.is_read_by(StateVersion::NEWEST);
+    history.record(&entries[2..]).unwrap();
+    let all: Vec<_> = entries.into_iter().flat_map(|(_, records)| records).collect();
+    let numbered: Vec<_> = all.iter().filter(|record| record.body.stream().is_some()).cloned().collect();
+    assert_eq!(history.stream(7, 0, usize::MAX).unwrap().len(), numbered.len());
+    assert!(all.iter().all(|record| history.get(record.position).unwrap() == *record));
+
+    bytes[100] ^= 1;
+    std::fs::write(&file, bytes).unwrap();
+    assert!(history.get(RecordPosition::new(2, 0)).is_err());
+    assert!(*history.damaged().borrow());
+}
+
+#[test]
+fn a_full_file_of_rows_is_followed_by_the_next() {
+    let folder = tempfile::tempdir().unwrap();
+    let open = || row_files::RowFiles::new(folder.path().join("rows"), 4);
+    let rows = [row(1, 0, b"abc"), row(2, 0, b"de"), row(3, 0, b"f"), row(4, 0, b"g")];
+    let (before, after) = (open(), open());
+    let append = |(at, row): (usize, &Row)| {
+        if at < 3 { &before } else { &after }.append(std::slice::from_ref(row)).unwrap().remove(0)
+    };
+    let addresses: Vec<_> = rows.iter().enumerate().map(append).collect();
+    assert_eq!(std::fs::read(folder.path().join("rows/00000001")).unwrap(), b"fg");
+    assert!(rows.iter().zip(addresses).all(|(row, address)| after.row(row.key, &address).unwrap() == *row));
 }

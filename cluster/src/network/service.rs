@@ -454,7 +454,7 @@ impl Service {
         let read = async move { history.part(asked.after, asked.upto, HISTORY_BYTES_MAX) };
         let (after, upto, rows) =
             self.scope.on_dedicated("history part", read).await.and_then(Result::ok).ok_or(Refusal::Stopped)?;
-        let rows = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec())).collect();
+        let rows = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec().into())).collect();
         Ok(HistoryAnswer { after, upto, rows })
     }
 

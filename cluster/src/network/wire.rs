@@ -238,7 +238,7 @@ pub(crate) struct HistoryAsked {
 pub(crate) struct HistoryAnswer {
     pub(crate) after: u64,
     pub(crate) upto: u64,
-    pub(crate) rows: Vec<(u64, Vec<u8>)>,
+    pub(crate) rows: Vec<(u64, serde_bytes::ByteBuf)>,
 }
 
 /// A replica in doubt makes itself known to the leader, or says that it no longer is.

@@ -30,6 +30,10 @@ pub(crate) struct PartAsked {
 /// A part of a replica's copy, unchecked: who asked checks the hash of the whole.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PartAnswer {
-    Part { paper_bytes: u64, bytes: Vec<u8> },
+    Part {
+        paper_bytes: u64,
+        #[serde(with = "serde_bytes")]
+        bytes: Vec<u8>,
+    },
     Missing,
 }
