@@ -15,7 +15,7 @@ use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Batch, Channel, Command, LogTime, Money, Msisdn, OrderId, Outcome,
-    PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Request, Scope, State, Verb,
+    PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Request, Scope, State, StateVersion, Verb,
 };
 
 /// The allocator of the node.
@@ -53,6 +53,8 @@ fn main() {
     let province = ProvinceId::new(44).expect("Guangdong");
     let mut machine =
         Machine { state: State::new(province), index: 0, now: LogTime(1_795_437_296_789), keys: 0x1234_5678 };
+    machine.apply(vec![Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST })], false);
+    assert_eq!(machine.state.version(), StateVersion::NEWEST, "the rules that nodes run");
     let product = sell_something(&mut machine);
 
     if std::env::var_os("WARM_MEMORY").is_some() {

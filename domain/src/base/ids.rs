@@ -6,7 +6,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::time::{IdError, LogTime, civil, from_civil, push_digits};
+use crate::base::digits::Digits;
+use crate::base::time::{IdError, LogTime, civil, from_civil};
 
 /// A province by its GB/T 2260 two-digit code; `00` is the national platform.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -120,7 +121,7 @@ impl ProvinceId {
 
 impl fmt::Display for ProvinceId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:02}", self.0)
+        Digits::default().number::<2>(self.0.into()).write(f)
     }
 }
 
@@ -172,7 +173,7 @@ impl Msisdn {
 
 impl fmt::Display for Msisdn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
+        Digits::default().number::<1>(self.0).write(f)
     }
 }
 
@@ -350,22 +351,30 @@ impl AnyId {
 
     /// Appends its text.
     pub(crate) fn push_to(self, out: &mut Vec<u8>) {
+        out.extend_from_slice(self.text().as_bytes());
+    }
+
+    fn text(self) -> Digits {
         let (y, mo, d, h, mi, s, ms) = civil(self.issued_at().0);
-        let province = (self.bits >> SERIAL_BITS) & 0x7f;
-        out.push(self.letter);
-        push_digits(out, [mo, d, h, mi, s].into_iter().fold(y, |digits, part| digits * 100 + part) * 1_000 + ms, 17);
-        out.push(b'-');
-        push_digits(out, province, if province > 99 { 3 } else { 2 });
-        out.push(b'-');
-        push_digits(out, self.bits & 0xffff, 5);
+        let mut text = Digits::default();
+        text.letter(self.letter)
+            .number::<4>(y)
+            .number::<2>(mo)
+            .number::<2>(d)
+            .number::<2>(h)
+            .number::<2>(mi)
+            .number::<2>(s)
+            .number::<3>(ms);
+        text.letter(b'-').number::<2>((self.bits >> SERIAL_BITS) & 0x7f).letter(b'-').number::<5>(self.bits & 0xffff);
+        text
     }
 }
 
 impl fmt::Display for AnyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut text = Vec::with_capacity(28);
-        self.push_to(&mut text);
-        f.write_str(&String::from_utf8_lossy(&text))
+        let text = self.text();
+        // A letter that came over the wire may be any byte.
+        if self.letter.is_ascii() { text.write(f) } else { f.write_str(&String::from_utf8_lossy(text.as_bytes())) }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Money, identities, time, tables, digests, refusals: what every rule is made of. No payment word stands here.
 
 pub mod digest;
+mod digits;
 pub(crate) mod id_source;
 pub mod ids;
 pub mod money;

@@ -5,6 +5,7 @@ use std::iter::Sum;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::digits::Digits;
 use crate::base::refusal::Refusal;
 
 /// An amount in fen (1/100 yuan). May be negative only as a difference or a ledger balance.
@@ -127,9 +128,11 @@ impl Sum for Money {
 impl fmt::Display for Money {
     /// Yuan with two places: `12.30`, `-0.05`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let sign = if self.0 < 0 { "-" } else { "" };
-        let fen = self.0.unsigned_abs();
-        write!(f, "{sign}{}.{:02}", fen / 100, fen % 100)
+        let (mut text, fen) = (Digits::default(), self.0.unsigned_abs());
+        if self.0 < 0 {
+            text.letter(b'-');
+        }
+        text.number::<1>(fen / 100).letter(b'.').number::<2>(fen % 100).write(f)
     }
 }
 

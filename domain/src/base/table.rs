@@ -67,11 +67,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// Position of the row under `key`; `None` when there is none.
     #[must_use]
     pub fn find(&self, key: &K) -> Option<Slot> {
-        let branch = self.branches.partition_point(|branch| branch.first <= *key).checked_sub(1)?;
-        let leaves = &self.branches[branch].leaves;
-        let leaf = leaves.partition_point(|leaf| leaf.first <= *key).checked_sub(1)?;
-        let row = leaves[leaf].rows.keys.binary_search(key).ok()?;
-        Some(Slot { branch: branch as u32, leaf: leaf as u32, row: row as u32 })
+        self.place(key).ok()
     }
 
     /// The row at a slot that [`Table::find`] gave.
@@ -132,12 +128,15 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         let leaves = &self.branches[branch].leaves;
         let leaf = match leaves.last() {
             Some(last) if last.first <= *key => leaves.len() - 1,
-            _ => leaves.partition_point(|leaf| leaf.first <= *key).saturating_sub(1),
+            _ => rank::<K, _>(leaves, |leaf| leaf.first <= *key).saturating_sub(1),
         };
         let keys = &leaves[leaf].rows.keys;
         let found = match keys.last() {
             Some(last) if last < key => Err(keys.len()),
-            _ => keys.binary_search(key),
+            _ => {
+                let row = rank::<K, _>(keys, |known| known < key);
+                if keys[row] == *key { Ok(row) } else { Err(row) }
+            }
         };
         let slot = |row: usize| Slot { branch: branch as u32, leaf: leaf as u32, row: row as u32 };
         found.map(slot).map_err(slot)
@@ -213,11 +212,10 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// The rows from `key` on, ascending.
     pub fn iter_from(&self, key: K) -> impl Iterator<Item = (&K, &V)> {
         let at_branch = self.branches.partition_point(|branch| branch.first <= key).saturating_sub(1);
-        let leaves = self.branches[at_branch.min(self.branches.len())..].iter().flat_map(|branch| branch.leaves.iter());
-        // Only leaves of the first branch can end below the key, and the search in one is cheap.
-        leaves
-            .skip_while(move |leaf| leaf.rows.keys.last().is_some_and(|last| *last < key))
-            .flat_map(move |leaf| leaf.rows.iter(leaf.rows.keys.partition_point(|k| *k < key)))
+        let leaves = self.branches[at_branch.min(self.branches.len())..].iter().flat_map(move |branch| {
+            &branch.leaves[branch.leaves.partition_point(|leaf| leaf.first <= key).saturating_sub(1)..]
+        });
+        leaves.flat_map(move |leaf| leaf.rows.iter(leaf.rows.keys.partition_point(|k| *k < key)))
     }
 
     /// The row with the lowest key.
@@ -234,6 +232,20 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         }
         !self.branches.is_empty()
     }
+}
+
+/// As `partition_point`, for keys of type `K`. A binary search waits for one cache line after the other; this looks at every
+/// eighth item first, which the processor fetches all at once. Keys that are dear to compare are better off without.
+fn rank<K, T>(items: &[T], is_before: impl Fn(&T) -> bool) -> usize {
+    if size_of::<K>() > size_of::<u128>() {
+        return items.partition_point(is_before);
+    }
+    let mut eights = 0;
+    for eight in items.as_chunks::<8>().0 {
+        eights += usize::from(is_before(&eight[7]));
+    }
+    let rest = &items[8 * eights..];
+    8 * eights + rest[..rest.len().min(7)].partition_point(is_before)
 }
 
 impl<K: Copy, V> Leaf<K, V> {
@@ -355,7 +367,12 @@ mod tests {
     /// clone taken now and then that must not change afterwards.
     #[test]
     fn behaves_like_an_ordered_map_and_clones_stand_still() {
-        let mut table = Table::<u64, u64, 4>::default();
+        against_the_standard_map::<4>();
+        against_the_standard_map::<64>();
+    }
+
+    fn against_the_standard_map<const LEAF: usize>() {
+        let mut table = Table::<u64, u64, LEAF>::default();
         let mut map = BTreeMap::new();
         let mut clones = Vec::new();
         let mut bits = 1_u64;

@@ -5,6 +5,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::digits::Digits;
+
 /// Milliseconds since 1970-01-01T00:00:00Z as stamped by the leader into the log. Never goes back
 /// inside one state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -146,7 +148,17 @@ impl fmt::Display for LogTime {
     /// RFC 3339 in UTC with milliseconds.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (y, mo, d, h, mi, s, ms) = civil(self.0);
-        write!(f, "{y:04}-{mo:02}-{d:02}T{h:02}:{mi:02}:{s:02}.{ms:03}Z")
+        let mut text = Digits::default();
+        text.number::<4>(y).letter(b'-').number::<2>(mo).letter(b'-').number::<2>(d).letter(b'T');
+        text.number::<2>(h)
+            .letter(b':')
+            .number::<2>(mi)
+            .letter(b':')
+            .number::<2>(s)
+            .letter(b'.')
+            .number::<3>(ms)
+            .letter(b'Z')
+            .write(f)
     }
 }
 
@@ -154,7 +166,7 @@ impl fmt::Display for BusinessDay {
     /// `2026-11-23`, the date in China.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (y, mo, d, ..) = civil(u64::from(self.0) * DAY_MS);
-        write!(f, "{y:04}-{mo:02}-{d:02}")
+        Digits::default().number::<4>(y).letter(b'-').number::<2>(mo).letter(b'-').number::<2>(d).write(f)
     }
 }
 

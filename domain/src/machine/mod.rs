@@ -65,8 +65,12 @@ impl State {
         }
 
         let mut replies = Vec::with_capacity(batch.commands.len());
-        // A purchase, the usual command, leaves six records.
-        self.entry.journal.reserve(batch.commands.len() * 6);
+        // A purchase, the usual command, leaves six records; a delivery, of which one command has many, three.
+        let records = |command: &Command| match &command.verb {
+            Verb::RecordDeliveries(told) => 3 * told.answers.len(),
+            _ => 6,
+        };
+        self.entry.journal.reserve(batch.commands.iter().map(records).sum());
         for command in &batch.commands {
             let records = self.entry.journal.len();
             let reply = answer(self, command);

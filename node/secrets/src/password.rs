@@ -79,10 +79,13 @@ pub struct PepperMissing {
     pub version: u16,
 }
 
+/// A MAC that has taken its pepper in: that is half the work of a tag, and the same for all.
+type Keyed = Hmac<Sha256>;
+
 /// Makes and compares verifiers with the peppers in memory.
 #[derive(Clone)]
 pub struct PasswordJudge {
-    peppers: Arc<Vec<(u16, Zeroizing<Vec<u8>>)>>,
+    peppers: Arc<Vec<(u16, Keyed)>>,
 }
 
 impl PasswordJudge {
@@ -93,7 +96,8 @@ impl PasswordJudge {
     #[must_use]
     pub fn new(peppers: Vec<(u16, Zeroizing<Vec<u8>>)>) -> Self {
         assert!(!peppers.is_empty(), "settings require a pepper");
-        Self { peppers: Arc::new(peppers) }
+        let keyed = |pepper: &[u8]| Keyed::new_from_slice(pepper).expect("HMAC takes keys of any length");
+        Self { peppers: Arc::new(peppers.into_iter().map(|(version, pepper)| (version, keyed(&pepper))).collect()) }
     }
 
     /// A verifier for a new password.
@@ -132,11 +136,11 @@ impl PasswordJudge {
         })
     }
 
-    fn newest(&self) -> &(u16, Zeroizing<Vec<u8>>) {
+    fn newest(&self) -> &(u16, Keyed) {
         self.peppers.last().expect("checked when made")
     }
 
-    fn pepper(&self, version: u16) -> Option<&Zeroizing<Vec<u8>>> {
+    fn pepper(&self, version: u16) -> Option<&Keyed> {
         self.peppers.iter().find(|(known, _)| *known == version).map(|(_, pepper)| pepper)
     }
 }
@@ -158,7 +162,7 @@ impl PasswordJudge {
     /// pepper: without it they can not be searched.
     pub fn words_digest(&self, from: Msisdn, words: &str) -> WordsDigest {
         let (_, pepper) = self.newest();
-        let mut mac = Hmac::<Sha256>::new_from_slice(pepper).expect("HMAC takes keys of any length");
+        let mut mac = pepper.clone();
         mac.update(WORDS_DOMAIN);
         mac.update(from.to_string().as_bytes());
         mac.update(words.as_bytes());
@@ -168,10 +172,10 @@ impl PasswordJudge {
 }
 
 /// Every part but the pepper has a fixed length, so no two inputs read the same.
-fn tag(pepper: &[u8], msisdn: Msisdn, salt: &[u8; 16], password: &PaymentPassword) -> Zeroizing<[u8; 32]> {
+fn tag(pepper: &Keyed, msisdn: Msisdn, salt: &[u8; 16], password: &PaymentPassword) -> Zeroizing<[u8; 32]> {
     #[cfg(test)]
     TAGS.set(TAGS.get() + 1);
-    let mut mac = Hmac::<Sha256>::new_from_slice(pepper).expect("HMAC takes keys of any length");
+    let mut mac = pepper.clone();
     mac.update(DOMAIN);
     mac.update(msisdn.to_string().as_bytes());
     mac.update(salt);

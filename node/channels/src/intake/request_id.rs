@@ -67,30 +67,16 @@ impl RequestKey {
     /// the order of its type and **without** passwords (they are never serialised), so that white
     /// space and the order of fields do not matter and no digest of a six-digit secret is kept.
     pub(crate) fn with_content(self, method: &str, target: &str, body: &impl Serialize) -> Request {
-        let mut digest = Sha256::new();
+        // Gathered first: JSON is written in dozens of pieces.
+        let mut content = Vec::with_capacity(256);
         // Lengths in front: nothing of one part can be taken for a piece of the next.
         for part in [method, target] {
-            digest.update((part.len() as u64).to_be_bytes());
-            digest.update(part.as_bytes());
+            content.extend_from_slice(&(part.len() as u64).to_be_bytes());
+            content.extend_from_slice(part.as_bytes());
         }
-        let mut writer = DigestWriter(digest);
-        serde_json::to_writer(&mut writer, body).expect("a request's struct can be written as JSON");
-        let digest = writer.0.finalize();
+        serde_json::to_writer(&mut content, body).expect("a request's struct can be written as JSON");
+        let digest = Sha256::digest(content);
         Request { key: self.0, content: u64::from_be_bytes(digest[..8].try_into().expect("SHA-256 has 32 bytes")) }
-    }
-}
-
-/// Digests what is written to it.
-struct DigestWriter(Sha256);
-
-impl std::io::Write for DigestWriter {
-    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.0.update(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> std::io::Result<()> {
-        Ok(())
     }
 }
 

@@ -1,0 +1,69 @@
+//! Ids, times and amounts as text, written digit by digit: `write!` with padded numbers takes five times as long, and an
+//! answer has two dozen of them.
+
+use std::fmt;
+
+/// The longest is a time in a year of nine digits.
+const BYTES_MAX: usize = 32;
+
+/// A short ASCII text on the stack.
+#[derive(Default)]
+pub(crate) struct Digits {
+    bytes: [u8; BYTES_MAX],
+    length: usize,
+}
+
+impl Digits {
+    /// Adds an ASCII character.
+    #[inline]
+    pub(crate) fn letter(&mut self, letter: u8) -> &mut Self {
+        self.bytes[self.length] = letter;
+        self.length += 1;
+        self
+    }
+
+    /// Adds a number, with leading zeros up to `WIDTH` digits.
+    #[inline]
+    pub(crate) fn number<const WIDTH: usize>(&mut self, mut number: u64) -> &mut Self {
+        if number >= const { 10_u64.pow(WIDTH as u32) } {
+            return self.long_number(number);
+        }
+        for digit in self.bytes[self.length..self.length + WIDTH].iter_mut().rev() {
+            *digit = b'0' + (number % 10) as u8;
+            number /= 10;
+        }
+        self.length += WIDTH;
+        self
+    }
+
+    fn long_number(&mut self, mut number: u64) -> &mut Self {
+        let end = self.length + number.ilog10() as usize + 1;
+        for digit in self.bytes[self.length..end].iter_mut().rev() {
+            *digit = b'0' + (number % 10) as u8;
+            number /= 10;
+        }
+        self.length = end;
+        self
+    }
+
+    pub(crate) fn as_bytes(&self) -> &[u8] {
+        &self.bytes[..self.length]
+    }
+
+    pub(crate) fn write(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(std::str::from_utf8(self.as_bytes()).map_err(|_| fmt::Error)?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_padded_and_never_cut() {
+        for number in [0, 7, 99, 100, 999, 1_000, 123_456, u64::MAX] {
+            let mut text = Digits::default();
+            assert_eq!(text.letter(b'-').number::<3>(number).as_bytes(), format!("-{number:03}").as_bytes());
+        }
+    }
+}
