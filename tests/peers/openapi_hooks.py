@@ -234,9 +234,11 @@ def a_refusal_names_itself(ctx, response, case):
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
-    """The check of a file answers 200 to say with which code the file would be refused: it has not accepted a bad body."""
+    """The check of a file answers 200 to say with which code the file would be refused, and a batch to say it of each line:
+    neither has accepted a bad body."""
     is_about_body = isinstance(failure, AcceptedNegativeData) and "body" in failure.message
-    return not (is_about_body and b'"refusal":"file_incomplete"' in response.content)
+    has_bad_line = case.path.endswith("-batches") and re.search(b'"status":4(00|29)', response.content)
+    return not (is_about_body and (has_bad_line or b'"refusal":"file_incomplete"' in response.content))
 
 
 @schemathesis.hook

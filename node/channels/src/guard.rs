@@ -157,7 +157,7 @@ impl GuardParts {
         let asked = self.deadline_header.as_ref().and_then(|name| headers.get(name));
         let asked = asked.and_then(|value| value.to_str().ok()?.parse().ok()).map(Duration::from_millis);
         let usual = self.deadline + self.body_deadline;
-        let usual = if headers.contains_key(PREFER) { usual + WAIT_MAX } else { usual };
+        let usual = if crate::http::wait_preferred(headers).is_some() { usual + WAIT_MAX } else { usual };
         asked.map_or(usual, |asked| asked.min(usual))
     }
 }

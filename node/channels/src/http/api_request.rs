@@ -58,6 +58,7 @@ impl FromRequest<ApiState> for ApiRequest {
                 PLAN_PATH => PLAN_BYTES_MAX,
                 super::product_files::PATH | super::sp::goods::FILES_PATH => PRODUCT_FILE_BYTES_MAX,
                 DIFFERENCE_FILES_PATH => PRODUCT_FILE_BYTES_MAX,
+                path if path.ends_with(super::batch::PATH_END) => super::batch::BYTES_MAX,
                 path if path.ends_with(FILE_PATH_END) => FILE_BYTES_MAX,
                 path => super::accounting::uploads::body_bytes_max(path).unwrap_or(api.options.body_bytes_max),
             };
@@ -80,6 +81,11 @@ impl FromRequest<ApiState> for ApiRequest {
 }
 
 impl ApiRequest {
+    /// A request without placeholders in its path.
+    pub(super) const fn new(parts: Parts, body: Bytes, caller: Caller) -> Self {
+        Self { parts, body, params: Vec::new(), caller }
+    }
+
     /// The SP that has signed this request.
     ///
     /// # Errors

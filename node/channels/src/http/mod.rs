@@ -39,6 +39,7 @@ mod awards;
 mod bank;
 mod bank_balance;
 mod bank_top_up;
+mod batch;
 mod bill_policy;
 mod bills;
 mod binding_requests;
@@ -61,6 +62,7 @@ mod national_goods;
 mod number_plan;
 mod openapi;
 mod openapi_forms;
+mod order_batches;
 mod order_body;
 mod orders;
 mod page;
@@ -98,7 +100,7 @@ pub(crate) use accounting::uploads::deadline as file_deadline;
 pub use api_state::{HttpOptions, MetricsText};
 pub use in_process_client::{ApiProblem, InProcessClient, encoded};
 pub use leader::TO_LEADER;
-pub(crate) use orders::QUANTITY_MAX;
+pub(crate) use orders::{QUANTITY_MAX, wait_preferred};
 pub use rate_limit::Rates;
 pub use staff::acts::{ActBody, ActChange, ActPosting};
 
@@ -236,6 +238,7 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     tickets::routes,
     catalogue::routes,
     orders::routes,
+    order_batches::routes,
     confirmations::routes,
     payment_codes::routes,
     shipping::routes,
@@ -248,6 +251,7 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     sp::charges::routes,
     sp::orders::routes,
     sp::awards::routes,
+    sp::batches::routes,
     sp::requests::routes,
     sp::events::routes,
     platform_keys::routes,

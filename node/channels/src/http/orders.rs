@@ -11,7 +11,9 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::{AccountKind, AccountSelector, Channel, OrderId, Outcome, ProductId, Refusal, Reply, Verb};
+use mpss_domain::{
+    AccountKind, AccountSelector, Channel, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply, Verb,
+};
 use mpss_secrets::password::PaymentPassword;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -19,6 +21,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::accounts::{of_path, unexpected};
+use super::batch::Taken;
 use super::order_body::{OrderBody, OrderFound, RefundPart};
 use super::{answer, shipping};
 use crate::guard::{PREFER, WAIT_MAX};
@@ -109,6 +112,30 @@ pub(crate) struct PlaceOrderAsk<'a> {
 }
 
 impl PlaceOrderAsk<'_> {
+    /// The purchase, of a buyer who is in `asked_at` unless it says otherwise.
+    pub(super) fn understood(&self, asked_at: ProvinceId) -> Result<PlaceOrder, Problem> {
+        let account = match (&self.account_id, &self.account_kind) {
+            (Some(_), Some(_)) => {
+                let what = "name the account by account_id or by account_kind, not both";
+                return Err(Problem::field(EdgeCode::ConflictingFields, "account_kind", what));
+            }
+            (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
+            (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
+            (None, None) => AccountSelector::Kind(AccountKind::StoredValue),
+        };
+        Ok(PlaceOrder {
+            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
+            product: field::id::<ProductId>("product_id", self.product_id.as_str())?,
+            quantity: field::within("quantity", self.quantity, 1..=QUANTITY_MAX)?,
+            account,
+            password: self.password()?,
+            channel: field::choice("channel", self.channel.as_str(), &CHANNELS)?,
+            location: (self.location.as_ref())
+                .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
+            with: self.with()?,
+        })
+    }
+
     fn with(&self) -> Result<PurchaseKind, Problem> {
         let parts = [&self.recipient_name, &self.recipient_phone, &self.recipient_address].map(Option::as_ref);
         let [name, phone, address] = parts;
@@ -174,7 +201,8 @@ const CHANNELS: [(&str, Channel); 5] = [
 
 /// Place an order (购买).
 ///
-/// The home province pays for it. The answer may come before delivery is final.
+/// The home province pays for it. The answer may come before delivery is final. With `Prefer: return=minimal` it is a `Taken`:
+/// the order's id and status, which is cheaper for both sides.
 #[utoipa::path(
     post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
     request_body = PlaceOrderAsk<'_>,
@@ -183,35 +211,20 @@ const CHANNELS: [(&str, Channel); 5] = [
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     let ask: PlaceOrderAsk<'_> = call.json()?;
-    let account = match (&ask.account_id, &ask.account_kind) {
-        (Some(_), Some(_)) => {
-            let what = "name the account by account_id or by account_kind, not both";
-            return Err(Problem::field(EdgeCode::ConflictingFields, "account_kind", what));
-        }
-        (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
-        (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
-        (None, None) => AccountSelector::Kind(AccountKind::StoredValue),
-    };
     // A node that passes an order on says where it was asked; the body stays as it came, so that the
     // same request is the same wherever it is repeated.
-    let asked_at = call.forwarded_by().unwrap_or_else(|| api.here());
-    let order = PlaceOrder {
-        msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
-        product: field::id::<ProductId>("product_id", ask.product_id.as_str())?,
-        quantity: field::within("quantity", ask.quantity, 1..=QUANTITY_MAX)?,
-        account,
-        password: ask.password()?,
-        channel: field::choice("channel", ask.channel.as_str(), &CHANNELS)?,
-        location: (ask.location.as_ref())
-            .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
-        with: ask.with()?,
-    };
+    let order = ask.understood(call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(order.msisdn.number())?;
     if let Some(elsewhere) = api.elsewhere(order.product.province()) {
         return api.pass_on(&call, elsewhere).await;
     }
     let reply = api.serving.place_order(call.request(key, &ask), order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    if preferences(call.headers(), "return").any(|wanted| wanted.eq_ignore_ascii_case("minimal")) {
+        let mut response = answer::created(&api.order_taken(&reply).await?, &reply, &format!("/v1/orders/{id}"));
+        response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("return=minimal"));
+        return Ok(response);
+    }
     let found = api.order_of(&reply, id).await?;
     Ok(answer::created(&found.as_of(reply.index), &reply, &format!("/v1/orders/{id}")))
 }
@@ -391,6 +404,15 @@ impl ApiParts {
         found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
     }
 
+    /// The same in short.
+    pub(super) async fn order_taken(&self, reply: &Reply) -> Result<Taken, Problem> {
+        let Outcome::Order(id) = reply.outcome else { return Err(unexpected(reply)) };
+        let look = |state: &mpss_domain::State| Some(state.order(id)?.as_of(reply.index).status.name());
+        let status = self.context.replica.read_at(reply.index, look).await.map_err(|_| EdgeCode::OutcomeUnknown)?;
+        let status = status.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())?;
+        Ok(Taken { order_id: field::Shown(id), award_id: None, status, log_index: reply.index })
+    }
+
     /// The order that a reply has changed, as the answer to whoever asked for that.
     pub(super) async fn order_changed(&self, reply: &Reply, id: OrderId) -> Answer {
         let found = self.order_of(reply, id).await?;
@@ -442,18 +464,22 @@ impl ApiParts {
     }
 }
 
-/// `Prefer: wait=N` (RFC 7240), N bounded; anything else in the header is not ours to understand.
-pub(super) fn wait_preferred(headers: &HeaderMap) -> Option<Duration> {
-    let mut preferences = headers
+/// The values of one preference (RFC 7240); anything else in the header is not ours to understand.
+fn preferences<'a>(headers: &'a HeaderMap, wanted: &'static str) -> impl Iterator<Item = &'a str> {
+    let all = headers
         .get_all(PREFER)
         .iter()
         .filter_map(|value| value.to_str().ok())
         .flat_map(|value| value.split([',', ';']));
-    let seconds = preferences.find_map(|preference| {
-        let (name, value) = preference.split_once('=')?;
-        let seconds = value.trim().trim_matches('"').parse::<u64>().ok()?;
-        name.trim().eq_ignore_ascii_case("wait").then_some(seconds)
-    })?;
+    let named = all.filter_map(|preference| preference.split_once('='));
+    named
+        .filter(move |(name, _)| name.trim().eq_ignore_ascii_case(wanted))
+        .map(|(_, value)| value.trim().trim_matches('"'))
+}
+
+/// `Prefer: wait=N`, N bounded.
+pub(crate) fn wait_preferred(headers: &HeaderMap) -> Option<Duration> {
+    let seconds = preferences(headers, "wait").find_map(|value| value.parse().ok())?;
     Some(Duration::from_secs(seconds).min(WAIT_MAX))
 }
 

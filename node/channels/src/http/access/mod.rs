@@ -168,6 +168,7 @@ impl Visitor<'_> {
             }
         };
         self.within_rate(&caller)?;
+        self.bucket(&caller).map(|bucket| self.parts.extensions.insert(bucket));
         self.permit(&caller).map_err(|problem| self.refused(&caller, problem))?;
         let row = self.own_row(&caller).await.map_err(|problem| self.refused(&caller, problem))?;
         if caller.rights().is_some() && act.is_recorded_look() {

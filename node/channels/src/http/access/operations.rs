@@ -19,7 +19,7 @@ const OPERATIONS: &[(&[Act], &str)] = &[
     (&[DocsRead], "openapi docs docs_errors docs_become_an_sp docs_shop_py docs_shop_java show_platform_keys"),
     (&[CatalogueRead], "show_catalogue query_bill show_draw look_number_up list_national_goods_changes"),
     (&[AccountUse], "begin_session change_account freeze_account unfreeze_account close_account confirm_binding"),
-    (&[AccountUse], "place_order confirm_purchase issue_payment_code place_order_by_code make_transfer"),
+    (&[AccountUse], "place_order place_orders confirm_purchase issue_payment_code place_order_by_code make_transfer"),
     (&[AccountUse, CashTopUp], "top_up_account"),
     (&[TicketCheck], "check_ticket"),
     (&[AccountOpen], "open_account"),

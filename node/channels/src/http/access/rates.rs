@@ -2,11 +2,13 @@
 
 use mpss_core::caller::{Caller, Who};
 use mpss_core::context::Context;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Name, Rights};
 
 use super::Visitor;
 use crate::accept::key_of_address;
 use crate::http::Rates;
+use crate::http::api_request::ApiRequest;
 use crate::http::api_state::ApiParts;
 use crate::intake::Problem;
 
@@ -61,25 +63,52 @@ impl ApiParts {
     }
 }
 
-impl Visitor<'_> {
-    pub(super) fn within_rate(&self, caller: &Caller) -> Result<(), Problem> {
-        match (&caller.who, self.forwarder()) {
-            // Pages have their own bound, and one page asks many times.
-            _ if self.door.is_none() => Ok(()),
-            (Who::Replica(_), _) => Ok(()),
-            (_, Some(province)) => self.api.take(|rates| &rates.provinces, !u64::from(province.code())),
-            (Who::Subscriber(msisdn), _) => self.api.take(|rates| &rates.subscribers, msisdn.number()),
-            (Who::Staff(rights, _), _) => self.within_rate_of(rights),
-            _ => self.api.take(|rates| &rates.addresses, key_of_address(self.address())),
-        }
-    }
+/// The bucket that a door has taken a request from; further requests in it are taken from the same.
+#[derive(Clone, Copy)]
+pub(super) struct Bucket(fn(&CallerRates) -> &Rates, u64);
 
-    pub(super) fn within_rate_of(&self, rights: &Rights) -> Result<(), Problem> {
+impl Bucket {
+    fn of(rights: &Rights) -> Self {
         let kind: fn(&CallerRates) -> &Rates = match rights.channel {
             Some(_) => |rates| &rates.channels,
             None if rights.is_person() => |rates| &rates.people,
             None => |rates| &rates.tokens,
         };
-        self.api.take(kind, key_of(rights.actor))
+        Self(kind, key_of(rights.actor))
+    }
+}
+
+impl ApiParts {
+    /// Counts a further line of a batch against its caller's rate, or tells it to slow down.
+    pub(in crate::http) fn admit_further(&self, call: &ApiRequest) -> Result<(), Problem> {
+        match (&call.caller.who, call.parts.extensions.get::<Bucket>()) {
+            (Who::Sp(sp), _) => self.sp_rates.admit(sp.bits(), self.context.seams.clock.monotonic()),
+            (_, Some(&Bucket(kind, whose))) => self.take(kind, whose),
+            (_, None) => Ok(()),
+        }
+    }
+}
+
+impl Visitor<'_> {
+    /// `None` for a caller without a bound here.
+    pub(super) fn bucket(&self, caller: &Caller) -> Option<Bucket> {
+        Some(match (&caller.who, self.forwarder()) {
+            // Pages have their own bound, and one page asks many times.
+            _ if self.door.is_none() => return None,
+            (Who::Replica(_), _) => return None,
+            (_, Some(province)) => Bucket(|rates| &rates.provinces, !u64::from(province.code())),
+            (Who::Subscriber(msisdn), _) => Bucket(|rates| &rates.subscribers, msisdn.number()),
+            (Who::Staff(rights, _), _) => Bucket::of(rights),
+            _ => Bucket(|rates| &rates.addresses, key_of_address(self.address())),
+        })
+    }
+
+    pub(super) fn within_rate(&self, caller: &Caller) -> Result<(), Problem> {
+        self.bucket(caller).map_or(Ok(()), |Bucket(kind, whose)| self.api.take(kind, whose))
+    }
+
+    pub(super) fn within_rate_of(&self, rights: &Rights) -> Result<(), Problem> {
+        let Bucket(kind, whose) = Bucket::of(rights);
+        self.api.take(kind, whose)
     }
 }

@@ -1,7 +1,7 @@
 //! Awards that an SP enters for bets of its own.
 
 use axum::extract::State;
-use mpss_domain::{AwardId, Outcome, Refusal, Verb, command};
+use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
@@ -53,6 +53,22 @@ pub(crate) struct SpAwardAsk<'a> {
     by: Str<'a>,
 }
 
+impl SpAwardAsk<'_> {
+    pub(super) fn understood(&self, sp: SpId) -> Result<command::AskAward, Problem> {
+        let reference = text::code("reference", self.reference.as_str())?;
+        Ok(command::AskAward {
+            sp,
+            key: key_of(sp, &reference),
+            reference,
+            order: field::id("order_id", self.order_id.as_str())?,
+            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
+            prize: amount("prize", self.prize.as_str())?,
+            wanted: field::account_kind("account_kind", self.account_kind.as_str())?,
+            by: text::person("by", self.by.as_str())?,
+        })
+    }
+}
+
 /// Award a prize for a bet with the SP (派奖).
 ///
 /// Signed.
@@ -65,18 +81,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     let ask: SpAwardAsk<'_> = call.json()?;
-    let reference = text::code("reference", ask.reference.as_str())?;
-    let verb = Verb::AskAward(command::AskAward {
-        sp,
-        key: key_of(sp, &reference),
-        reference,
-        order: field::id("order_id", ask.order_id.as_str())?,
-        msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
-        prize: amount("prize", ask.prize.as_str())?,
-        wanted: field::account_kind("account_kind", ask.account_kind.as_str())?,
-        by: text::person("by", ask.by.as_str())?,
-    });
-    let reply = api.propose(call.request(key, &ask), verb).await?;
+    let reply = api.propose(call.request(key, &ask), Verb::AskAward(ask.understood(sp)?)).await?;
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, reply.index));
     let body = api.context.replica.read_at(reply.index, look).await;

@@ -4,7 +4,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::serving::AskCharge;
-use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome};
+use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, ProvinceId, SpId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
@@ -18,8 +18,8 @@ use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::http::credential::{Credential, proved_by};
 use crate::http::orders::QUANTITY_MAX;
-use crate::intake::field;
 use crate::intake::json::Str;
+use crate::intake::{Problem, field};
 
 pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(ask)).routes(routes!(charge)).route_layer(proved_by(Credential::Sp))
@@ -54,6 +54,27 @@ pub(crate) struct ChargeAsk<'a> {
     reserve: bool,
 }
 
+impl ChargeAsk<'_> {
+    pub(super) fn understood(&self, sp: SpId, here: ProvinceId) -> Result<AskCharge, Problem> {
+        let kind = self
+            .account_kind
+            .as_ref()
+            .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
+        let location =
+            (self.location.as_ref()).map_or(Ok(here), |province| field::province("location", province.as_str()))?;
+        Ok(AskCharge {
+            sp,
+            product: field::id("product_id", self.product_id.as_str())?,
+            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
+            quantity: field::within("quantity", self.quantity, 1..=QUANTITY_MAX)?,
+            account: AccountSelector::Kind(kind),
+            channel: Channel::Web,
+            location,
+            reserve: self.reserve,
+        })
+    }
+}
+
 /// Ask a subscriber to pay (二次确认).
 ///
 /// The subscriber is asked by text to pay for a product of the SP's. The order is `awaiting_confirmation`; its result
@@ -67,22 +88,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     let ask: ChargeAsk<'_> = call.json()?;
-    let kind = ask
-        .account_kind
-        .as_ref()
-        .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
-    let location =
-        (ask.location.as_ref()).map_or(Ok(api.here()), |province| field::province("location", province.as_str()))?;
-    let charge = AskCharge {
-        sp,
-        product: field::id("product_id", ask.product_id.as_str())?,
-        msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
-        quantity: field::within("quantity", ask.quantity, 1..=QUANTITY_MAX)?,
-        account: AccountSelector::Kind(kind),
-        channel: Channel::Web,
-        location,
-        reserve: ask.reserve,
-    };
+    let charge = ask.understood(sp, api.here())?;
     api.admit(charge.msisdn.number())?;
     let reply = api.serving.ask_charge(call.request(key, &ask), charge).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };

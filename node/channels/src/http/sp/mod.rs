@@ -24,6 +24,7 @@ use crate::intake::request_id::RequestKey;
 use crate::intake::{EdgeCode, Problem, field};
 
 pub(super) mod awards;
+pub(super) mod batches;
 pub(super) mod charges;
 pub(super) mod events;
 pub(super) mod goods;

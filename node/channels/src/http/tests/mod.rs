@@ -29,6 +29,7 @@ mod answers;
 mod awards;
 mod bank_balance;
 mod bank_top_ups;
+mod batches;
 mod bills;
 mod binding_requests;
 mod card_change;
@@ -51,6 +52,7 @@ mod shipping;
 mod sms;
 mod sp;
 mod sp_admission;
+mod sp_batches;
 mod tickets;
 mod upp;
 

@@ -14,7 +14,7 @@ const SECRET: &str = "7365637265742d6f662d74776f2d70617274696573";
 /// An SP with a product, and the key it signs with.
 pub(super) struct Partner {
     pub(super) sp: String,
-    product: String,
+    pub(super) product: String,
     signer: Signer,
 }
 
@@ -69,7 +69,7 @@ impl Shop {
         sign(signer, asking, &signature)
     }
 
-    async fn bought(&self, partner: &Partner, key: &str) -> String {
+    pub(super) async fn bought(&self, partner: &Partner, key: &str) -> String {
         let order = self.post("/v1/orders", key, purchase(1, &partner.product)).await.is(201).json();
         order["order_id"].as_str().unwrap().to_owned()
     }
