@@ -1,6 +1,9 @@
 //! HTTP load generator: many connections, one purchase under way on each, the next as soon as the last is answered. A
 //! purchase that is not answered is sent again under its request id until it is; its latency runs from its first try.
 //! Every other answer is counted by name.
+//!
+//! In an open loop purchases are due at a fixed rate, and the latency of each runs from the moment it was due: a stall then
+//! counts for everybody who would have come meanwhile.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,7 +14,7 @@ use std::time::{Duration, Instant};
 use hdrhistogram::Histogram;
 use mpss_domain::Msisdn;
 
-use super::http1::{Connection, ID_BYTES, PurchaseRequest, order_of};
+use super::http1::{Connection, ID_BYTES, Manner, PurchaseRequest, orders_of};
 use super::latency::{Latency, new_histogram};
 use super::proposer::{Done, PASSWORD, micros, millis, scattered};
 
@@ -36,12 +39,50 @@ pub(super) struct Errand<'a> {
     pub(super) products: &'a [[u8; ID_BYTES]],
     /// Buyers and products of every third purchase, if that is roaming.
     pub(super) visitors: Option<Visitors<'a>>,
+    pub(super) manner: Manner,
+    /// Purchases a second of an open loop.
+    pub(super) rate: Option<u64>,
     pub(super) warm_up: Duration,
     pub(super) run: Duration,
+    /// Ends early after so many purchases.
+    pub(super) purchases_max: u64,
     /// The first request id; each purchase takes the next.
     pub(super) first_key: u64,
     /// Is told when each acknowledged purchase was sent, and how long it took.
     pub(super) each: &'a dyn Fn(Instant, Duration),
+}
+
+impl<'a> Errand<'a> {
+    /// A closed loop of single purchases that has no end yet.
+    pub(super) fn new(
+        doors: &'a [SocketAddr],
+        connections: u32,
+        buyers: &'a [Msisdn],
+        products: &'a [[u8; ID_BYTES]],
+    ) -> Self {
+        Self {
+            doors,
+            connections,
+            buyers,
+            products,
+            visitors: None,
+            manner: Manner::Single,
+            rate: None,
+            warm_up: Duration::ZERO,
+            run: Duration::from_secs(3_600),
+            purchases_max: u64::MAX,
+            first_key: 1,
+            each: &|_, _| {},
+        }
+    }
+
+    /// Buyer and product of the purchase with this key.
+    fn purchase(&self, key: u64) -> (u64, &'a [u8; ID_BYTES]) {
+        let (buyers, products) =
+            self.visitors.filter(|_| key.is_multiple_of(3)).unwrap_or((self.buyers, self.products));
+        let buyer = buyers[usize::try_from(scattered(key)).unwrap_or_default() % buyers.len()];
+        (buyer.number(), &products[usize::try_from(key).unwrap_or_default() % products.len()])
+    }
 }
 
 /// Result of a purchase workload.
@@ -104,44 +145,45 @@ async fn connection(
     counts_from: Instant,
     ends: Instant,
 ) {
-    let mut request = PurchaseRequest::new(door, PASSWORD);
-    let mut open = None;
-    while Instant::now() < ends {
-        let key = {
-            let mut ledger = ledger.borrow_mut();
-            ledger.next_key += 1;
-            ledger.next_key - 1
-        };
-        let turn = usize::try_from(key).unwrap_or_default();
-        let (buyers, products) =
-            errand.visitors.filter(|_| key.is_multiple_of(3)).unwrap_or((errand.buyers, errand.products));
-        let buyer = buyers[usize::try_from(scattered(key)).unwrap_or_default() % buyers.len()];
-        let bytes = request.patched(key, buyer.number(), &products[turn % products.len()]);
-        let sent = Instant::now();
-        let answered = until_answered(&mut open, door, bytes, &ledger).await;
-        let Some(order) = answered else { continue };
+    let mut request = PurchaseRequest::new(door, PASSWORD, errand.manner);
+    let (mut open, purchases, begun) = (None, request.purchases(), counts_from - errand.warm_up);
+    loop {
+        let key = ledger.borrow().next_key;
+        let before = key - errand.first_key;
+        let sent =
+            errand.rate.map_or_else(Instant::now, |rate| begun + Duration::from_micros(before * 1_000_000 / rate));
+        if sent >= ends || before >= errand.purchases_max {
+            return;
+        }
+        ledger.borrow_mut().next_key += purchases as u64;
+        if errand.rate.is_some() {
+            tokio::time::sleep_until(sent.into()).await;
+        }
+        let bytes = request.patched(key, |key| errand.purchase(key));
+        let Some(orders) = until_answered(&mut open, door, (bytes, purchases), &ledger).await else { continue };
         let now = Instant::now();
         let mut ledger = ledger.borrow_mut();
-        ledger.orders.push(order);
+        ledger.orders.extend(orders);
         (errand.each)(sent, now - sent);
-        if sent >= counts_from && now <= ends {
-            ledger.counted += 1;
+        if sent >= counts_from && (now <= ends || errand.rate.is_some()) {
+            ledger.counted += purchases as u64;
             ledger.latency.saturating_record(micros(now - sent));
         }
     }
 }
 
-/// Sends one purchase until it is acknowledged; `None` when it is refused or given up.
+/// Sends a request of so many purchases until all are acknowledged; `None` when it is refused or given up.
 async fn until_answered(
     open: &mut Option<Connection>,
     door: SocketAddr,
-    request: &[u8],
+    (request, purchases): (&[u8], usize),
     ledger: &Rc<RefCell<Ledger>>,
-) -> Option<[u8; ID_BYTES]> {
+) -> Option<Vec<[u8; ID_BYTES]>> {
     let give_up = Instant::now() + TRIES_MAX;
     loop {
-        let error = match tokio::time::timeout(TRY_MAX, one_try(open, door, request)).await {
-            Ok(Ok((201, Some(order)))) => return Some(order),
+        let error = match tokio::time::timeout(TRY_MAX, one_try(open, door, request, purchases)).await {
+            Ok(Ok((200 | 201, orders))) if orders.len() == purchases => return Some(orders),
+            Ok(Ok((200, _))) => Some("batch_not_whole".to_owned()),
             Ok(Ok((status, _))) => {
                 ledger.borrow_mut().error(format!("http_{status}"));
                 if !matches!(status, 429 | 503 | 504) {
@@ -168,13 +210,14 @@ async fn one_try(
     open: &mut Option<Connection>,
     door: SocketAddr,
     request: &[u8],
-) -> std::io::Result<(u16, Option<[u8; ID_BYTES]>)> {
+    purchases: usize,
+) -> std::io::Result<(u16, Vec<[u8; ID_BYTES]>)> {
     let connection = match open {
         Some(connection) => connection,
         None => open.insert(Connection::open(door).await?),
     };
     let answer = connection.ask(request).await?;
-    Ok((answer.status, order_of(answer.body)))
+    Ok((answer.status, orders_of(answer.body).take(purchases).collect()))
 }
 
 /// Looks every order up, as any caller can; returns how many are not there and paid.
@@ -189,7 +232,7 @@ pub(super) async fn missing(doors: &[SocketAddr], connections: u32, orders: &[[u
             let request = format!("GET /v1/orders/{id} HTTP/1.1\r\nhost: {door}\r\n\r\n");
             let answer = connection.ask(request.as_bytes()).await?;
             let is_there =
-                answer.status == 200 && order_of(answer.body).as_ref() == Some(order) && is_paid(answer.body);
+                answer.status == 200 && orders_of(answer.body).next().as_ref() == Some(order) && is_paid(answer.body);
             missing += u64::from(!is_there);
         }
         Ok::<u64, std::io::Error>(missing)

@@ -92,12 +92,22 @@ fn decimal(digits: &[u8]) -> Option<usize> {
     std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
-/// A request whose key, buyer and product are patched in: their places have fixed widths.
+/// How purchases are asked for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Manner {
+    /// One a request, answered with the whole order.
+    Single,
+    /// The same with `Prefer: return=minimal`.
+    Minimal,
+    /// So many in one request.
+    Batch(usize),
+}
+
+/// A request whose keys, buyers and products are patched in: their places have fixed widths.
 pub(super) struct PurchaseRequest {
     bytes: Vec<u8>,
-    key_at: usize,
-    msisdn_at: usize,
-    product_at: usize,
+    /// Of each purchase, the places of its key, buyer and product.
+    places: Vec<[usize; 3]>,
 }
 
 /// Digits of a request id.
@@ -107,31 +117,46 @@ const MSISDN_DIGITS: usize = 11;
 pub(super) const ID_BYTES: usize = 27;
 
 impl PurchaseRequest {
-    /// A purchase of one piece at `host`.
-    pub(super) fn new(host: SocketAddr, password: &str) -> Self {
-        let key = "0".repeat(KEY_DIGITS);
-        let msisdn = "1".repeat(MSISDN_DIGITS);
-        let product = "G".repeat(ID_BYTES);
-        let body = format!(
+    /// Purchases of one piece at `host`.
+    pub(super) fn new(host: SocketAddr, password: &str, manner: Manner) -> Self {
+        let [key, msisdn, product] =
+            [("#", KEY_DIGITS), ("$", MSISDN_DIGITS), ("%", ID_BYTES)].map(|(mark, bytes)| mark.repeat(bytes));
+        let order = format!(
             "{{\"msisdn\":\"{msisdn}\",\"product_id\":\"{product}\",\"quantity\":1,\"account_kind\":\"virtual\",\
              \"payment_password\":\"{password}\",\"channel\":\"app\"}}"
         );
-        let head = format!(
-            "POST /v1/orders HTTP/1.1\r\nhost: {host}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\
-             idempotency-key: {key}\r\n\r\n",
+        let (path, more, body) = match manner {
+            Manner::Single => ("orders", key.clone(), order),
+            Manner::Minimal => ("orders", format!("{key}\r\nprefer: return=minimal"), order),
+            Manner::Batch(lines) => {
+                let lines = vec![format!("{{\"request_id\":\"{key}\",\"body\":{order}}}"); lines];
+                ("order-batches", "bench".to_owned(), format!("{{\"requests\":[{}]}}", lines.join(",")))
+            }
+        };
+        let text = format!(
+            "POST /v1/{path} HTTP/1.1\r\nhost: {host}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\
+             idempotency-key: {more}\r\n\r\n{body}",
             body.len()
         );
-        let at = |text: &str, what: &str| text.find(what).expect("just written");
-        let (key_at, msisdn_at, product_at) =
-            (at(&head, &key), head.len() + at(&body, &msisdn), head.len() + at(&body, &product));
-        Self { bytes: format!("{head}{body}").into_bytes(), key_at, msisdn_at, product_at }
+        let [keys, buyers, products] =
+            [&key, &msisdn, &product].map(|mark| text.match_indices(mark.as_str()).map(|(at, _)| at));
+        let places = keys.zip(buyers).zip(products).map(|((key, buyer), product)| [key, buyer, product]).collect();
+        Self { bytes: text.into_bytes(), places }
     }
 
-    /// The request with these.
-    pub(super) fn patched(&mut self, key: u64, msisdn: u64, product: &[u8; ID_BYTES]) -> &[u8] {
-        write_digits(&mut self.bytes[self.key_at..self.key_at + KEY_DIGITS], key);
-        write_digits(&mut self.bytes[self.msisdn_at..self.msisdn_at + MSISDN_DIGITS], msisdn);
-        self.bytes[self.product_at..self.product_at + ID_BYTES].copy_from_slice(product);
+    /// Number of its purchases.
+    pub(super) const fn purchases(&self) -> usize {
+        self.places.len()
+    }
+
+    /// The request with the keys from `first_key` on, and the buyer and product that `of` gives for each.
+    pub(super) fn patched<'a>(&mut self, first_key: u64, of: impl Fn(u64) -> (u64, &'a [u8; ID_BYTES])) -> &[u8] {
+        for (key, &[key_at, msisdn_at, product_at]) in (first_key..).zip(&self.places) {
+            let (msisdn, product) = of(key);
+            write_digits(&mut self.bytes[key_at..key_at + KEY_DIGITS], key);
+            write_digits(&mut self.bytes[msisdn_at..msisdn_at + MSISDN_DIGITS], msisdn);
+            self.bytes[product_at..product_at + ID_BYTES].copy_from_slice(product);
+        }
         &self.bytes
     }
 }
@@ -143,11 +168,11 @@ fn write_digits(place: &mut [u8], mut value: u64) {
     }
 }
 
-/// The order named in an answer's body.
-pub(super) fn order_of(body: &[u8]) -> Option<[u8; ID_BYTES]> {
+/// The orders named in an answer's body.
+pub(super) fn orders_of(body: &[u8]) -> impl Iterator<Item = [u8; ID_BYTES]> {
     const FIELD: &[u8] = b"\"order_id\":\"";
-    let at = body.windows(FIELD.len()).position(|window| window == FIELD)? + FIELD.len();
-    body.get(at..at + ID_BYTES)?.try_into().ok()
+    let named = body.windows(FIELD.len() + ID_BYTES).filter_map(|window| window.strip_prefix(FIELD));
+    named.filter_map(|id| id.try_into().ok())
 }
 
 #[cfg(test)]
@@ -166,9 +191,9 @@ mod tests {
 
     #[test]
     fn a_patched_request_is_a_whole_request() {
-        let mut request = PurchaseRequest::new("127.0.0.1:80".parse().expect("an address"), "482913");
+        let mut request = PurchaseRequest::new("127.0.0.1:80".parse().expect("an address"), "482913", Manner::Single);
         let product = *b"G20260101120000000-44-00001";
-        let text = String::from_utf8(request.patched(77, 18_912_345_678, &product).to_vec()).expect("ASCII");
+        let text = String::from_utf8(request.patched(77, |_| (18_912_345_678, &product)).to_vec()).expect("ASCII");
         let (head, body) = text.split_once("\r\n\r\n").expect("a head and a body");
         assert!(head.contains("idempotency-key: 0000000000000077"), "{head}");
         assert!(head.contains(&format!("content-length: {}", body.len())), "{head}");
@@ -177,7 +202,8 @@ mod tests {
             (&body["msisdn"], &body["product_id"]),
             (&"18912345678".into(), &"G20260101120000000-44-00001".into())
         );
-        assert_eq!(order_of(b"{\"order_id\":\"O20260101120000000-44-00001\"}"), Some(*b"O20260101120000000-44-00001"));
-        assert_eq!(order_of(b"{\"order_id\":\"O2026\"}"), None);
+        let order = orders_of(b"{\"order_id\":\"O20260101120000000-44-00001\"}").next();
+        assert_eq!(order, Some(*b"O20260101120000000-44-00001"));
+        assert_eq!(orders_of(b"{\"order_id\":\"O2026\"}").next(), None);
     }
 }

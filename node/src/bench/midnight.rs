@@ -58,7 +58,7 @@ pub(super) async fn measure(
     set_clocks(&province, midnight, PREPARATION).await?;
     let bench = Bench { arguments, province: &province, visitors: None };
     let (buyers, shop) = (bench.load(printer).await?, shop::open(&province, arguments.sps).await?);
-    bench.rest(printer).await?;
+    bench.rest().await?;
 
     let (doors, warm_up) = (bench.doors().await?, Duration::from_secs(arguments.warm_up_seconds));
     let cut_at = set_clocks(&province, midnight, warm_up + BEFORE + HALF).await?;
@@ -69,17 +69,8 @@ pub(super) async fn measure(
             window.borrow_mut().saturating_record(micros(took));
         }
     };
-    let errand = Errand {
-        doors: &doors,
-        connections: arguments.connections,
-        buyers: &buyers,
-        products: &shop.products,
-        visitors: None,
-        warm_up,
-        run: BEFORE + 2 * HALF + AFTER,
-        first_key: 1,
-        each: &each,
-    };
+    let usual = Errand::new(&doors, arguments.connections, &buyers, &shop.products);
+    let errand = Errand { warm_up, run: BEFORE + 2 * HALF + AFTER, each: &each, ..usual };
     let bought = door::buy(&errand).await;
     if rows(&province).await?.now_ms < midnight.0 || cut.borrow().is_empty() {
         return Err(Failure::check("no purchase was made in the second of the cut".to_owned()));
@@ -95,7 +86,7 @@ pub(super) async fn measure(
     ));
     let mut proof = Acknowledged::default();
     proof.bought(&bought.done, bought.orders);
-    bench.rest(printer).await?;
+    bench.rest().await?;
     proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
     Ok(Midnight { day: day.to_string(), before, cut, p99_percent, refused })
 }

@@ -10,7 +10,7 @@
 //! looked up, and the books must hold exactly what was acknowledged, to the fen.
 
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mpss_domain::Msisdn;
 use mpss_routing::{national_plan, subscribers_of};
@@ -18,11 +18,13 @@ use mpss_routing::{national_plan, subscribers_of};
 use crate::command_line::{BenchArguments, BenchTarget, Failure, Printer};
 use crate::demo::place::Folder;
 
+mod count;
 mod disk;
 mod door;
 mod http1;
 mod latency;
 mod midnight;
+mod postgres;
 mod processes;
 mod proof;
 pub(crate) mod proposer;
@@ -34,10 +36,11 @@ mod usage;
 mod version_cost;
 
 use door::Errand;
+use http1::Manner;
 use latency::figure;
 use processes::Province;
 use proposer::{Done, Load, Purchases};
-use report::{Measured, Report};
+use report::{Aftermath, Measured, Report};
 use shop::Shop;
 use usage::Usage;
 
@@ -47,6 +50,10 @@ const BALANCE: i64 = 500_000;
 const PRICE: i64 = 1;
 /// Duration of the disk measurement.
 const DISK_TIME: Duration = Duration::from_secs(3);
+/// Purchases in one request at the door for batches, and requests under way there.
+const BATCHES: (usize, u32) = (256, 4);
+/// An open loop has so many times the connections of a closed one, so that it hardly ever waits for one.
+const OPEN_LOOP_CONNECTIONS: u32 = 4;
 /// Timeout for the outbox to drain between two measurements.
 const REST_MAX: Duration = Duration::from_secs(300);
 
@@ -70,7 +77,10 @@ pub(crate) fn run(arguments: &BenchArguments, printer: &mut Printer) -> Result<(
 }
 
 async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
-    printer.heading("Durable writes of this disk");
+    if arguments.count {
+        return count::run(arguments, folder, printer).await;
+    }
+    printer.heading("This machine");
     let writes = disk::measure(folder, DISK_TIME)?;
     let mut report = Report::new(writes);
     report.print_disk(printer);
@@ -83,26 +93,43 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     let many = shop::open(&province, arguments.sps).await?;
 
     let mut proof = proof::Acknowledged::default();
+    bench.rest().await?;
     printer.heading(format!("HTTP door: {} connections, one purchase per request", arguments.connections));
     let mut key = 1;
     for (name, shop) in [("many SPs", &many), ("one hot SP", &hot), ("many SPs, again", &many)] {
-        let measured = bench.at_the_door(name, shop, &loaded, &mut key, &mut proof).await?;
+        let measured = bench.at_the_door(name, (Manner::Single, None), shop, &loaded, &mut key, &mut proof).await?;
         report.add(measured, printer);
-        bench.rest(printer).await?;
     }
     report.compare_hot(printer);
+
+    printer.heading("HTTP door, in other ways");
+    let (open, short, batches) = ("open loop at half", "minimal answers", format!("batches of {}", BATCHES.0));
+    let ways = [
+        (open, Manner::Single, Some(report.half_of_peak())),
+        (short, Manner::Minimal, None),
+        (&batches, Manner::Batch(BATCHES.0), None),
+    ];
+    for (name, manner, rate) in ways {
+        report.add(bench.at_the_door(name, (manner, rate), &many, &loaded, &mut key, &mut proof).await?, printer);
+    }
 
     printer.heading(format!("Proposer: {} commands under way inside the leader", arguments.in_flight));
     let measured = bench.at_the_proposer(&many, 1, &mut proof).await?;
     report.add(measured, printer);
 
-    printer.heading("All of it");
-    report.print_table(printer);
-
     printer.heading("Proof");
     let proved = proof.check(&province, arguments.connections, &[&hot, &many], PRICE, printer).await;
     report.proof_failed(proved.as_ref().err().map(|failure| failure.what.clone()));
     drop(province);
+    if !arguments.no_postgres {
+        printer.heading("PostgreSQL with two standbys, one function call per purchase");
+        match postgres::measure(arguments, &folder.join("postgres")) {
+            Ok(postgres) => report.compare_postgres(postgres, printer),
+            Err(why) => printer.line(format!("  not measured: {why}")),
+        }
+    }
+    printer.heading("All of it");
+    report.print_table(printer);
     if arguments.tls_rounds > 0 {
         report.tls_rate_percent = Some(tls_cost::measure(arguments, folder, printer).await?);
     }
@@ -117,7 +144,7 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
         report.scale(scale);
     }
     if let Some(path) = &arguments.json {
-        report.write(path)?;
+        report::write(&report, path)?;
     }
     proved
 }
@@ -132,7 +159,10 @@ struct Bench<'a> {
 impl Bench<'_> {
     /// Opens the accounts that buy; returns their numbers.
     async fn load(&self, printer: &mut Printer) -> Result<Vec<Msisdn>, Failure> {
-        let accounts = u64::from(self.arguments.accounts);
+        self.load_only(self.arguments.accounts.into(), printer).await
+    }
+
+    async fn load_only(&self, accounts: u64, printer: &mut Printer) -> Result<Vec<Msisdn>, Failure> {
         let load = Load { accounts, balance: BALANCE, in_flight: 512 };
         let done: Done = self.ask_leader("/bench/load", &load).await?;
         if done.acknowledged != accounts {
@@ -149,33 +179,37 @@ impl Bench<'_> {
         Ok((0..accounts).filter_map(|position| numbers.at(position)).collect())
     }
 
+    /// In this manner, and at this rate when the loop is open.
     async fn at_the_door(
         &self,
         name: &str,
+        (manner, rate): (Manner, Option<u64>),
         shop: &Shop,
         buyers: &[Msisdn],
         key: &mut u64,
         proof: &mut proof::Acknowledged,
     ) -> Result<Measured, Failure> {
         let doors = self.doors().await?;
+        let connections = match (manner, rate) {
+            (Manner::Batch(_), _) => BATCHES.1,
+            (_, Some(_)) => self.arguments.connections * OPEN_LOOP_CONNECTIONS,
+            (_, None) => self.arguments.connections,
+        };
         let errand = Errand {
-            doors: &doors,
-            connections: self.arguments.connections,
-            buyers,
-            products: &shop.products,
             visitors: self.visitors,
+            manner,
+            rate,
             warm_up: Duration::from_secs(self.arguments.warm_up_seconds),
             run: Duration::from_secs(self.arguments.seconds),
             first_key: *key,
-            each: &|_, _| {},
+            ..Errand::new(&doors, connections, buyers, &shop.products)
         };
         let before = Usage::now(self.province);
         let bought = door::buy(&errand).await;
-        let usage = before.until_now(self.province);
+        let measured = self.to_its_end(format!("HTTP door, {name}"), bought.done.clone(), before).await;
         *key = bought.next_key;
         proof.bought(&bought.done, bought.orders);
-        let backlog = self.rows().await?.effects;
-        Ok(Measured::new(format!("HTTP door, {name}"), bought.done, usage, backlog))
+        measured
     }
 
     async fn at_the_proposer(
@@ -195,10 +229,17 @@ impl Bench<'_> {
         };
         let before = Usage::now(self.province);
         let done: Done = self.ask_leader("/bench/purchases", &ask).await?;
-        let usage = before.until_now(self.province);
         proof.bought(&done, Vec::new());
-        let backlog = self.rows().await?.effects;
-        Ok(Measured::new("proposer".to_owned(), done, usage, backlog))
+        self.to_its_end("proposer".to_owned(), done, before).await
+    }
+
+    /// A measurement ends when all that its purchases have left to do is done.
+    async fn to_its_end(&self, name: String, done: Done, before: Usage) -> Result<Measured, Failure> {
+        let outbox_waiting = self.rest().await?;
+        let all_ms = proposer::millis(before.elapsed());
+        let usage = before.until_now(self.province);
+        let leader = self.province.leader().await?.process.name();
+        Ok(Measured::new(name, done, usage, &Aftermath { leader, outbox_waiting, all_ms }))
     }
 
     async fn doors(&self) -> Result<Vec<SocketAddr>, Failure> {
@@ -209,25 +250,21 @@ impl Bench<'_> {
         Ok(doors)
     }
 
-    /// Waits until the outbox is empty, so that one measurement does not pay for another's texts.
-    async fn rest(&self, printer: &mut Printer) -> Result<(), Failure> {
-        let begun = std::time::Instant::now();
-        let first = self.rows().await?.effects;
-        while self.rows().await?.effects > 0 {
+    /// Waits until the outbox is empty and all CDR files are rendered; gives the number of effects that were waiting.
+    async fn rest(&self) -> Result<u64, Failure> {
+        let (begun, first) = (Instant::now(), rows(self.province).await?);
+        let mut left = first;
+        while left.effects + left.cdr_files > 0 {
             if begun.elapsed() > REST_MAX {
-                let left = self.rows().await?.effects;
-                printer.line(format!("  the outbox did not come to rest: {} effects are left", figure(left)));
-                return Ok(());
+                let (effects, files) = (figure(left.effects), left.cdr_files);
+                return Err(Failure::check(format!(
+                    "the province does not come to rest: {effects} effects and {files} CDR files wait"
+                )));
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
+            left = rows(self.province).await?;
         }
-        let took = begun.elapsed().as_millis();
-        printer.line(format!("    outbox: {} effects were waiting and were done within {took} ms", figure(first)));
-        Ok(())
-    }
-
-    async fn rows(&self) -> Result<proposer::Rows, Failure> {
-        rows(self.province).await
+        Ok(first.effects)
     }
 
     async fn ask_leader<T: serde::de::DeserializeOwned>(

@@ -1,6 +1,7 @@
 //! The processes of the bench: three replicas and two simulators, all of them this same program,
 //! ended with the bench whatever happens to it.
 
+use std::ffi::OsStr;
 use std::fs::File;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -38,6 +39,27 @@ pub(super) enum Links {
     Clear,
 }
 
+/// How a province is started.
+#[derive(Debug, Clone, Copy)]
+struct Setup<'a> {
+    links: Links,
+    codes: &'a [u8],
+    version: StateVersion,
+    replicas: u64,
+    /// The command that its nodes run inside of.
+    under: &'a [String],
+    settings: &'a [&'a str],
+}
+
+const USUAL: Setup<'static> = Setup {
+    links: Links::Tls,
+    codes: &[PROVINCE],
+    version: StateVersion::NEWEST,
+    replicas: 3,
+    under: &[],
+    settings: &[],
+};
+
 /// A process of this program.
 pub(super) struct Process {
     name: String,
@@ -45,11 +67,14 @@ pub(super) struct Process {
 }
 
 impl Process {
-    fn start(name: &str, arguments: &[&str], folder: &Path) -> Result<Self, Failure> {
+    /// Starts this program, inside of the command `under` when there is one.
+    fn start(name: &str, under: &[String], arguments: &[&str], folder: &Path) -> Result<Self, Failure> {
         let failed = |error: std::io::Error| Failure::start(format!("{name}: {error}"));
         let program = std::env::current_exe().map_err(failed)?;
         let log = File::options().create(true).append(true).open(folder.join(format!("{name}.log"))).map_err(failed)?;
-        let child = Command::new(program)
+        let mut words = under.iter().map(OsStr::new).chain([program.as_os_str()]);
+        let child = Command::new(words.next().expect("the program is one"))
+            .args(words)
             .args(arguments)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -61,6 +86,10 @@ impl Process {
 
     pub(super) fn name(&self) -> &str {
         &self.name
+    }
+
+    pub(super) fn id(&self) -> u32 {
+        self.child.id()
     }
 
     pub(super) fn usage(&self) -> ProcessUsage {
@@ -120,28 +149,36 @@ pub(super) struct Province {
 impl Province {
     /// Starts everything in `folder` and waits until it takes requests.
     pub(super) async fn start(folder: &Path) -> Result<Self, Failure> {
-        Self::start_all(folder, Links::Tls, &[PROVINCE], StateVersion::NEWEST).await
+        Self::start_all(folder, USUAL).await
     }
 
     /// The same, with rules no newer than `version`.
     pub(super) async fn start_up_to(folder: &Path, version: StateVersion) -> Result<Self, Failure> {
-        Self::start_all(folder, Links::Tls, &[PROVINCE], version).await
+        Self::start_all(folder, Setup { version, ..USUAL }).await
+    }
+
+    /// One replica alone with these settings, inside of the command `under`.
+    pub(super) async fn start_alone(folder: &Path, under: &[String], settings: &[&str]) -> Result<Self, Failure> {
+        Self::start_all(folder, Setup { replicas: 1, under, settings, ..USUAL }).await
     }
 
     /// This province, and a connected one whose subscribers visit it.
     pub(super) async fn start_with_neighbour(folder: &Path, links: Links) -> Result<(Self, Self), Failure> {
-        let mut here = Self::start_all(folder, links, &[PROVINCE, NEIGHBOUR], StateVersion::NEWEST).await?;
+        let mut here = Self::start_all(folder, Setup { links, codes: &[PROVINCE, NEIGHBOUR], ..USUAL }).await?;
         let nodes = here.nodes.extract_if(.., |node| node.place.province == NEIGHBOUR).collect();
         let (folder, map, caller) = (folder.to_owned(), here.map.clone(), here.caller.clone());
         Ok((here, Self { folder, map, nodes, simulators: Vec::new(), caller }))
     }
 
-    async fn start_all(folder: &Path, links: Links, codes: &[u8], version: StateVersion) -> Result<Self, Failure> {
+    async fn start_all(folder: &Path, setup: Setup<'_>) -> Result<Self, Failure> {
+        let Setup { links, codes, version, replicas, under, settings } = setup;
         std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
         let provinces: Vec<_> = codes.iter().copied().filter_map(ProvinceId::new).collect();
-        let map = Map::open(folder, &provinces)?;
-        let simulators = [("sp", map.sp), ("sms", map.sms)]
-            .map(|(name, address)| Process::start(name, &["simulate", name, "--listen", &address.to_string()], folder));
+        let mut map = Map::open(folder, &provinces)?;
+        map.places.retain(|place| place.number <= replicas);
+        let simulators = [("sp", map.sp), ("sms", map.sms)].map(|(name, address)| {
+            Process::start(name, &[], &["simulate", name, "--listen", &address.to_string()], folder)
+        });
         let [sp, sms] = simulators;
         let mut started = Self {
             folder: folder.to_owned(),
@@ -153,7 +190,7 @@ impl Province {
         crate::demo::certificates::issue(folder, &started.map)?;
         let seal = format!("seal.keys.1 = \"{}\"", crate::demo::place::pepper());
         let version = format!("replication.state_version_max = {}", version.0);
-        let mut settings = [&SETTINGS[..], &[&seal, &version]].concat();
+        let mut settings = [&SETTINGS[..], &[&seal, &version], settings].concat();
         if links == Links::Clear {
             settings.extend(["tls.replicas = \"optional\"", crate::demo::place::CLEAR_BETWEEN_PROVINCES]);
         }
@@ -161,7 +198,7 @@ impl Province {
         let mut starting = Vec::new();
         for place in places {
             started.map.write_settings(folder, &place, &settings)?;
-            starting.push((started.launch(&place)?, Instant::now(), place));
+            starting.push((started.launch(&place, under)?, Instant::now(), place));
         }
         for (process, begun, place) in starting {
             let node = started.until_ready(process, begun, place).await?;
@@ -174,14 +211,14 @@ impl Province {
         self.folder.join(format!("{}.ready", place.name()))
     }
 
-    fn launch(&self, place: &Place) -> Result<Process, Failure> {
+    fn launch(&self, place: &Place, under: &[String]) -> Result<Process, Failure> {
         let ready = self.ready_file(place);
         // One of an earlier start would be taken for this one's.
         let _ = std::fs::remove_file(&ready);
         let (settings, ready) = (place.settings_file(&self.folder), ready);
         let [settings, ready] = [settings, ready].map(|path| path.display().to_string());
         let arguments = ["serve", "--config", &settings, "--ready-file", &ready, "--bench-proposer", "127.0.0.1:0"];
-        Process::start(&place.name(), &arguments, &self.folder)
+        Process::start(&place.name(), under, &arguments, &self.folder)
     }
 
     async fn until_ready(&self, mut process: Process, begun: Instant, place: Place) -> Result<NodeProcess, Failure> {
@@ -215,7 +252,7 @@ impl Province {
         node.process.stop()?;
         let place = node.place.clone();
         let begun = Instant::now();
-        let node = self.until_ready(self.launch(&place)?, begun, place).await?;
+        let node = self.until_ready(self.launch(&place, &[])?, begun, place).await?;
         self.nodes.insert(at, node);
         Ok(&self.nodes[at])
     }

@@ -120,6 +120,8 @@ pub(super) struct Rows {
     pub(super) orders: u64,
     pub(super) payments: u64,
     pub(super) effects: u64,
+    /// CDR files that have ended and are not rendered yet.
+    pub(super) cdr_files: u64,
     pub(super) index: u64,
     pub(super) state_version: u16,
     /// Log time, in ms since 1970.
@@ -323,6 +325,7 @@ async fn state(State(context): State<Context>) -> Json<Rows> {
             orders: rows.orders as u64,
             payments: rows.payments as u64,
             effects: rows.effects as u64,
+            cdr_files: state.cdr_files_after(0).filter(|row| row.rendered.is_none()).count() as u64,
             index: state.index(),
             state_version: state.version().0,
             now_ms: state.now().0,

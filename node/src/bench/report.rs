@@ -7,9 +7,10 @@ use serde::Serialize;
 use super::disk::DurableWrites;
 use super::latency::{Latency, figure, ms, per_second, ratio};
 use super::midnight::Midnight;
+use super::postgres::Postgres;
 use super::proposer::Done;
 use super::scale::Scale;
-use super::usage::Used;
+use super::usage::{Used, processor};
 use super::version_cost::VersionCost;
 use crate::command_line::{Align, Failure, Paint, Printer, Table};
 
@@ -21,6 +22,10 @@ const HOT_COST_MAX_PERCENT: u64 = 10;
 pub(super) struct Measured {
     name: String,
     pub(super) purchases_per_second: u64,
+    /// All purchases, warm-up included, by the time until their texts, notices and CDR files were done too.
+    pub(super) sustained_per_second: u64,
+    /// The leader's processor time for one purchase over that time, in ns.
+    leader_ns: u64,
     /// Times the durable write rate of the disk, in tenths.
     disk_ratio_tenths: u64,
     #[serde(flatten)]
@@ -30,17 +35,42 @@ pub(super) struct Measured {
     outbox_waiting: u64,
 }
 
+/// What was done after the last answer of a measurement.
+pub(super) struct Aftermath<'a> {
+    pub(super) leader: &'a str,
+    /// Effects that were waiting then.
+    pub(super) outbox_waiting: u64,
+    /// From the first purchase until nothing waited any more, in ms.
+    pub(super) all_ms: u64,
+}
+
 impl Measured {
-    pub(super) fn new(name: String, done: Done, processes: Vec<Used>, outbox_waiting: u64) -> Self {
-        let purchases_per_second = per_second(done.counted, done.counted_ms);
-        Self { name, purchases_per_second, disk_ratio_tenths: 0, done, processes, outbox_waiting }
+    pub(super) fn new(name: String, done: Done, processes: Vec<Used>, after: &Aftermath<'_>) -> Self {
+        let leader_ms = processes.iter().find(|used| used.process == after.leader).map_or(0, |used| used.cpu_ms);
+        Self {
+            name,
+            purchases_per_second: per_second(done.counted, done.counted_ms),
+            sustained_per_second: per_second(done.acknowledged, after.all_ms),
+            leader_ns: leader_ms * 1_000_000 / done.acknowledged.max(1),
+            disk_ratio_tenths: 0,
+            done,
+            processes,
+            outbox_waiting: after.outbox_waiting,
+        }
+    }
+
+    /// What a leader with two cores to itself would carry, by its processor time; purchases a second.
+    fn on_two_cores(&self) -> u64 {
+        2_000_000_000 / self.leader_ns.max(1)
     }
 }
 
 /// Everything.
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
+    processor: String,
     durable_writes: DurableWrites,
+    postgres: Option<Postgres>,
     measured: Vec<Measured>,
     /// What one hot SP costs against the mean of the runs with many, in percent; 0 when nothing.
     hot_sp_cost_percent: Option<u64>,
@@ -54,9 +84,11 @@ pub(super) struct Report {
 }
 
 impl Report {
-    pub(super) const fn new(durable_writes: DurableWrites) -> Self {
+    pub(super) fn new(durable_writes: DurableWrites) -> Self {
         Self {
+            processor: processor(),
             durable_writes,
+            postgres: None,
             measured: Vec::new(),
             hot_sp_cost_percent: None,
             tls_rate_percent: None,
@@ -70,6 +102,7 @@ impl Report {
     pub(super) fn print_disk(&self, printer: &mut Printer) {
         let DurableWrites { per_second, latency } = &self.durable_writes;
         let (p50, p99) = (ms(latency.p50_us), ms(latency.p99_us));
+        printer.line(format!("  {}", self.processor));
         printer.line(format!(
             "  4 KiB pwrite and fdatasync: {} a second, p50 {p50} ms, p99 {p99} ms",
             figure(*per_second)
@@ -90,6 +123,12 @@ impl Report {
             .collect();
         let total: u64 = measured.processes.iter().map(|used| used.cpu_percent).sum();
         printer.line(format!("    CPU of one core and memory: {}; together {total} %", used.join(" · ")));
+        printer.line(format!(
+            "    sustained {} a second; {} µs of the leader each, so {} a second on two cores of its own",
+            figure(measured.sustained_per_second),
+            ratio(measured.leader_ns, 1_000),
+            figure(measured.on_two_cores())
+        ));
         if !measured.done.errors.is_empty() {
             let errors: Vec<_> = measured.done.errors.iter().map(|(name, count)| format!("{name} {count}")).collect();
             let errors = printer.paint(Paint::Notice, &errors.join(", "));
@@ -100,13 +139,22 @@ impl Report {
 
     /// All measurements under each other.
     pub(super) fn print_table(&self, printer: &mut Printer) {
-        let headings =
-            ["a second", "p50 ms", "p99 ms", "p99.9 ms", "max ms", "× disk", "answered otherwise", "outbox after"];
+        let headings = [
+            "a second",
+            "p50 ms",
+            "p99 ms",
+            "p99.9 ms",
+            "max ms",
+            "× disk",
+            "sustained",
+            "leader µs",
+            "not taken at once",
+        ];
         let mut columns = vec![("", Align::Left)];
         columns.extend(headings.map(|heading| (heading, Align::Right)));
         let mut table = Table::new(&columns);
         let disk = self.durable_writes;
-        let row = |name: &str, rate: u64, latency: Latency, rest: [String; 2]| {
+        let row = |name: &str, rate: u64, latency: Latency, rest: [String; 3]| {
             let mut cells = vec![name.to_owned(), figure(rate)];
             cells.extend([latency.p50_us, latency.p99_us, latency.p999_us, latency.max_us].map(ms));
             cells.push(ratio(rate, disk.per_second));
@@ -114,10 +162,13 @@ impl Report {
             cells
         };
         let none = || "·".to_owned();
-        table.row(row("durable 4 KiB write", disk.per_second, disk.latency, [none(), none()]));
+        table.row(row("durable 4 KiB write", disk.per_second, disk.latency, [none(), none(), none()]));
+        if let Some(postgres) = &self.postgres {
+            table.row(row("PostgreSQL, two standbys", postgres.per_second, postgres.latency, [none(), none(), none()]));
+        }
         for measured in &self.measured {
             let errors: u64 = measured.done.errors.values().sum();
-            let rest = [figure(errors), figure(measured.outbox_waiting)];
+            let rest = [figure(measured.sustained_per_second), ratio(measured.leader_ns, 1_000), figure(errors)];
             table.row(row(&measured.name, measured.purchases_per_second, measured.done.latency, rest));
         }
         printer.table(&table);
@@ -125,7 +176,7 @@ impl Report {
 
     /// Cost of one hot SP: its run between two runs with many.
     pub(super) fn compare_hot(&mut self, printer: &mut Printer) {
-        let [first, hot, second] = &self.measured[..] else { return };
+        let [first, hot, second, ..] = &self.measured[..] else { return };
         let many = u64::midpoint(first.purchases_per_second, second.purchases_per_second);
         let hot = hot.purchases_per_second;
         let cost = many.saturating_sub(hot) * 100 / many.max(1);
@@ -137,6 +188,24 @@ impl Report {
         printer.line(format!("  one hot SP: {hot} against {many} with many: it costs {verdict}{faster}"));
     }
 
+    /// Half of the rate at the door with many SPs, in purchases a second.
+    pub(super) fn half_of_peak(&self) -> u64 {
+        self.measured.first().map_or(0, |peak| peak.purchases_per_second / 2).max(1)
+    }
+
+    /// Adds PostgreSQL, and compares the door with many SPs with it.
+    pub(super) fn compare_postgres(&mut self, postgres: Postgres, printer: &mut Printer) {
+        let (rate, latency) = (postgres.per_second, postgres.latency);
+        let (p50, p99) = (ms(latency.p50_us), ms(latency.p99_us));
+        printer.line(format!("  {}: {} purchases/s, p50 {p50} ms, p99 {p99} ms", postgres.version, figure(rate)));
+        if let [first, _, second, ..] = &self.measured[..] {
+            let times = ratio(first.purchases_per_second.midpoint(second.purchases_per_second), rate);
+            let percent = first.done.latency.p99_us.midpoint(second.done.latency.p99_us) * 100 / latency.p99_us.max(1);
+            printer.line(format!("  the HTTP door has {times} × its rate, and {percent} % of its p99"));
+        }
+        self.postgres = Some(postgres);
+    }
+
     pub(super) fn proof_failed(&mut self, wrong: Option<String>) {
         self.wrong = wrong;
     }
@@ -144,10 +213,10 @@ impl Report {
     pub(super) fn scale(&mut self, scale: Scale) {
         self.scale = Some(scale);
     }
+}
 
-    /// Writes everything as JSON.
-    pub(super) fn write(&self, path: &Path) -> Result<(), Failure> {
-        let text = serde_json::to_string_pretty(self).expect("figures and names are always written");
-        std::fs::write(path, text + "\n").map_err(|error| Failure::usage(format!("--json {}: {error}", path.display())))
-    }
+/// Writes figures as JSON.
+pub(super) fn write(figures: &impl Serialize, path: &Path) -> Result<(), Failure> {
+    let text = serde_json::to_string_pretty(figures).expect("figures and names are always written");
+    std::fs::write(path, text + "\n").map_err(|error| Failure::usage(format!("--json {}: {error}", path.display())))
 }

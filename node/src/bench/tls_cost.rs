@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use super::http1::Manner;
 use super::latency::figure;
 use super::processes::{Links, Province};
 use super::proof::Acknowledged;
@@ -28,10 +29,12 @@ pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: 
             let (name, province, buyers, shop, (home, visitors, roaming), proof) = &mut sides[side];
             lead_at_first_node(home).await?;
             let bench = Bench { arguments, province, visitors: Some((visitors, &roaming.products)) };
-            let rate = bench.at_the_door(name, shop, buyers, &mut key, proof).await?.purchases_per_second;
+            let rate = bench
+                .at_the_door(name, (Manner::Single, None), shop, buyers, &mut key, proof)
+                .await?
+                .purchases_per_second;
             printer.line(format!("  {name}: {} purchases/s", figure(rate)));
             sums[side] += rate;
-            bench.rest(printer).await?;
         }
     }
     for (_, province, _, shop, (_home, _, roaming), proof) in sides {

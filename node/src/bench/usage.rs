@@ -20,12 +20,17 @@ pub(super) struct Used {
     pub(super) process: String,
     /// Hundredths of one core.
     pub(super) cpu_percent: u64,
+    pub(super) cpu_ms: u64,
     pub(super) resident_mib: u64,
 }
 
 impl Usage {
     pub(super) fn now(province: &Province) -> Self {
         Self { at: Instant::now(), before: province.usage() }
+    }
+
+    pub(super) fn elapsed(&self) -> Duration {
+        self.at.elapsed()
     }
 
     /// Resources used since this reading.
@@ -37,11 +42,22 @@ impl Usage {
     }
 }
 
+/// The processor, as Linux names it, with what matters most to a purchase.
+pub(super) fn processor() -> String {
+    let text = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let model = text.lines().find_map(|line| line.strip_prefix("model name")?.split_once(':'));
+    let has_sha = text.split_ascii_whitespace().any(|flag| matches!(flag, "sha_ni" | "sha2"));
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let sha = if has_sha { "with" } else { "without" };
+    format!("{}, {cores} cores, {sha} SHA instructions", model.map_or("unknown", |(_, name)| name.trim()))
+}
+
 fn used(name: &str, before: &ProcessUsage, after: &ProcessUsage, wall: Duration) -> Used {
     let cpu = after.cpu.saturating_sub(before.cpu);
     Used {
         process: name.to_owned(),
         cpu_percent: millis(cpu) * 100 / millis(wall).max(1),
+        cpu_ms: millis(cpu),
         resident_mib: after.resident_bytes >> 20,
     }
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use mpss_domain::StateVersion;
 use serde::Serialize;
 
+use super::http1::Manner;
 use super::latency::figure;
 use super::processes::Province;
 use super::proof::Acknowledged;
@@ -24,6 +25,8 @@ pub(super) struct VersionCost {
     before: u16,
     door_rate_percent: u64,
     proposer_rate_percent: u64,
+    /// Both again, counted until texts, notices and CDR files are done too.
+    sustained_percent: [u64; 2],
 }
 
 /// Measures in two provinces of their own.
@@ -40,32 +43,39 @@ pub(super) async fn measure(
         until_raised(&province, StateVersion(version)).await?;
         let bench = Bench { arguments, province: &province, visitors: None };
         let (buyers, shop) = (bench.load(printer).await?, shop::open(&province, arguments.sps).await?);
-        bench.rest(printer).await?;
+        bench.rest().await?;
         sides.push((format!("version {version}"), province, buyers, shop, Acknowledged::default()));
     }
-    let (mut doors, mut proposers, mut key) = ([0; 2], [0; 2], 1);
+    let (mut sums, mut key) = ([[0; 2]; 4], 1);
     for round in 0..arguments.version_rounds {
         // Each goes first in turn, so that a machine that gets slower favours neither.
         for side in [round % 2, 1 - round % 2].map(usize::from) {
             let (name, province, buyers, shop, proof) = &mut sides[side];
             let bench = Bench { arguments, province, visitors: None };
-            let door = bench.at_the_door(name, shop, buyers, &mut key, proof).await?.purchases_per_second;
-            bench.rest(printer).await?;
-            let proposer = bench.at_the_proposer(shop, u64::from(round), proof).await?.purchases_per_second;
-            bench.rest(printer).await?;
-            printer.line(format!("  {name}: HTTP door {}, proposer {} purchases/s", figure(door), figure(proposer)));
-            doors[side] += door;
-            proposers[side] += proposer;
+            let door = bench.at_the_door(name, (Manner::Single, None), shop, buyers, &mut key, proof).await?;
+            let proposer = bench.at_the_proposer(shop, u64::from(round), proof).await?;
+            let rates = [
+                door.purchases_per_second,
+                proposer.purchases_per_second,
+                door.sustained_per_second,
+                proposer.sustained_per_second,
+            ];
+            let [door, proposer, at_door, at_proposer] = rates.map(figure);
+            printer.line(format!(
+                "  {name}: HTTP door {door}, proposer {proposer} purchases/s; sustained {at_door} and {at_proposer}"
+            ));
+            sums.iter_mut().zip(rates).for_each(|(sum, rate)| sum[side] += rate);
         }
     }
     for (_, province, _, shop, proof) in sides {
         proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
     }
-    let [door_rate_percent, proposer_rate_percent] = [doors, proposers].map(|[new, old]| new * 100 / old.max(1));
+    let [door, proposer, at_door, at_proposer] = sums.map(|[new, old]| new * 100 / old.max(1));
     printer.line(format!(
-        "  version {newest} has of the rate of {before}: HTTP door {door_rate_percent} %, proposer {proposer_rate_percent} %"
+        "  version {newest} has of the rate of {before}: HTTP door {door} %, proposer {proposer} %; sustained {at_door} % and {at_proposer} %"
     ));
-    Ok(VersionCost { newest, before, door_rate_percent, proposer_rate_percent })
+    let sustained_percent = [at_door, at_proposer];
+    Ok(VersionCost { newest, before, door_rate_percent: door, proposer_rate_percent: proposer, sustained_percent })
 }
 
 /// Waits until a new group goes by the rules of `version`.

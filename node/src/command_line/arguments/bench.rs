@@ -8,13 +8,14 @@ use clap::{Args, ValueEnum};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss bench                                      everything, about two minutes
+  mpss bench                                      everything, about four minutes
   mpss bench --seconds 3 --accounts 1000          a quick look
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
+  mpss bench --count                              instructions and bytes of a purchase; needs valgrind
   mpss bench --json bench.json                    figures for a program")]
 pub struct BenchArguments {
     /// Number of buying accounts
-    #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    #[arg(long, value_name = "N", default_value_t = 400_000, value_parser = clap::value_parser!(u32).range(1..=20_000_000))]
     pub accounts: u32,
 
     /// Length of each measurement, in seconds
@@ -57,6 +58,19 @@ pub struct BenchArguments {
     /// Also have midnight come under load, and compare the second of the cut with the ten before
     #[arg(long)]
     pub midnight: bool,
+
+    /// Leave PostgreSQL out; otherwise it is measured beside the province when it is installed
+    #[arg(long)]
+    pub no_postgres: bool,
+
+    /// Time nothing, and count instead what a purchase costs: instructions, allocations, bytes of log and of disk
+    #[arg(long, conflicts_with_all = ["midnight", "version_rounds", "tls_rounds", "scale_accounts"])]
+    pub count: bool,
+
+    /// With --count: fail when a count is above its bound in this file
+    #[arg(long, value_name = "FILE", requires = "count")]
+    pub bounds: Option<PathBuf>,
+
     /// Put the replicas' data here instead of a temporary folder; must be on the disk to be measured
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,

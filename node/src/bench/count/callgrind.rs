@@ -1,0 +1,91 @@
+//! Valgrind's callgrind: it runs a node, and counts between two moments.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use crate::command_line::Failure;
+
+/// What was counted.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Profile {
+    pub(super) instructions: u64,
+    pub(super) allocations: u64,
+}
+
+/// Callgrind, with the file that it writes.
+pub(super) struct Callgrind(PathBuf);
+
+impl Callgrind {
+    /// # Errors
+    /// When valgrind is not installed.
+    pub(super) fn new(folder: &Path) -> Result<Self, Failure> {
+        ask(Command::new("valgrind").arg("--version"))?;
+        Ok(Self(folder.join("callgrind.out")))
+    }
+
+    /// The words in front of a program.
+    pub(super) fn command(&self) -> Vec<String> {
+        let words = ["valgrind", "--tool=callgrind", "--instr-atstart=no", "--compress-strings=no", "--fair-sched=yes"];
+        words.map(str::to_owned).into_iter().chain([format!("--callgrind-out-file={}", self.0.display())]).collect()
+    }
+
+    /// Ends the counting in `process`. Its profile stays in `callgrind.out.1`, for `callgrind_annotate`.
+    pub(super) fn end(&self, process: u32) -> Result<Profile, Failure> {
+        ask(Command::new("vgdb").arg(format!("--pid={process}")).arg("dump"))?;
+        let path = self.0.with_extension("out.1");
+        let text = std::fs::read(&path).map_err(|error| Failure::check(format!("{}: {error}", path.display())))?;
+        let profile = Profile::parse(&String::from_utf8_lossy(&text));
+        if profile.instructions == 0 || profile.allocations == 0 {
+            return Err(Failure::check(format!("{} has no counts; is the program stripped?", path.display())));
+        }
+        Ok(profile)
+    }
+}
+
+/// Begins to count in `process`.
+pub(super) fn begin(process: u32) -> Result<(), Failure> {
+    ask(Command::new("vgdb").arg(format!("--pid={process}")).args(["instrumentation", "on"]))
+}
+
+fn ask(command: &mut Command) -> Result<(), Failure> {
+    let name = command.get_program().display().to_string();
+    match command.stdin(Stdio::null()).output() {
+        Ok(told) if told.status.success() => Ok(()),
+        Ok(told) => Err(Failure::check(format!("{name}: {}", String::from_utf8_lossy(&told.stderr).trim()))),
+        Err(error) => Err(Failure::start(format!("--count needs valgrind: {name}: {error}"))),
+    }
+}
+
+impl Profile {
+    /// Reads callgrind's format: `fn=` names a function, and each `calls=` follows the `cfn=` of whom it calls.
+    fn parse(text: &str) -> Self {
+        let is_allocator = |name: &str| name.trim_start_matches('_').starts_with("mi_");
+        let first_number =
+            |words: &str| words.split_whitespace().next().and_then(|word| word.parse().ok()).unwrap_or(0);
+        let (mut profile, mut caller, mut called) = (Self::default(), "", "");
+        for line in text.lines() {
+            match line.split_once(['=', ':']) {
+                Some(("fn", name)) => caller = name,
+                Some(("cfn", name)) => called = name,
+                Some(("calls", calls)) if is_allocator(called) && called.contains("alloc") && !is_allocator(caller) => {
+                    profile.allocations += first_number(calls);
+                }
+                Some(("totals", total)) => profile.instructions = first_number(total),
+                _ => {}
+            }
+        }
+        profile
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_calls_into_the_allocator_for_memory_count() {
+        let text = "events: Ir\nfn=alloc::raw_vec::finish_grow\n0 9\ncfn=mi_realloc_aligned\ncalls=3 0\n0 90\ncfn=mi_malloc_aligned\n\
+                    calls=4 0\n0 80\ncfn=mi_free\ncalls=7 0\n0 70\nfn=mi_malloc_aligned\ncfn=_mi_page_malloc_zero\ncalls=4 0\n0 40\ntotals: 249\n";
+        assert_eq!(Profile::parse(text), Profile { instructions: 249, allocations: 7 });
+    }
+}

@@ -1,0 +1,170 @@
+//! `mpss bench --count`: what a purchase at the HTTP door costs a leader, with its notice and its text. Counts hardly depend
+//! on the machine or on its load, so a gate can hold them to bounds.
+//!
+//! One replica runs alone, twice: under callgrind for instructions and allocations, and by itself, for longer, for bytes.
+
+use std::path::Path;
+
+use mpss_domain::{Msisdn, StateVersion};
+use serde::Serialize;
+
+use self::bounds::Bounds;
+use self::callgrind::Callgrind;
+use super::door::{self, Errand};
+use super::latency::figure;
+use super::processes::Province;
+use super::shop::{self, Shop};
+use super::version_cost::until_raised;
+use super::{Bench, report};
+use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
+
+mod bounds;
+mod callgrind;
+
+const ACCOUNTS: u64 = 256;
+const CONNECTIONS: u32 = 64;
+const SPS: u32 = 4;
+/// Purchases before counting begins: connections are opened, and what is made at first use is made.
+const WARM_UP: u64 = 128;
+/// Purchases whose instructions are counted.
+const COUNTED: u64 = 1_024;
+/// Purchases whose bytes are counted: two whole CDR files, and many of the pieces that the journal's store grows by.
+const STORED: u64 = 40_000;
+/// Callgrind makes a node fifty times slower, and its timers not: nothing may time out, and little may tick.
+const PATIENT: [&str; 7] = [
+    "replication.heartbeat_ms = 2000",
+    "replication.election_min_ms = 6000",
+    "replication.election_max_ms = 8000",
+    "replication.propose_deadline_ms = 120000",
+    "door.header_deadline_ms = 60000",
+    "door.request_deadline_ms = 240000",
+    "outbox.request_deadline_ms = 120000",
+];
+
+/// What one purchase costs.
+#[derive(Debug, Clone, Copy, Serialize)]
+struct Counts {
+    /// In user mode, of all threads.
+    instructions: u64,
+    /// Calls of the allocator for new or more memory.
+    allocations: u64,
+    /// What the replicated log grows by.
+    log_bytes: u64,
+    /// What stays on the disk when the log is gone: the journal and CDR files.
+    disk_bytes: u64,
+}
+
+impl Counts {
+    const fn named(self) -> [(&'static str, u64); 4] {
+        [
+            ("instructions", self.instructions),
+            ("allocations", self.allocations),
+            ("log_bytes", self.log_bytes),
+            ("disk_bytes", self.disk_bytes),
+        ]
+    }
+}
+
+/// Counts, prints, and holds the counts to their bounds.
+pub(super) async fn run(arguments: &BenchArguments, folder: &Path, printer: &mut Printer) -> Result<(), Failure> {
+    let bounds = arguments.bounds.as_deref().map(Bounds::read).transpose()?;
+    let callgrind = Callgrind::new(folder)?;
+
+    printer.heading(format!("{} purchases under callgrind", figure(COUNTED)));
+    let province = Province::start_alone(&folder.join("counted"), &callgrind.command(), &PATIENT).await?;
+    let mut market = Market::open(arguments, &province, printer).await?;
+    let node = province.nodes[0].process.id();
+    callgrind::begin(node)?;
+    market.buy(COUNTED).await?;
+    let profile = callgrind.end(node)?;
+    drop(province);
+
+    printer.heading(format!("{} purchases on disk", figure(STORED)));
+    let province = Province::start_alone(&folder.join("stored"), &[], &[]).await?;
+    let mut market = Market::open(arguments, &province, printer).await?;
+    let data = folder.join("stored").join(province.nodes[0].place.name());
+    let measure = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
+    let before = measure()?;
+    market.buy(STORED).await?;
+    let after = measure()?;
+
+    let counts = Counts {
+        instructions: profile.instructions / COUNTED,
+        allocations: profile.allocations / COUNTED,
+        log_bytes: after.log.saturating_sub(before.log) / STORED,
+        disk_bytes: after.kept.saturating_sub(before.kept) / STORED,
+    };
+    printer.heading("One purchase");
+    let mut table = Table::new(&[("", Align::Left), ("counted", Align::Right), ("bound", Align::Right)]);
+    for (name, count) in counts.named() {
+        let bound = bounds.as_ref().and_then(|bounds| bounds.of(name));
+        table.row([name.to_owned(), figure(count), bound.map_or_else(|| "·".to_owned(), figure)]);
+    }
+    printer.table(&table);
+    if let Some(path) = &arguments.json {
+        report::write(&counts, path)?;
+    }
+    bounds.map_or(Ok(()), |bounds| bounds.hold(&counts.named()).map_err(Failure::check))
+}
+
+/// A province in which purchases can be made.
+struct Market<'a> {
+    bench: Bench<'a>,
+    buyers: Vec<Msisdn>,
+    shop: Shop,
+    key: u64,
+}
+
+impl<'a> Market<'a> {
+    async fn open(
+        arguments: &'a BenchArguments,
+        province: &'a Province,
+        printer: &mut Printer,
+    ) -> Result<Self, Failure> {
+        until_raised(province, StateVersion::NEWEST).await?;
+        let bench = Bench { arguments, province, visitors: None };
+        let (buyers, shop) = (bench.load_only(ACCOUNTS, printer).await?, shop::open(province, SPS).await?);
+        let mut market = Self { bench, buyers, shop, key: 1 };
+        market.buy(WARM_UP).await?;
+        Ok(market)
+    }
+
+    /// Buys so many, and waits until all that follows from them is done.
+    async fn buy(&mut self, purchases: u64) -> Result<(), Failure> {
+        let doors = self.bench.doors().await?;
+        let usual = Errand::new(&doors, CONNECTIONS, &self.buyers, &self.shop.products);
+        let bought = door::buy(&Errand { purchases_max: purchases, first_key: self.key, ..usual }).await;
+        if bought.done.acknowledged != purchases {
+            return Err(Failure::check(format!("not all purchases were taken: {:?}", bought.done.errors)));
+        }
+        self.key = bought.next_key;
+        self.bench.rest().await.map(drop)
+    }
+}
+
+/// Bytes in a node's folder.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Stored {
+    log: u64,
+    kept: u64,
+}
+
+fn bytes_below(folder: &Path) -> std::io::Result<Stored> {
+    let mut all = Stored::default();
+    for entry in std::fs::read_dir(folder)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if entry.file_type()?.is_dir() {
+            let below = bytes_below(&entry.path())?;
+            (all.log, all.kept) = (all.log + below.log, all.kept + below.kept);
+        } else if name.starts_with("segment-") {
+            // A segment has its whole size in zeros before its first entry.
+            all.log +=
+                std::fs::read(entry.path())?.iter().rposition(|byte| *byte != 0).map_or(0, |last| last as u64 + 1);
+        } else if !name.starts_with("spare-") {
+            // A file that is being put into place may be gone by now.
+            all.kept += entry.metadata().map_or(0, |file| file.len());
+        }
+    }
+    Ok(all)
+}

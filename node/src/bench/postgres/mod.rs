@@ -1,0 +1,152 @@
+//! The yardstick: the same purchase in PostgreSQL on the same machine, as durable as ours. A commit returns when the primary
+//! and one of two standbys have it on disk. `pgbench` makes the load.
+
+use std::net::{Ipv4Addr, TcpListener};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use serde::Serialize;
+
+use super::latency::{Latency, new_histogram};
+use crate::command_line::BenchArguments;
+
+const LEDGER: &str = include_str!("ledger.sql");
+const PURCHASE: &str = "\\set buyer random(1, :accounts)\n\\set seller random(1, :sps)\n\\set request random(1, 9000000000000000000)\n\
+                        SELECT id FROM buy(to_hex(:request::bigint), :buyer::bigint, :seller::integer, 1);\n";
+/// PostgreSQL refuses to run as root, so root runs it as `nobody`.
+const NOBODY: u32 = 65_534;
+/// So that neither a checkpoint nor a small cache falls into the measurement.
+const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= -c shared_buffers=1GB -c max_wal_size=16GB \
+                        -c checkpoint_timeout=1h -c wal_keep_size=2GB";
+
+/// Figures of PostgreSQL.
+#[derive(Debug, Serialize)]
+pub(super) struct Postgres {
+    pub(super) version: String,
+    pub(super) per_second: u64,
+    pub(super) latency: Latency,
+}
+
+/// Measures in `folder`.
+///
+/// # Errors
+/// Why it could not be measured, such as that it is not installed.
+pub(super) fn measure(arguments: &BenchArguments, folder: &Path) -> Result<Postgres, String> {
+    let mut cluster = Cluster::new(folder)?;
+    let (accounts, sps) = (format!("accounts={}", arguments.accounts), format!("sps={}", arguments.sps));
+    cluster.run("initdb", &["-D", "primary", "--auth=trust", "--no-sync", "-E", "UTF8"])?;
+    cluster.start("primary", cluster.port, arguments.connections)?;
+    cluster.run("psql", &["-q", "-v", "ON_ERROR_STOP=1", "-v", &accounts, "-v", &sps, "-f", "ledger.sql"])?;
+    for standby in ["one", "other"] {
+        cluster
+            .run("pg_basebackup", &["-D", standby, "-R", "-c", "fast", "-d", &format!("application_name={standby}")])?;
+        cluster.start(standby, free_port()?, arguments.connections)?;
+    }
+    let synchronous = "ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (one, other)'";
+    cluster.run("psql", &["-c", synchronous, "-c", "SELECT pg_reload_conf()", "-c", "CHECKPOINT"])?;
+
+    let clients = arguments.connections.to_string();
+    let load = ["-n", "-M", "prepared", "-j", "2", "-c", &clients, "-D", &accounts, "-D", &sps, "-f", "purchase.sql"];
+    cluster.run("pgbench", &[&load[..], &["-T", &arguments.warm_up_seconds.max(1).to_string()]].concat())?;
+    let waited_for =
+        cluster.run("psql", &["-Atc", "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'"])?;
+    if waited_for != "2" {
+        return Err(format!("{waited_for} of its 2 standbys are synchronous"));
+    }
+    cluster
+        .run("pgbench", &[&load[..], &["-T", &arguments.seconds.to_string(), "-l", "--log-prefix=latency"]].concat())?;
+
+    let mut latency = new_histogram();
+    for entry in std::fs::read_dir(folder).map_err(|error| error.to_string())?.flatten() {
+        if entry.file_name().to_string_lossy().starts_with("latency") {
+            let lines = std::fs::read_to_string(entry.path()).map_err(|error| error.to_string())?;
+            // Client, number, and µs; a word stands there for one that has failed.
+            lines
+                .lines()
+                .filter_map(|line| line.split(' ').nth(2)?.parse().ok())
+                .for_each(|us| latency.saturating_record(us));
+        }
+    }
+    let version = format!("PostgreSQL {}", cluster.run("psql", &["-Atc", "SHOW server_version"])?);
+    Ok(Postgres { version, per_second: latency.len() / arguments.seconds, latency: Latency::of(&latency) })
+}
+
+/// Servers in one folder; they end with this value.
+struct Cluster {
+    programs: PathBuf,
+    folder: PathBuf,
+    /// The primary's.
+    port: u16,
+    started: Vec<&'static str>,
+}
+
+impl Cluster {
+    fn new(folder: &Path) -> Result<Self, String> {
+        let programs = programs().ok_or("it is not installed, or without pgbench")?;
+        let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
+        std::fs::create_dir_all(folder).map_err(failed)?;
+        std::fs::write(folder.join("ledger.sql"), LEDGER).map_err(failed)?;
+        std::fs::write(folder.join("purchase.sql"), PURCHASE).map_err(failed)?;
+        if is_root() {
+            std::os::unix::fs::chown(folder, Some(NOBODY), Some(NOBODY)).map_err(failed)?;
+        }
+        Ok(Self { programs, folder: folder.to_owned(), port: free_port()?, started: Vec::new() })
+    }
+
+    fn start(&mut self, name: &'static str, port: u16, clients: u32) -> Result<(), String> {
+        let options = format!("-p {port} -c max_connections={} {SETTINGS}", clients + 10);
+        self.started.push(name);
+        self.run("pg_ctl", &["-D", name, "-o", &options, "-l", &format!("{name}.log"), "-w", "start"]).map(drop)
+    }
+
+    /// Runs one of its programs to its end; gives what it has printed.
+    fn run(&self, program: &str, arguments: &[&str]) -> Result<String, String> {
+        let mut command = Command::new(self.programs.join(program));
+        command.args(arguments).current_dir(&self.folder).stdin(Stdio::null()).env_clear();
+        command.envs([
+            ("PGHOST", "127.0.0.1"),
+            ("PGPORT", &self.port.to_string()),
+            ("PGDATABASE", "postgres"),
+            ("LC_ALL", "C"),
+        ]);
+        if is_root() {
+            command.uid(NOBODY).gid(NOBODY);
+        }
+        let told = command.output().map_err(|error| format!("{program}: {error}"))?;
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
+        if told.status.success() { Ok(text(&told.stdout)) } else { Err(format!("{program}: {}", text(&told.stderr))) }
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        for name in &self.started {
+            // One that did not start needs no end.
+            let _ = self.run("pg_ctl", &["-D", name, "-m", "immediate", "stop"]);
+        }
+    }
+}
+
+/// The folder that has all of its programs: one of `PATH`, or where Debian puts them.
+fn programs() -> Option<PathBuf> {
+    let debian = std::fs::read_dir("/usr/lib/postgresql")
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|version| version.path().join("bin"));
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let has_all = |folder: &PathBuf| {
+        ["initdb", "pg_ctl", "pg_basebackup", "psql", "pgbench"].iter().all(|name| folder.join(name).exists())
+    };
+    std::env::split_paths(&path).find(has_all).or_else(|| debian.filter(has_all).max())
+}
+
+fn is_root() -> bool {
+    rustix::process::geteuid().is_root()
+}
+
+fn free_port() -> Result<u16, String> {
+    let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
+    address.map(|address| address.port()).map_err(|error| format!("no free port: {error}"))
+}
