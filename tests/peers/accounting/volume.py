@@ -8,6 +8,7 @@ import os
 import random
 import resource
 import shutil
+import statistics
 import subprocess
 import time
 from pathlib import Path
@@ -49,13 +50,24 @@ def plant(true):
     return lines, [moved(line, D1) for line in late]
 
 
+class Matched(NamedTuple):
+    """A run at its end, and what it took."""
+
+    run: dict
+    # When each progress was first shown.
+    steps: list
+    memory_mib: float
+    # Receiving the file, checking it and copying it to the other replicas; and from then on.
+    taking_cpu: float
+    matching_cpu: float
+
+
 def matched(demo, counterparty, day, content):
-    """The run at its end, each progress that it showed with when it first did, and the most memory meanwhile."""
-    progress, memory = {}, [demo.memory_mib()]
+    progress, memory, begun = {}, [demo.memory_mib()], demo.cpu_seconds()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         sending = pool.submit(send, demo.here, counterparty, day, content)
         settles("the file is taken", lambda: memory.append(demo.memory_mib()), lambda _: sending.done(), LONG)
-    taken = sending.result()
+    taken, taken_at = sending.result(), demo.cpu_seconds()
 
     def look():
         run = demo.here.must(f"GET /v1/reconciliations/{taken['run_id']}")
@@ -65,7 +77,7 @@ def matched(demo, counterparty, day, content):
         return run
 
     run = settles("the run ends", look, lambda run: run["version"] == taken["version"] and run["status"] in ("matched", "differs", "closed"), LONG)
-    return run, progress, max(memory) - memory[0]
+    return Matched(run, sorted(progress.values()), max(memory) - memory[0], taken_at - begun, demo.cpu_seconds() - taken_at)
 
 
 def one_sp(demo, payments, timed):
@@ -87,18 +99,18 @@ def one_sp(demo, payments, timed):
     lines, late = plant(true)
     content = file_of(counterparty, D, lines)
     here.status_of(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
-    cpu, begun = demo.cpu_seconds(), time.monotonic()
-    run, progress, memory = matched(demo, counterparty, D, content)
-    cpu, took = demo.cpu_seconds() - cpu, time.monotonic() - begun
+    begun = time.monotonic()
+    run, steps, memory, taking, cpu = matched(demo, counterparty, D, content)
+    took = time.monotonic() - begun
     first = {"matched": payments - 77, "waiting": 50, "repeated_line": 5, "unknown_order": 3, "amount_differs": 11, "fee_differs": 7, "status_differs": 9}
     expect("lines and classes", (run["file"]["lines"], counts(run)), (payments - 42, first))
 
     ratios = []
     if timed:
-        sort, steps = cpu_of_sort(demo.folder, content), sorted(progress.values())
+        sort = statistics.median(cpu_of_sort(demo.folder, content) for _ in range(3))
         still = max((after - before for before, after in zip(steps, steps[1:])), default=took)
         ratios = [
-            ("CPU of matching", Ratio(cpu <= 8 * sort, f"{cpu:.1f} s in {took:.1f} s, {cpu / sort:.1f} × the {sort:.2f} s of sort; at most 8")),
+            ("CPU of matching", Ratio(cpu <= 8 * sort, f"{cpu:.1f} s, {cpu / sort:.1f} × the {sort:.2f} s of sort; at most 8. Before it three replicas took the file in {taking:.1f} s; {took:.1f} s by the clock in all")),
             ("memory of matching", Ratio(memory <= 128, f"{memory:.0f} MiB more; at most 128")),
             # It is looked at ten times a second, and must move once.
             ("progress", Ratio(len(steps) > 1 and still <= 1.3, f"{len(steps)} steps seen, at most {still:.1f} s apart")),
@@ -137,10 +149,11 @@ def meanwhile(demo, buyers, product, counterparty, content, classes):
 
     alone(3)
     before = alone(10)
-    during, (run, _, _) = rate(lambda: matched(demo, counterparty, D, content))
+    during, (run, *_) = rate(lambda: matched(demo, counterparty, D, content))
+    around = (before + alone(10)) / 2
     delivered(demo.here, load.end())
     expect("the classes in another order of lines", counts(run), classes)
-    return Ratio(during >= 0.9 * before, f"{during:.0f} a second, {during / before:.2f} of the {before:.0f} before; at least 0.90")
+    return Ratio(during >= 0.9 * around, f"{during:.0f} a second, {during / around:.2f} of the {around:.0f} before and after; at least 0.90")
 
 
 def rendering(demo, sold_a_second):
@@ -160,7 +173,7 @@ def many_sps(demo, count):
     here, few = demo.here, count // 10
     here.raise_ceilings()
     here.agree("sp:*", D, authority="ours", auto={})
-    sps = all_of(here, (("POST /v1/sps", {"name": f"shop {at}", "notice_url": here.notice_url(f"shop{at % 50}")}) for at in range(few + count)), "sp_id")
+    sps = all_of(here, (("POST /v1/sps", {"name": f"shop {at}", "notice_url": here.notice_url(f"shop{at % 50}")}) for at in range(2 * few + count)), "sp_id")
     terms = {"title": "茶", "application": "pay_per_use", "scope": "local", "price": "1.00", "delivery_deadline_ms": 600_000, "uploaded_by": "zhu"}
     products = all_of(here, (("POST /v1/products", terms | {"sp_id": sp}) for sp in sps), "product_id")
     for step, body in (("review", {"decision": "approve", "reviewed_by": "hua"}), ("publish", {})):
@@ -176,6 +189,7 @@ def many_sps(demo, count):
         expect("settlements", len(set(load.result())), len(some))
         return load.seconds
 
-    small, large = settling(sps[:few]), settling(sps[few:])
+    before, large, after = settling(sps[:few]), settling(sps[few:-few]), settling(sps[-few:])
+    small = (before + after) / 2
     expect("payouts under way", here.credit("payouts_under_way"), 100 * len(sps))
-    return Ratio(large <= 10 * small, f"{large:.2f} s, {large / small:.1f} × the {small:.2f} s of {few}; at most 10").hold()
+    return Ratio(large <= 10 * small, f"{large:.2f} s, {large / small:.1f} × the {small:.2f} s of {few} before and after; at most 10").hold()
