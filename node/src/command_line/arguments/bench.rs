@@ -11,7 +11,7 @@ Examples:
   mpss bench                                      everything, about four minutes
   mpss bench --seconds 3 --accounts 1000          a quick look
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
-  mpss bench --count                              instructions and bytes of a purchase; needs valgrind
+  mpss bench --count                              instructions and bytes of a purchase
   mpss bench --json bench.json                    figures for a program")]
 pub struct BenchArguments {
     /// Number of buying accounts
