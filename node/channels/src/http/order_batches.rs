@@ -43,6 +43,7 @@ async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 
 struct Orders;
 
+#[expect(clippy::large_enum_variant, reason = "nearly every line is the large one")]
 enum Order {
     Here(CallerRequest, PlaceOrder),
     /// Of a product of another province.
