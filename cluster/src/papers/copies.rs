@@ -32,7 +32,7 @@ impl Papers {
     /// [`PaperError::NoMajority`] when too many are out of reach, have no room, or run a program without papers; otherwise
     /// as [`Self::open`].
     pub async fn replicate(&self, id: PaperId) -> Result<(), PaperError> {
-        let bytes = self.open(id).await?.bytes();
+        let bytes = self.obtain(id, Check::Once, None).await?.bytes();
         let deadline = DEADLINE + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN);
         let others = self.others();
         let (held, mut holding) = mpsc::channel(others.len().max(1));
