@@ -12,6 +12,7 @@
 pub mod apply_observer;
 pub mod backup;
 mod codec;
+mod cold;
 mod contact;
 mod digests;
 mod errors;

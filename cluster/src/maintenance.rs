@@ -6,11 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use mpss_domain::{Command, LogTime, Verb};
+use mpss_domain::cold::ColdPolicy;
+use mpss_domain::{Command, LogTime, StateVersion, Verb};
 use mpss_runtime::{Clock, Disk};
 use tokio::sync::watch;
 
 use crate::codec;
+use crate::cold::ColdReader;
 use crate::digests::{DigestVote, Verdict};
 use crate::log::store::LogStore;
 use crate::machine::Shared;
@@ -42,6 +44,8 @@ pub(crate) struct Timekeeper {
     pub(crate) propose_deadline: Duration,
     pub(crate) digest_interval_entries: u64,
     pub(crate) digests: DigestVote,
+    pub(crate) cold: ColdReader,
+    pub(crate) cold_policy: Option<ColdPolicy>,
 }
 
 impl Timekeeper {
@@ -55,8 +59,10 @@ impl Timekeeper {
                 (state.index(), state.digest())
             };
             if self.until_due().is_some_and(|left| left.is_zero()) {
-                // Its reply is awaited, so that one moment is not announced many times.
-                self.propose(Verb::Tick).await;
+                self.tick().await;
+            }
+            if let Some(policy) = self.new_cold_policy() {
+                self.propose(Verb::SetColdPolicy(policy)).await;
             }
             if index >= compared + self.digest_interval_entries.max(1) {
                 match self.digests.ask(index, digest).await {
@@ -72,6 +78,28 @@ impl Timekeeper {
             }
             self.wait(&mut applied).await;
         }
+    }
+
+    /// Its reply is awaited, so that one moment is not announced many times.
+    async fn tick(&self) {
+        let wants_rows = Some(self.shared.state.read())
+            .filter(|state| state.names_cold_rows(&Verb::Tick))
+            .map(|state| Box::new(state.clone()));
+        let mut recalls = Vec::new();
+        if let Some(state) = wants_rows {
+            // No timer waits long for the disk: the next tick tries again.
+            let deadline = self.clock.monotonic() + LOOK_INTERVAL;
+            let recall = self.cold.recall_for(&state, Command::internal(Verb::Tick), &self.queue, deadline);
+            recalls = recall.await.unwrap_or_default();
+        }
+        self.propose(Verb::Tick).await;
+        drop(recalls);
+    }
+
+    /// The policy of this replica's options, when another is in force.
+    fn new_cold_policy(&self) -> Option<ColdPolicy> {
+        let state = self.shared.state.read();
+        self.cold_policy.filter(|ours| state.version() >= StateVersion::COLD_ROWS && state.cold_policy() != Some(*ours))
     }
 
     /// Waits until this replica leads; false when it has stopped.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{ProvinceId, StateVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +53,10 @@ pub struct ReplicaOptions {
     /// The newest state version this replica executes and offers to its group; what the program knows
     /// above it stays unused.
     pub state_version_max: StateVersion,
+    /// Put in force while this replica leads; `None` leaves the group's as it is.
+    pub cold_policy: Option<ColdPolicy>,
+    /// Files of the journal are compressed at this age, in log time.
+    pub archive_after: Duration,
 }
 
 impl ReplicaOptions {
@@ -88,6 +93,8 @@ impl ReplicaOptions {
             snapshot_interval: Duration::from_secs(3_600),
             digest_interval_entries: 1_000,
             state_version_max: StateVersion::NEWEST,
+            cold_policy: None,
+            archive_after: Duration::from_secs(396 * 86_400),
         }
     }
 }

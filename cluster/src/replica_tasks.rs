@@ -15,6 +15,7 @@ use crate::Member;
 use crate::apply_observer::ApplyObserver;
 use crate::backup::BackupOptions;
 use crate::backup::keeper::Keeper;
+use crate::cold::ColdReader;
 use crate::contact::{LeaderHeard, StepAside};
 use crate::digests::DigestVote;
 use crate::errors::StartError;
@@ -65,6 +66,7 @@ pub(crate) struct ReplicaTasks {
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) history: History,
     pub(crate) papers: Papers,
+    pub(crate) cold: ColdReader,
     pub(crate) link: Arc<Link>,
     pub(crate) heard: Arc<Heard>,
     log: LogStore,
@@ -206,6 +208,7 @@ impl ReplicaTasks {
             }
         }
         let tasks = Arc::new(Self {
+            cold: ColdReader { history: history.clone(), scope: scope.clone(), clock: clock.clone() },
             clock,
             leader_heard,
             raft,
@@ -275,6 +278,8 @@ impl ReplicaTasks {
             status: self.status.clone(),
             propose_deadline: self.options.propose_deadline,
             digest_interval_entries: self.options.digest_interval_entries,
+            cold: self.cold.clone(),
+            cold_policy: self.options.cold_policy,
             digests: DigestVote {
                 clock: self.clock.clone(),
                 link: self.link.clone(),
@@ -323,6 +328,15 @@ impl ReplicaTasks {
             status: self.status.clone(),
         };
         self.scope.spawn_service("history filler", filler.run());
+        if seams.disk.path().is_some() {
+            let archive = crate::history::archive::keep(
+                self.history.clone(),
+                self.shared.clone(),
+                seams.clone(),
+                self.options.archive_after,
+            );
+            self.scope.spawn_service("history archive", archive);
+        }
         if gate.is_in_doubt() {
             let (raft, founders) = (self.raft.clone(), self.options.founders.clone());
             let group = move || {

@@ -21,6 +21,7 @@ pub mod accounting;
 pub mod accounts;
 pub mod audit;
 pub mod base;
+pub mod cold;
 pub mod directory;
 #[cfg(test)]
 mod frozen;

@@ -78,6 +78,29 @@ fn accounting_may_begin_at_any_entry_of_any_script() {
     }
 }
 
+/// Whatever any script does, and at whichever entry rows begin to leave memory: no answer and no record changes by it.
+#[test]
+fn rows_may_leave_memory_from_any_entry_of_any_script() {
+    let mut recalled = 0;
+    for (name, played) in play_all() {
+        for (province, log) in played.logs {
+            for begin in (0..log.len()).step_by(log.len() / 4 + 1) {
+                let mut twins = script::cold_twin::Twins::new(province);
+                for (place, batch) in log.iter().enumerate() {
+                    if place == begin {
+                        twins.part(batch.at);
+                    }
+                    twins
+                        .apply(batch)
+                        .unwrap_or_else(|differs| panic!("{name}, from entry {begin} on, at {batch:?}: {differs}"));
+                }
+                recalled += twins.recalled;
+            }
+        }
+    }
+    assert!(recalled > 500, "only {recalled} rows came back");
+}
+
 #[test]
 #[should_panic(expected = "expected ok")]
 fn a_script_that_expects_something_else_fails() {

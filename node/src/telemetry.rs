@@ -203,6 +203,7 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_accounting_alarm", "Alarms of accounting that hold now, by code; GET /v1/accounting/alarms names them"),
     ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
     ("mpss_rows", "Rows of the state, by table"),
+    ("mpss_history_missing_entries", "Log entries whose journal this node is still copying from the others"),
     ("mpss_state_version", "The state version in force: the rules the log is decided by"),
     ("mpss_state_version_newest", "The newest state version this node executes"),
     ("mpss_outbox_rows", "Effects that are committed and not yet acknowledged, by kind"),

@@ -7,6 +7,9 @@ use std::sync::Arc;
 
 use crate::BoxFuture;
 
+/// See [`Disk::stand_in`].
+pub type StandIn = Arc<std::sync::OnceLock<Box<dyn std::any::Any + Send + Sync>>>;
+
 /// One node's folder on a disk. Names are plain file names, without separators.
 pub trait Disk: Send + Sync + 'static {
     /// Opens a file for reading and writing, making it when it is missing. A new file's name is
@@ -45,6 +48,11 @@ pub trait Disk: Send + Sync + 'static {
     /// Where the folder is in the file system of the machine, for libraries that open files
     /// themselves (sled). `None` in the simulator.
     fn path(&self) -> Option<std::path::PathBuf>;
+
+    /// Without a [`Disk::path`]: a place that outlives the process, for what stands in for such a library's files.
+    fn stand_in(&self) -> Option<StandIn> {
+        None
+    }
 }
 
 /// An open file.

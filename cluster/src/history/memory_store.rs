@@ -1,16 +1,27 @@
-//! Rows in an ordered map, for disks that are no file system. Lost with the process.
+//! Rows in an ordered map, for disks that are no file system. Lost with the process, unless the disk keeps it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use mpss_runtime::Disk;
+use mpss_runtime::disk::StandIn;
 use parking_lot::RwLock;
 
 use super::row::{Row, RowKey};
 use super::store::{JournalStore, StoreError, StreamPlace, WriteBatch};
 
 /// A store in memory.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct MemoryStore {
-    tables: RwLock<Tables>,
+    tables: Arc<RwLock<Tables>>,
+}
+
+impl MemoryStore {
+    /// The store that `disk` keeps, or a new one.
+    pub(crate) fn on(disk: &dyn Disk) -> Self {
+        let kept = |place: StandIn| place.get_or_init(|| Box::new(Self::default())).downcast_ref().cloned();
+        disk.stand_in().and_then(kept).unwrap_or_default()
+    }
 }
 
 #[derive(Default)]

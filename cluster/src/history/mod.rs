@@ -10,6 +10,8 @@
 //! A gap is a range of entries whose records are not here: those before the snapshot a replica was
 //! started or caught up with. Gaps are filled from other replicas.
 
+pub(crate) mod archive;
+mod cold;
 pub(crate) mod feeder;
 pub(crate) mod filler;
 pub(crate) mod memory_store;
@@ -177,6 +179,12 @@ impl History {
     #[must_use]
     pub fn gaps(&self) -> Vec<(u64, u64)> {
         self.inner.progress.lock().gaps.clone()
+    }
+
+    /// Number of log entries in [`Self::gaps`].
+    #[must_use]
+    pub fn missing_entries(&self) -> u64 {
+        self.inner.progress.lock().gaps.iter().map(|(after, upto)| upto - after).sum()
     }
 
     /// Changes of [`Self::cursor`] and [`Self::gaps`]; holds the cursor.

@@ -21,7 +21,7 @@ pub(crate) async fn open(seams: &Seams) -> Result<History, StartError> {
         source: std::io::Error::other(error),
     };
     let Some(root) = seams.disk.path() else {
-        return History::open(Box::new(MemoryStore::default())).map_err(failed);
+        return History::open(Box::new(MemoryStore::on(seams.disk.as_ref()))).map_err(failed);
     };
     match async { History::open(sled(&root, seams).await?) }.await {
         Ok(history) => Ok(history),

@@ -73,6 +73,10 @@ impl JournalStore for RenewableStore {
         self.ask(|store| store.stream_from(stream, number, limit))
     }
 
+    fn archive_one(&self, key: RowKey) -> Result<bool, StoreError> {
+        self.ask(|store| store.archive_one(key))
+    }
+
     fn progress(&self) -> Result<Option<Vec<u8>>, StoreError> {
         self.ask(|store| store.progress())
     }

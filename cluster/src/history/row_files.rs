@@ -9,12 +9,16 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use super::archive;
 use super::row::{Row, RowKey};
 use super::store::StoreError;
 use crate::codec;
 
 /// A file takes no more rows from this size on, in bytes.
 pub(super) const FILE_BYTES: u64 = 256 << 20;
+/// The folder of archived files, beside that of the others; and the one in it that is being written.
+const ARCHIVE: &str = "archive";
+const UNFINISHED: &str = "unfinished";
 /// First byte of an address. That of a row is its format's version, which is never this.
 const ADDRESS: u8 = 0xff;
 
@@ -27,6 +31,14 @@ struct Address {
     starts_bytes: u32,
     /// CRC-32C of both.
     checksum: u32,
+}
+
+impl Address {
+    /// `None` for a row from before there were files, which sled has itself.
+    fn of(stored: &[u8]) -> Result<Option<Self>, StoreError> {
+        let Some((&ADDRESS, address)) = stored.split_first() else { return Ok(None) };
+        Ok(Some(codec::decode_body(address)?))
+    }
 }
 
 /// The files of one store.
@@ -44,6 +56,33 @@ impl RowFiles {
 
     fn path(&self, number: u32) -> PathBuf {
         self.folder.join(format!("{number:08}"))
+    }
+
+    fn archived(&self, number: u32) -> PathBuf {
+        self.folder.with_file_name(ARCHIVE).join(format!("{number:08}"))
+    }
+
+    /// Archives the oldest file before that of the row which sled has `stored` for; false when there is none.
+    pub(super) fn archive_one_before(&self, stored: &[u8]) -> Result<bool, StoreError> {
+        let Some(address) = Address::of(stored)? else { return Ok(false) };
+        let archive = || {
+            let Some(oldest) = self.numbers()?.into_iter().min().filter(|oldest| *oldest < address.file) else {
+                return Ok(false);
+            };
+            let (folder, archived) = (self.folder.with_file_name(ARCHIVE), self.archived(oldest));
+            std::fs::create_dir_all(&folder)?;
+            folder.parent().map_or(Ok(()), sync_folder)?;
+            archive::compress(&File::open(self.path(oldest))?, &folder.join(UNFINISHED))?;
+            std::fs::rename(folder.join(UNFINISHED), archived)?;
+            sync_folder(&folder)?;
+            std::fs::remove_file(self.path(oldest)).map(|()| true)
+        };
+        archive().map_err(StoreError::Archive)
+    }
+
+    fn numbers(&self) -> io::Result<Vec<u32>> {
+        let names = std::fs::read_dir(&self.folder)?.map(|entry| Ok(entry?.file_name().to_string_lossy().parse().ok()));
+        names.filter_map(Result::transpose).collect()
     }
 
     /// Appends rows, and gives their addresses. They are synced by then: sled may keep an address at any moment.
@@ -83,11 +122,7 @@ impl RowFiles {
     fn last_number(&self) -> io::Result<u32> {
         std::fs::create_dir_all(&self.folder)?;
         self.folder.parent().map_or(Ok(()), sync_folder)?;
-        let mut last = 0;
-        for entry in std::fs::read_dir(&self.folder)? {
-            last = last.max(entry?.file_name().to_string_lossy().parse().unwrap_or(0));
-        }
-        Ok(last)
+        Ok(self.numbers()?.into_iter().max().unwrap_or(0))
     }
 
     /// What a crash has left at its end has no address, and stays.
@@ -100,12 +135,17 @@ impl RowFiles {
 
     /// The row that sled has `stored` for: by its address, or itself when it is from before there were files.
     pub(super) fn row(&self, key: RowKey, stored: &[u8]) -> Result<Row, StoreError> {
-        let Some((&ADDRESS, address)) = stored.split_first() else {
+        let Some(address) = Address::of(stored)? else {
             return Ok(Row::new(key, Bytes::copy_from_slice(stored)));
         };
-        let address: Address = codec::decode_body(address)?;
+
         let mut bytes = vec![0; address.value_bytes as usize + address.starts_bytes as usize];
-        File::open(self.path(address.file))?.read_exact_at(&mut bytes, address.offset)?;
+        match File::open(self.path(address.file)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                archive::read_exact_at(&File::open(self.archived(address.file))?, &mut bytes, address.offset)?;
+            }
+            plain => plain?.read_exact_at(&mut bytes, address.offset)?,
+        }
         if crc32c::crc32c(&bytes) != address.checksum {
             return Err(StoreError::Damaged);
         }

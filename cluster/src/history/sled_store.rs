@@ -1,5 +1,4 @@
-//! Rows by their keys in sled, their bytes in files beside it. sled's `flush` is no sync of the device, which is why this is never the only copy of
-//! anything: what a power cut takes is fed again.
+//! Rows by their keys in sled, their bytes in files beside it. What a power cut takes since the last flush is fed again from the log.
 
 use std::fs::{File, TryLockError};
 use std::path::Path;
@@ -30,6 +29,8 @@ const LOOK_AGAIN: Duration = Duration::from_millis(10);
 /// A store in sled.
 pub(crate) struct SledStore {
     tree: sled::Db,
+    /// sled's own file, to sync it.
+    tree_file: File,
     files: RowFiles,
 }
 
@@ -57,7 +58,7 @@ impl SledStore {
             // Flushed by the feeder, which knows when.
             .flush_every_ms(None)
             .open()?;
-        Ok(Self { tree, files: RowFiles::new(path.join(FILES), FILE_BYTES) })
+        Ok(Self { tree, tree_file: File::open(path.join(LOCKED))?, files: RowFiles::new(path.join(FILES), FILE_BYTES) })
     }
 
     fn row(&self, (key, stored): (sled::IVec, sled::IVec)) -> Result<Row, StoreError> {
@@ -169,12 +170,18 @@ impl JournalStore for SledStore {
         Ok(places)
     }
 
+    fn archive_one(&self, key: RowKey) -> Result<bool, StoreError> {
+        let row = self.tree.range(row_key(RowKey::from_number(0))..=row_key(key)).next_back().transpose()?;
+        row.map_or(Ok(false), |(_, stored)| self.files.archive_one_before(&stored))
+    }
+
     fn progress(&self) -> Result<Option<Vec<u8>>, StoreError> {
         Ok(self.tree.get(PROGRESS)?.map(|value| value.to_vec()))
     }
 
     fn flush(&self) -> Result<(), StoreError> {
         self.tree.flush()?;
-        Ok(())
+        // sled's flush stops at the device's cache. The log is let go after this, and cold rows are nowhere else.
+        Ok(self.tree_file.sync_data()?)
     }
 }

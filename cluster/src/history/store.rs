@@ -40,6 +40,9 @@ pub(crate) enum StoreError {
     /// A file of rows failed.
     #[error("a file of rows failed")]
     File(#[from] std::io::Error),
+    /// A file could not be archived; it stays as it is.
+    #[error("a file of rows could not be archived")]
+    Archive(#[source] std::io::Error),
     /// Somebody has the store open.
     #[error("the store is open already and stays so")]
     Held,
@@ -67,7 +70,7 @@ impl StoreError {
                 lacks_handles
                     || matches!(error.kind(), std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded)
             }
-            Self::Held => true,
+            Self::Held | Self::Archive(_) => true,
             _ => false,
         }
     }
@@ -89,6 +92,11 @@ pub(crate) trait JournalStore: Send + Sync + 'static {
 
     /// Where the records of a stream stand from `number` on, ascending, at most `limit`; there may be gaps.
     fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError>;
+
+    /// Compresses the oldest file of rows that was ended before the row at `key` was written; false when there is none.
+    fn archive_one(&self, _key: RowKey) -> Result<bool, StoreError> {
+        Ok(false)
+    }
 
     /// The progress of the last batch.
     fn progress(&self) -> Result<Option<Vec<u8>>, StoreError>;

@@ -502,3 +502,22 @@ fn a_full_file_of_rows_is_followed_by_the_next() {
     assert_eq!(std::fs::read(folder.path().join("rows/00000001")).unwrap(), b"fg");
     assert!(rows.iter().zip(addresses).all(|(row, address)| after.row(row.key, &address).unwrap() == *row));
 }
+
+#[test]
+fn an_archived_file_is_read_as_before() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = row_files::RowFiles::new(folder.path().join("rows"), 200_000);
+    let text = |index: u64| format!("row {index} ").repeat(3_000).into_bytes();
+    let rows: Vec<_> = (1..=25).map(|index| row(index, 0, text(index).leak())).collect();
+    let addresses: Vec<_> = rows.iter().map(|row| files.append(std::slice::from_ref(row)).unwrap().remove(0)).collect();
+    assert!(!files.archive_one_before(&addresses[9]).unwrap(), "its own file is the oldest");
+    assert_eq!([(); 3].map(|()| files.archive_one_before(&addresses[24]).unwrap()), [true, true, false]);
+
+    let archived = folder.path().join("archive/00000000");
+    assert!(!folder.path().join("rows/00000000").exists() && std::fs::metadata(&archived).unwrap().len() < 20_000);
+    assert!(rows.iter().zip(&addresses).all(|(row, address)| files.row(row.key, address).unwrap() == *row));
+    let mut bytes = std::fs::read(&archived).unwrap();
+    bytes[70] ^= 1;
+    std::fs::write(&archived, bytes).unwrap();
+    assert!(files.row(rows[0].key, &addresses[0]).is_err());
+}

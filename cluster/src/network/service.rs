@@ -143,7 +143,12 @@ impl Service {
             // A replica without a leader may have missed a change of the group, and the outsider may be its next leader.
             let is_for_members = matches!(
                 envelope.kind,
-                Kind::Propose | Kind::ReadIndex | Kind::HistoryPart | Kind::PaperHold | Kind::PaperPart
+                Kind::Propose
+                    | Kind::ReadIndex
+                    | Kind::HistoryPart
+                    | Kind::HistoryGaps
+                    | Kind::PaperHold
+                    | Kind::PaperPart
             );
             if is_other_disk || is_for_members || self.is_led_by_member() {
                 metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "not_in_group").increment(1);
@@ -255,6 +260,7 @@ impl Service {
                 let asked: HistoryAsked = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&this.clone().history_part(asked).await) })
             }
+            Kind::HistoryGaps => Box::pin(std::future::ready(self.reply(&Ok(self.history.missing_entries())))),
             Kind::PaperHold => {
                 let asked = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&Ok(this.papers.hold(from, asked).await)) })

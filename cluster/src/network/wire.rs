@@ -44,10 +44,11 @@ pub(crate) enum Kind {
     StartHere = 15,
     PaperHold = 16,
     PaperPart = 17,
+    HistoryGaps = 18,
 }
 
 impl Kind {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 18] = [
         Self::Append,
         Self::Vote,
         Self::PreVote,
@@ -65,6 +66,7 @@ impl Kind {
         Self::StartHere,
         Self::PaperHold,
         Self::PaperPart,
+        Self::HistoryGaps,
     ];
 }
 
@@ -551,7 +553,7 @@ pub fn fuzz_request(bytes: &[u8]) -> bool {
         Kind::SnapshotChunk => decode_chunk(bytes).is_ok(),
         Kind::TransferLeader => codec::decode_body::<TransferAsked>(&bytes).is_ok(),
         Kind::Propose => decode_propose(bytes).is_ok(),
-        Kind::ReadIndex | Kind::LogEnd | Kind::Clock | Kind::StartHere => bytes.is_empty(),
+        Kind::ReadIndex | Kind::LogEnd | Kind::Clock | Kind::StartHere | Kind::HistoryGaps => bytes.is_empty(),
         Kind::HistoryPart => codec::decode_body::<HistoryAsked>(&bytes).is_ok(),
         Kind::Doubt => codec::decode_body::<DoubtAsked>(&bytes).is_ok(),
         Kind::Versions => codec::decode_body::<VersionsAsked>(&bytes).is_ok(),

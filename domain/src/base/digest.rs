@@ -104,13 +104,16 @@ impl Buffered {
     }
 }
 
-fn feed<B: Bytes, T: Serialize + ?Sized>(bytes: &mut B, value: &T) {
+pub(crate) fn feed<B: Bytes, T: Serialize + ?Sized>(bytes: &mut B, value: &T) {
     value.serialize(Feed(bytes)).expect("feeding a digest can only fail on values that MPSS does not have");
 }
 
 /// Where bytes go.
-trait Bytes {
+pub(crate) trait Bytes {
     fn put(&mut self, bytes: &[u8]);
+
+    /// The bytes that follow are those of a struct of this name.
+    fn begins(&mut self, _name: &'static str) {}
 }
 
 impl Bytes for Vec<u8> {
@@ -212,7 +215,8 @@ impl<'a, B: Bytes> Serializer for Feed<'a, B> {
         self.serialize_u32(number)
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<(), FeedError> {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, name: &'static str, value: &T) -> Result<(), FeedError> {
+        self.0.begins(name);
         value.serialize(self)
     }
 
@@ -256,7 +260,8 @@ impl<'a, B: Bytes> Serializer for Feed<'a, B> {
         self.serialize_seq(len)
     }
 
-    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Self, FeedError> {
+    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Self, FeedError> {
+        self.0.begins(name);
         Ok(self)
     }
 

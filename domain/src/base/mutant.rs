@@ -100,6 +100,14 @@ mutants! {
     FeeByTomorrowsPlan = "fee-by-tomorrows-plan";
     /// The asking province writes its lines under its own day.
     DayNamedByAskingSide = "day-named-by-asking-side";
+    /// An order or a payment that has left memory is taken for one that never was.
+    ColdTakenForUnknown = "cold-taken-for-unknown";
+    /// A request whose answer has left memory is taken for a new one.
+    ColdRequestTakenForNew = "cold-request-taken-for-new";
+    /// The proof for a cold row may be that of any page.
+    ProofOfAnyPage = "proof-of-any-page";
+    /// A row that has come back and left again may come back as it was the first time.
+    OlderRowTakenBack = "older-row-taken-back";
 }
 
 impl Mutant {

@@ -19,6 +19,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// Most leaves in one branch.
 const BRANCH_LEAVES_MAX: usize = 128;
 
+/// Rows by which a leaf grows.
+const ROOM_ROWS: usize = 8;
+
 /// An ordered map of copy-on-write leaves with at most `LEAF` rows each.
 pub struct Table<K, V, const LEAF: usize> {
     branches: Vec<Branch<K, V>>,
@@ -269,12 +272,20 @@ impl<K: Copy, V: Clone> Clone for Rows<K, V> {
 
 impl<K, V> Rows<K, V> {
     fn insert(&mut self, at: usize, key: K, row: V) {
+        // Not doubled: leaves that rows reach in no order would stay a third empty.
+        if self.keys.len() == self.keys.capacity() {
+            self.keys.reserve_exact(ROOM_ROWS);
+            self.rows.reserve_exact(ROOM_ROWS);
+        }
         self.keys.insert(at, key);
         self.rows.insert(at, row);
     }
 
     fn split_off(&mut self, at: usize) -> Self {
-        Self { keys: self.keys.split_off(at), rows: self.rows.split_off(at) }
+        let right = Self { keys: self.keys.split_off(at), rows: self.rows.split_off(at) };
+        self.keys.shrink_to(at + ROOM_ROWS);
+        self.rows.shrink_to(at + ROOM_ROWS);
+        right
     }
 
     fn iter(&self, from: usize) -> impl Iterator<Item = (&K, &V)> {

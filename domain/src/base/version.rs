@@ -46,6 +46,7 @@
 //! | 7 | people, tokens, acts with a second person, the audit log, the directory | `staff/`, `audit/`, `directory/`, `state/rows_v7.rs` |
 //! | 8 | charging records, lines, reconciliation, adjustments, settlement, the day cut and the close | `accounting/` |
 //! | 8 | a call is not sent again once it is past its bound, however late the leader comes to it | `rails/engine.rs` |
+//! | 9 | what is over leaves memory, and comes back with a proof | `cold/` |
 
 use std::fmt;
 
@@ -76,7 +77,7 @@ impl StateVersion {
     /// The oldest rules this program still decides by.
     pub const OLDEST: Self = Self::FIRST;
     /// The newest rules this program decides by.
-    pub const NEWEST: Self = Self::ACCOUNTING;
+    pub const NEWEST: Self = Self::COLD_ROWS;
     /// The version that brought accounts outside, cards, tickets, bills and awards.
     pub const OUTSIDE_RAILS: Self = OUTSIDE_RAILS;
     /// The version that brought the rows of `state/rows_v4.rs`.
@@ -92,6 +93,8 @@ impl StateVersion {
     pub const STAFF: Self = Self(7);
     /// The version that brought the rows of `accounting/`.
     pub const ACCOUNTING: Self = Self(8);
+    /// The version that brought the rows of `cold/`.
+    pub const COLD_ROWS: Self = Self(9);
 
     /// True when this version writes charging records and lines, and cuts days.
     #[must_use]

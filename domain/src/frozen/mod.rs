@@ -18,6 +18,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::sampler::{Enums, sample};
+use crate::cold::ColdRecord;
+use crate::cold::rows::Piece;
 use crate::state::journal::{JournalBody, JournalRecord, PostingReason};
 use crate::state::rows::ReadRows;
 use crate::state::timer::TimerKind;
@@ -84,6 +86,8 @@ fn places() -> Vec<String> {
     variants::<TimerKind>("TimerKind", &mut enums, |_| "-".to_owned(), &mut lines);
     variants::<PostingReason>("PostingReason", &mut enums, |_| "-".to_owned(), &mut lines);
     variants::<JournalBody>("JournalBody", &mut enums, |_| "-".to_owned(), &mut lines);
+    variants::<Piece>("Piece", &mut enums, |_| "-".to_owned(), &mut lines);
+    variants::<ColdRecord>("ColdRecord", &mut enums, |_| "-".to_owned(), &mut lines);
     whole::<Batch>("Batch", &mut enums, &mut lines);
     whole::<Reply>("Reply", &mut enums, &mut lines);
     whole::<JournalRecord>("JournalRecord", &mut enums, &mut lines);

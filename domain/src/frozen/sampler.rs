@@ -79,6 +79,11 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
         self.deserialize_string(visitor)
     }
 
+    fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.words.push('b');
+        visitor.visit_byte_buf(vec![self.count() as u8])
+    }
+
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         self.words.push('?');
         visitor.visit_some(self)
@@ -146,7 +151,7 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
         visitor.visit_enum(Chosen { sampler: self, variant })
     }
 
-    serde::forward_to_deserialize_any! { i8 f32 f64 char bytes byte_buf unit_struct identifier ignored_any }
+    serde::forward_to_deserialize_any! { i8 f32 f64 char bytes unit_struct identifier ignored_any }
 }
 
 impl Sampler<'_> {

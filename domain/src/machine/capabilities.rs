@@ -7,6 +7,7 @@ use crate::accounting;
 use crate::accounts::{cash, freeze_account, office_freeze};
 use crate::base::ids::AccountId;
 use crate::base::time::LogTime;
+use crate::cold;
 use crate::fulfilment::lottery::{awards, cancellation, draws};
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
 use crate::orders::{confirmation, reservation, reversal};
@@ -98,6 +99,11 @@ pub(crate) const CAPABILITIES: &[Capability] = &[
         check: |state, _| accounting::check::check_accounting(state),
         prune: accounting::forget::prune_with_payments,
         ..PLAIN
+    },
+    Capability {
+        check: |state, _| cold::check::check_cold(state),
+        prune_due: cold::leave::prune_due,
+        prune: cold::leave::prune,
     },
 ];
 

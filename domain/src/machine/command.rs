@@ -44,6 +44,7 @@ pub use crate::audit::signatures::Signed;
 pub use crate::audit::witness::{WitnessAnew, WitnessTree};
 use crate::base::refusal::Refusal;
 use crate::base::version::StateVersion;
+pub use crate::cold::{ColdPolicy, Recall};
 pub use crate::directory::DirectoryChange;
 pub use crate::fulfilment::bills::{BillPolicy, PayBill, PayForBill};
 pub use crate::fulfilment::lottery::awards::AwardPolicy;
@@ -105,7 +106,8 @@ pub use crate::staff::{ActPolicy, MakeToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::{
-    accounting, accounts, audit, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps, staff,
+    accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps,
+    staff,
 };
 
 /// The result of a rule: some can not refuse.
@@ -305,6 +307,8 @@ commands! {
     138 since 8 RecordNetting(Box<Netting>) => accounting::days::close::record_netting;
     139 since 8 PostPositions(Box<PostPositions>) => accounting::days::close::post_positions;
     140 since 8 CertifyDay(Box<CertifyDay>) => accounting::days::close::certify_day;
+    141 since 9 SetColdPolicy(ColdPolicy) => cold::leave::set_policy;
+    142 since 9 Recall(Recall) => cold::recall::recall;
 }
 
 /// A command that runs another one is opened by `machine::execute`, above this table. Inside an act it is refused.

@@ -4,6 +4,7 @@
 use crate::base::ids::{BindingId, EffectId, IssuedId};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
+use crate::cold::leave;
 use crate::fulfilment::{bills, pin_cards, shipping, tickets};
 use crate::machine::capabilities::CAPABILITIES;
 use crate::orders::Order;
@@ -102,6 +103,7 @@ pub(crate) fn prune(state: &mut State) {
     state.retention = walk;
 
     for id in orders {
+        leave::before_forgetting(state, id);
         if let Some(order) = state.orders.remove(&id) {
             bills::queries::forget_bill(state, &order);
         }

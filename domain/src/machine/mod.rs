@@ -21,6 +21,7 @@ use crate::audit::signatures;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
+use crate::cold::{gate, leave};
 use crate::machine::batch::{Batch, Command};
 use crate::machine::command::{RefundOrder, RevealCards, ReverseOrder, Verb};
 use crate::staff::approval;
@@ -85,12 +86,21 @@ impl State {
             self.entry.digest.end_command();
             replies.push(reply);
         }
+        leave::end_entry(
+            self,
+            batch.commands.len(),
+            batch.commands.iter().any(|command| matches!(command.verb, Verb::Tick)),
+        );
         finish_entry(self, replies)
     }
 }
 
 /// The first answer again to a repeated request, or the verb's.
 fn answer(state: &mut State, command: &Command) -> Reply {
+    let not_in_memory = Reply { outcome: Outcome::NotInMemory, index: state.index, replayed: false };
+    if !gate::admits(state, &command.verb) {
+        return not_in_memory;
+    }
     let Some(request) = command.request else {
         return Reply { outcome: execute(state, &command.verb), index: state.index, replayed: false };
     };
@@ -101,12 +111,15 @@ fn answer(state: &mut State, command: &Command) -> Reply {
         | Verb::RevealCards(RevealCards { order, .. }) => Some(order),
         _ => None,
     };
-    let place = match state.requests.look_up(state.now, request, order) {
+    let place = match state.look_up(request, order) {
         Known::Nothing(place) => place,
         #[cfg(feature = "mutants")]
         Known::Same(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {
             return Reply { outcome: execute(state, &command.verb), index: state.index, replayed: false };
         }
+        // Whoever asked reads the rows that the answer names.
+        Known::Same(first) if !gate::admits(state, &first.outcome) => return not_in_memory,
+        Known::Cold => return not_in_memory,
         Known::Same(first) => return Reply { outcome: first.outcome, index: first.index, replayed: true },
         Known::OtherContent => {
             let outcome = Outcome::Refused(Refusal::DuplicateRequest);
@@ -117,7 +130,7 @@ fn answer(state: &mut State, command: &Command) -> Reply {
     if !matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient()) {
         // With an order that is not kept its answers would never be forgotten.
         let kept = order.filter(|id| state.order(*id).is_some());
-        state.requests.remember(&place, state.index, request, kept, outcome.clone());
+        state.remember(&place, request, kept, outcome.clone());
     }
     Reply { outcome, index: state.index, replayed: false }
 }

@@ -2,6 +2,7 @@
 
 use crate::accounting::days::cut;
 use crate::base::time::LogTime;
+use crate::cold::leave;
 use crate::machine::capabilities::fire;
 use crate::machine::forget;
 use crate::state::State;
@@ -18,10 +19,11 @@ impl State {
         [first, forget::prune_due(self)].into_iter().flatten().min()
     }
 
-    /// The earliest moment at which a quiet province needs a log entry: for a timer, for midnight, or to end a CDR file.
+    /// The earliest moment at which a quiet province needs a log entry: for a timer, for midnight, to end a CDR file, or for rows
+    /// to leave memory.
     #[must_use]
     pub fn next_tick(&self) -> Option<LogTime> {
-        [self.next_timer(), cut::next_due(self)].into_iter().flatten().min()
+        [self.next_timer(), cut::next_due(self), leave::next_due(self)].into_iter().flatten().min()
     }
 }
 

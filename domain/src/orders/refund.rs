@@ -8,6 +8,7 @@ use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, RefundId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::cold::keys;
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::{bills, pin_cards, tickets};
 use crate::ledger::LedgerAccount;
@@ -47,7 +48,8 @@ pub(crate) fn refund_order(
     &RefundOrder { order: id, amount, ref note }: &RefundOrder,
 ) -> Result<Outcome, Refusal> {
     amount.check_request()?;
-    let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
+    let missing = || if keys::is_past_retention(state, id) { Refusal::RequestTooOld } else { Refusal::OrderNotFound };
+    let order = state.order(id).ok_or_else(missing)?;
     match order.status {
         OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
         OrderStatus::Created

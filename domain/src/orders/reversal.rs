@@ -14,6 +14,7 @@ use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
+use crate::cold::{Pin, keys, pins};
 use crate::fulfilment::lottery::{awards, draws};
 use crate::fulfilment::{bills, pin_cards, shipping, tickets};
 use crate::ledger::LedgerAccount;
@@ -51,7 +52,9 @@ pub(crate) fn reverse_order(
     state: &mut State,
     &ReverseOrder { order: id, reason, ref note }: &ReverseOrder,
 ) -> Result<Outcome, Refusal> {
-    let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
+    let missing =
+        || if keys::is_past_retention(state, id) { Refusal::ReversalWindowClosed } else { Refusal::OrderNotFound };
+    let order = state.order(id).ok_or_else(missing)?;
     match order.status {
         OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
         OrderStatus::Created | OrderStatus::Paid | OrderStatus::Declined | OrderStatus::Expired => {
@@ -136,6 +139,7 @@ pub(crate) fn begin_reversal(state: &mut State, id: OrderId, reason: ReversalRea
         if sp_may_know && reason != ReversalReason::SpRefused {
             let notice = state.add_effect(Effect::CancelNotice { sp: order.sp, order: order.id });
             events::notify::number_notice(state, notice, order.sp);
+            pins::pin(state, &order.id, Pin::Effect(notice));
         }
         if order.home == state.province && before == OrderStatus::AwaitingConfirmation {
             confirmation::answer::recall_confirmation(state, order.payment, reversal);

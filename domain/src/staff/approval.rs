@@ -5,6 +5,7 @@ use bincode::config::standard;
 use crate::audit::line::{self, Line, LineOutcome};
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
+use crate::cold::{Pin, pins};
 use crate::machine::command::{AskAct, DecideAct, Verb};
 use crate::sms::tell::tell_number;
 use crate::sms::templates::SmsText;
@@ -82,6 +83,7 @@ fn keep(state: &mut State, ask: AskAct<Verb>, maker: Name, case: &Case) -> Resul
     let approvers = if is_large { vec![Role::Finance] } else { case.act.rule().approves.to_vec() };
     let (id, at) = (state.ids.issue(state.now, state.province), state.now);
     let lapses_at = at.plus_ms(policy.asked_lapses_ms);
+    pins::pin(state, &ask.verb, Pin::Act(id));
     let command = bincode::serde::encode_to_vec(&ask.verb, standard()).expect("it came from the log").into();
     let (AskAct { by, reason, .. }, act, status) = (ask, case.act.rule().name.to_owned(), ActStatus::Waiting);
     let row = AskedAct { id, maker, reason, lapses_at, approvers, status, by, at, command, act, customer, returned };

@@ -45,7 +45,7 @@ pub(crate) struct StaffRows {
     by_digest: Table<SecretDigest, Name, 32>,
     asked: Table<ActId, AskedAct, 32>,
     /// Kept as long as the order.
-    approvals: Table<(OrderId, ActId), Approval, 32>,
+    pub(crate) approvals: Table<(OrderId, ActId), Approval, 32>,
     policy: ActPolicy,
     /// People that a node has invited as the first.
     founders: u8,

@@ -17,6 +17,7 @@ use crate::base::ids::{
 };
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
+use crate::cold::ColdRecord;
 use crate::ledger::LedgerAccount;
 use crate::orders::OrderEvent;
 use crate::rails::call::{CallStep, Phase};
@@ -141,6 +142,8 @@ pub enum JournalBody {
     SettledFor(Box<Settlement>),
     /// A day's certificate, as JWS.
     DayCertified(BusinessDay, String),
+    /// Rows that have left memory.
+    Cold(Box<ColdRecord>),
 }
 
 /// A change that somebody orders by name or with a reason.
@@ -171,7 +174,7 @@ pub enum TopUpSource {
 
 impl JournalBody {
     /// Of records that are numbered for whoever reads on from a number: whose stream it is, and the number in it.
-    /// Numbers of one stream begin with 1 and have no gap.
+    /// Numbers of one stream begin with 1 and have no gap, but for those of cold rows.
     #[must_use]
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {
@@ -184,6 +187,7 @@ impl JournalBody {
             Self::Cleared(line) => Some((line.counterparty.key().0, line.number)),
             Self::CdrFileClosed(file) => Some((accounting::CDR_FILES, file.number)),
             Self::DayCertified(day, _) => Some((accounting::certificate_stream(*day), 1)),
+            Self::Cold(record) => record.stream(),
             _ => None,
         }
     }

@@ -6,6 +6,7 @@ mod forgotten;
 pub mod journal;
 pub(crate) mod outbox;
 pub mod outcome;
+mod remembering;
 pub mod requests;
 pub(crate) mod retention;
 pub mod rows;
@@ -35,6 +36,7 @@ use crate::base::refusal::{HiddenBecause, Refusal};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
+use crate::cold::ColdRows;
 use crate::ledger::TrialBalance;
 use crate::ledger::books::Books;
 use crate::number_plan::NumberPlan;
@@ -106,6 +108,9 @@ pub struct State {
     /// Rows of state version 8, written apart.
     #[serde(skip)]
     pub(crate) accounting: AccountingRows,
+    /// Rows of state version 9, written apart.
+    #[serde(skip)]
+    pub(crate) cold: ColdRows,
     #[serde(skip)]
     pub(crate) entry: Entry,
     #[cfg(feature = "mutants")]
@@ -121,6 +126,7 @@ rows::later_rows! {
     6 bounds RowsV6;
     7 access RowsV7;
     8 accounting AccountingRows;
+    9 cold ColdRows;
 }
 
 /// Rows alone say nothing of their version.
@@ -133,13 +139,13 @@ const fn first_version() -> StateVersion {
 pub struct RowCounts {
     /// Accounts, closed ones included.
     pub accounts: usize,
-    /// Orders kept.
+    /// Orders in memory.
     pub orders: usize,
-    /// Payments kept.
+    /// Payments in memory.
     pub payments: usize,
     /// Effects in the outbox.
     pub effects: usize,
-    /// Request ids that are remembered.
+    /// Request ids whose answer is in memory.
     pub requests: usize,
 }
 
@@ -179,6 +185,7 @@ impl State {
             bounds: RowsV6::default(),
             access: RowsV7::default(),
             accounting: AccountingRows::default(),
+            cold: ColdRows::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::planted(),
@@ -266,13 +273,13 @@ impl State {
         }
     }
 
-    /// An order taken here.
+    /// An order taken here, while it is in memory: see [`crate::cold`].
     #[must_use]
     pub fn order(&self, id: OrderId) -> Option<&Order> {
         self.orders.get(&id)
     }
 
-    /// All orders kept, oldest first.
+    /// All orders in memory, oldest first.
     pub fn orders(&self) -> impl Iterator<Item = &Order> {
         self.orders.iter().map(|(_, order)| order)
     }
@@ -282,7 +289,7 @@ impl State {
         self.orders.iter_from(OrderId::issue(from, ProvinceId::NATIONAL, 0)).map(|(_, order)| order)
     }
 
-    /// All payments kept, oldest first.
+    /// All payments in memory, oldest first.
     pub fn payments(&self) -> impl Iterator<Item = &Payment> {
         self.payments.iter().map(|(_, payment)| payment)
     }
@@ -292,7 +299,7 @@ impl State {
         self.transfers.iter().map(|(_, transfer)| transfer)
     }
 
-    /// A payment made here.
+    /// A payment made here, while it is in memory: see [`crate::cold`].
     #[must_use]
     pub fn payment(&self, id: PaymentId) -> Option<&Payment> {
         self.payments.get(&id)
@@ -372,20 +379,20 @@ impl State {
     /// True when a request id that names no order is remembered with its answer.
     #[must_use]
     pub fn knows_request(&self, request: Request) -> bool {
-        self.requests.knows(request.key)
+        self.remembered(request.key).is_some()
     }
 
     /// The answer that was given under a request id, whatever it was asked with; while it is remembered.
     #[must_use]
     pub fn answer_to(&self, key: u128) -> Option<Reply> {
-        let first = self.requests.answer_to(key)?;
+        let first = self.remembered(key)?;
         Some(Reply { outcome: first.outcome.clone(), index: first.index, replayed: true })
     }
 
     /// The answer that a request would get which was asked before; `None` for a new one.
     #[must_use]
     pub fn first_answer(&self, request: Request) -> Option<Reply> {
-        let known = self.requests.first_answer(request)?;
+        let known = request.compare(self.remembered(request.key)?);
         Some(match known {
             Known::Same(first) => Reply { outcome: first.outcome, index: first.index, replayed: true },
             _ => Reply { outcome: Outcome::Refused(Refusal::DuplicateRequest), index: self.index, replayed: false },
@@ -394,13 +401,13 @@ impl State {
 
     /// What a request came to that names no order, as long as its answer is remembered.
     pub(crate) fn outcome_of_request(&self, key: u128) -> Option<&Outcome> {
-        self.requests.outcome_of(key)
+        self.remembered(key).map(|first| &first.outcome)
     }
 
     /// The order that a request has made, as long as its answer is remembered; its content is not looked at.
     #[must_use]
     pub fn order_of_request(&self, key: u128) -> Option<OrderId> {
-        match self.requests.outcome_of(key)? {
+        match self.outcome_of_request(key)? {
             Outcome::Order(order) | Outcome::OrderDeclined(order, _) => Some(*order),
             _ => None,
         }
@@ -427,7 +434,7 @@ impl State {
             orders: self.orders.len(),
             payments: self.payments.len(),
             effects: self.effects.len(),
-            requests: self.requests.len(),
+            requests: self.requests.len() + self.cold.answers.len(),
         }
     }
 

@@ -124,6 +124,9 @@ pub enum Outcome {
     PayoutFile(PayoutFileId),
     /// The CDR file of this number has ended, or has its receipt.
     CdrFile(u64),
+    /// The command names rows that have left memory, and nothing has moved: it is proposed again behind a
+    /// [`crate::cold::Recall`]. Of that one itself: a proof does not hold.
+    NotInMemory,
 }
 
 /// An account as it was when a command had changed it.

@@ -1,7 +1,7 @@
 //! Idempotency: a repeated request id gets the first answer again (product §4).
 //!
 //! Answers are kept in generations of log time that are forgotten whole, so remembering never
-//! costs a search for what is old.
+//! costs a search for what is old. From the first cold policy on, new answers go to `cold/answers.rs`.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ const GENERATION_MS: u64 = 24 * 3_600_000;
 /// The first answer to a request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct FirstAnswer {
-    content: u64,
+    pub(super) content: u64,
     pub(crate) index: u64,
     pub(crate) outcome: Outcome,
 }
@@ -57,12 +57,15 @@ pub(crate) enum Known {
     Same(FirstAnswer),
     /// Seen with other content.
     OtherContent,
+    /// Its answer may be among those that have left memory.
+    Cold,
 }
 
 /// Where the answer to a new request goes; good until the next request is remembered.
-pub(crate) struct Place {
-    generation: u64,
-    slot: Slot,
+pub(crate) enum Place {
+    Generation(u64, Slot),
+    /// With those that will leave memory.
+    Queue,
 }
 
 /// All remembered answers.
@@ -71,7 +74,7 @@ pub(crate) struct Requests {
     /// By generation number, oldest first.
     generations: BTreeMap<u64, Generation>,
     /// Answers that name an order are kept as long as the order.
-    by_order: Table<(OrderId, u128), FirstAnswer, 32>,
+    pub(crate) by_order: Table<(OrderId, u128), FirstAnswer, 32>,
     #[serde(skip)]
     forgotten: Forgotten,
 }
@@ -90,8 +93,7 @@ impl Requests {
     /// Forgets generations that lie wholly before the window. Called once for each log entry.
     pub(crate) fn rotate(&mut self, now: LogTime, window_ms: u64) {
         while let Some(oldest) = self.generations.first_entry() {
-            let end_ms = (oldest.key() + 1).saturating_mul(GENERATION_MS);
-            if end_ms.saturating_add(window_ms) > now.0 {
+            if !is_past_window(LogTime(oldest.key() * GENERATION_MS), now, window_ms) {
                 break;
             }
             self.forgotten.0.push(oldest.remove());
@@ -104,7 +106,7 @@ impl Requests {
     }
 
     /// What is known of a request, `order` being the order it names.
-    pub(crate) fn look_up(&mut self, now: LogTime, request: Request, order: Option<OrderId>) -> Known {
+    pub(super) fn look_up(&mut self, now: LogTime, request: Request, order: Option<OrderId>) -> Known {
         let newest = now.0 / GENERATION_MS;
         let generation = self.generations.entry(newest).or_default();
         let slot = match generation.numbers.place(&request.key) {
@@ -121,44 +123,15 @@ impl Requests {
             .skip(1)
             .find_map(|generation| generation.get(request.key))
             .or_else(|| self.by_order.get(&(order?, request.key)));
-        earlier.map_or(Known::Nothing(Place { generation: newest, slot }), |answer| request.compare(answer))
+        earlier.map_or(Known::Nothing(Place::Generation(newest, slot)), |answer| request.compare(answer))
     }
 
-    /// True when a request id that names no order is known.
-    pub(crate) fn knows(&self, key: u128) -> bool {
-        self.generations.values().any(|generation| generation.get(key).is_some())
-    }
-
-    /// The answer under a request id; those that name an order too, for as long as any other.
-    pub(crate) fn answer_to(&self, key: u128) -> Option<&FirstAnswer> {
+    pub(super) fn answer_to(&self, key: u128) -> Option<&FirstAnswer> {
         self.generations.values().rev().find_map(|generation| generation.get(key))
     }
 
-    /// The first answer to a request that names no order; `None` when nothing is known of it.
-    pub(crate) fn first_answer(&self, request: Request) -> Option<Known> {
-        self.generations.values().find_map(|generation| generation.get(request.key)).map(|known| request.compare(known))
-    }
-
-    /// What a request came to that names no order, whatever its content was.
-    pub(crate) fn outcome_of(&self, key: u128) -> Option<&Outcome> {
-        self.generations.values().find_map(|generation| generation.get(key)).map(|known| &known.outcome)
-    }
-
-    /// Remembers the answer to a request of which nothing was known.
-    pub(crate) fn remember(
-        &mut self,
-        place: &Place,
-        index: u64,
-        request: Request,
-        order: Option<OrderId>,
-        outcome: Outcome,
-    ) {
-        let answer = FirstAnswer { content: request.content, index, outcome };
-        if let Some(order) = order {
-            self.by_order.insert((order, request.key), answer.clone());
-        }
-        let generation = self.generations.get_mut(&place.generation).expect("made when the request was looked up");
-        generation.insert_at(place.slot, request.key, answer);
+    pub(super) fn insert_at(&mut self, (generation, slot): (u64, Slot), key: u128, answer: FirstAnswer) {
+        self.generations.get_mut(&generation).expect("made when it was looked up").insert_at(slot, key, answer);
     }
 
     /// Forgets what was remembered with an order.
@@ -176,8 +149,13 @@ impl Requests {
     }
 }
 
+/// True when an answer given `at` is forgotten by `now`: its generation lies wholly before the window.
+pub(crate) fn is_past_window(at: LogTime, now: LogTime, window_ms: u64) -> bool {
+    (at.0 / GENERATION_MS + 1).saturating_mul(GENERATION_MS).saturating_add(window_ms) <= now.0
+}
+
 impl Request {
-    fn compare(self, answer: &FirstAnswer) -> Known {
+    pub(super) fn compare(self, answer: &FirstAnswer) -> Known {
         if answer.content == self.content { Known::Same(answer.clone()) } else { Known::OtherContent }
     }
 }

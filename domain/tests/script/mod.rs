@@ -48,6 +48,8 @@ mod bills;
 mod binding_requests;
 mod books;
 mod catalogue;
+mod cold_disk;
+pub(crate) mod cold_twin;
 mod confirmations;
 mod draws;
 mod effects;

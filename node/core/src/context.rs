@@ -228,6 +228,8 @@ pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOpti
         snapshot_interval: ms(replication.snapshot_interval_ms),
         digest_interval_entries: replication.digest_interval_entries,
         state_version_max: StateVersion(replication.state_version_max),
+        cold_policy: settings.history.cold_policy(),
+        archive_after: settings.history.archive_after(),
         ..ReplicaOptions::new(settings.node.number, province, founders.collect())
     }
 }

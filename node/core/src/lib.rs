@@ -26,6 +26,7 @@ pub mod request_error;
 pub mod seams;
 pub mod serving;
 pub mod sms;
+pub mod sp_orders;
 pub mod staff;
 pub mod streams;
 pub mod supervision;

@@ -96,6 +96,7 @@ words! {
     refund_means: "款项将退回买家的付款账户，退款后无法撤销。", "The money goes back to the account it was paid from. A refund can't be undone.";
     refund_reason: "退款原因", "Reason for the refund";
     as_file: "导出为 CSV 文件", "Export as CSV";
+    earlier_orders: "继续查找更早的订单", "Search earlier orders";
     sold_by_day: "近14天销售额", "Sales of the last 14 days";
     notice_url: "通知地址", "Notice URL";
     keys_why: "用于验证商户接口请求的签名。私钥请自行保管。", "Used to verify the signatures of your API requests. Keep the private key to yourself.";

@@ -30,16 +30,21 @@ pub(super) fn keep(context: &Context) -> Task {
 }
 
 async fn look(context: &Context) {
-    let rows = context.replica.read(mpss_domain::State::row_counts);
+    let (rows, cold) = context.replica.read(|state| (state.row_counts(), state.cold_counts()));
     for (table, count) in [
         ("accounts", rows.accounts),
         ("orders", rows.orders),
         ("payments", rows.payments),
         ("effects", rows.effects),
         ("requests", rows.requests),
+        ("cold_requests", cold.requests),
+        ("cold_pages", cold.pages),
+        ("cold_late", cold.late),
     ] {
         metrics::gauge!("mpss_rows", "table" => table).set(u32::try_from(count).unwrap_or(u32::MAX));
     }
+    let missing = context.replica.history().missing_entries();
+    metrics::gauge!("mpss_history_missing_entries").set(u32::try_from(missing).unwrap_or(u32::MAX));
     let versions = context.replica.versions();
     metrics::gauge!("mpss_state_version").set(versions.in_force.0);
     if let Some(own) = versions.executed.get(&context.number) {

@@ -152,6 +152,16 @@ impl Trial {
         self.propose(Verb::Tick).await;
     }
 
+    /// Lets two hours go by, and waits until every order and answer has left memory.
+    pub async fn cool_down(&self) {
+        self.until("a cold policy", State::cold_policy).await;
+        self.later(2 * 3_600_000).await;
+        self.until("rows have left", |state| {
+            (state.row_counts().orders + state.cold_counts().hot_answers == 0).then_some(())
+        })
+        .await;
+    }
+
     /// The node's actors.
     pub async fn actors(&self) -> Tree {
         let outside = outside(&self.peers, &self.smsc, &self.sps);

@@ -54,6 +54,7 @@ struct World {
     capacity: Option<u64>,
     pace: Option<Pace>,
     onlooker: Option<Onlooker>,
+    stand_in: Option<crate::disk::StandIn>,
     /// Rises with every change of names.
     names: watch::Sender<u64>,
 }
@@ -109,6 +110,11 @@ impl Device {
                 folder.current = folder.durable.clone();
             }
         }
+    }
+
+    /// Gives the device a [`Disk::stand_in`]. No crash takes anything from it.
+    pub fn keep_stand_in(&self) {
+        self.world.lock().stand_in.get_or_insert_default();
     }
 
     /// The next `after` syncs succeed, the one behind them fails.
@@ -358,6 +364,10 @@ impl Disk for FaultDisk {
 
     fn path(&self) -> Option<std::path::PathBuf> {
         None
+    }
+
+    fn stand_in(&self) -> Option<crate::disk::StandIn> {
+        self.world.lock().stand_in.clone()
     }
 }
 

@@ -197,6 +197,7 @@ impl Province {
             | Outcome::PayoutFile(_)
             | Outcome::CdrFile(_) => "accounting",
             Outcome::Done => "done",
+            Outcome::NotInMemory => "not in memory",
         };
         self.note(what);
         if reply.replayed {

@@ -7,6 +7,7 @@ use crate::accounting::reconciliation::{Class, take};
 use crate::base::ids::{DifferenceId, IssuedId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
+use crate::cold::pins;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, Phase, Subject};
 use crate::state::State;
@@ -58,6 +59,7 @@ pub(crate) fn about_call(state: &State, row: Difference, case: CallCase) -> Diff
 
 /// Adds a row; its item is in the books already.
 pub(crate) fn keep(state: &mut State, row: Difference) -> DifferenceId {
+    pins::pin_difference(state, &row);
     let (id, rows) = (row.id, &mut state.accounting.balancing);
     state.entry.digest.feed(&row);
     rows.items += row.item;

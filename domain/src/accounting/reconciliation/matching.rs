@@ -24,6 +24,7 @@ use crate::accounting::terms::Agreement;
 use crate::base::digest::ContentDigest;
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
+use crate::cold::Name;
 use crate::state::State;
 
 /// So many of a file's lines may always differ.
@@ -306,6 +307,23 @@ impl<'a> Matcher<'a> {
             expires,
             ..MatchResult::default()
         }
+    }
+
+    /// What their lines name that we have no line of, once all are in.
+    #[must_use]
+    pub fn strangers(&self) -> Vec<Name> {
+        let named = self.odd.0.iter().filter_map(|(key, sides)| {
+            let (Key::Stranger(kind, ..), Some(side)) = (key, sides.first()) else { return None };
+            let (id, serial, _) = strangers::named_by(self.run, *kind, side);
+            id.map(Name::Id).or(serial.map(Name::Serial))
+        });
+        named.collect()
+    }
+
+    /// Goes on with a copy of its state that has the cold rows of [`Self::strangers`].
+    #[must_use]
+    pub fn seeing(self, state: &'a State) -> Self {
+        Self { state, ..self }
     }
 
     /// The result as commands, to be proposed in their order.

@@ -25,12 +25,17 @@ pub(super) enum Stranger<'a> {
     Doubt(&'a Difference),
 }
 
-/// Judges a line by its id.
-pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Side) -> Stranger<'a> {
-    let id = theirs.our_id.parse::<AnyId>().ok();
+/// The id of ours or the call's serial that a line names, and whether by their own id.
+pub(super) fn named_by(run: &Run, kind: LineKind, theirs: &Side) -> (Option<AnyId>, Option<u64>, bool) {
     // Field 37 is a bank's id of a call as much as ours; a top-up that it pushes has a number of its own.
     let by_field_37 = theirs.our_id.is_empty() && run.counterparty == Counterparty::Bank && kind != LineKind::Push;
-    let serial = if by_field_37 { &theirs.their_id } else { &theirs.our_id }.parse::<u64>().ok();
+    let serial = if by_field_37 { &theirs.their_id } else { &theirs.our_id }.parse().ok();
+    (theirs.our_id.parse().ok(), serial, by_field_37)
+}
+
+/// Judges a line by its id.
+pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Side) -> Stranger<'a> {
+    let (id, serial, by_field_37) = named_by(run, kind, theirs);
     let call =
         id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)).or_else(|| state.call_with_serial(serial?));
     let class = match (call, id) {

@@ -127,7 +127,9 @@ pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
     for ((msisdn, kind), (day, told)) in used.iter() {
         let sum = counted.get(&(*msisdn, *kind)).copied().unwrap_or_default();
         // What was taken back after its day leaves its use to that day.
-        if *day == state.now.business_day() && sum != *told {
+        let some_are_cold = state.cold_until().is_some();
+        let adds_up = sum == *told || some_are_cold && sum.all <= told.all;
+        if *day == state.now.business_day() && !adds_up {
             return Err(format!("bills of {msisdn} by {} use {sum:?} and are told {told:?}", kind.name()));
         }
     }

@@ -19,7 +19,8 @@ pub(crate) fn check_bills(state: &State) -> Result<(), String> {
         }
     }
     for ((_, number), order) in bills.held.iter() {
-        if bills.of_order.get(order).is_none_or(|bill| bill.number != *number) {
+        let cold = || state.cold.paid_bills.get(order).map(|(_, number)| *number);
+        if bills.of_order.get(order).map(|bill| bill.number).or_else(cold) != Some(*number) {
             return Err(format!("bill {number} is with {order}, which is not for it"));
         }
     }

@@ -66,11 +66,11 @@ pub struct PayForBill {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Bills {
     /// The bill of each order that is for one, for as long as the order is kept.
-    of_order: Table<OrderId, Bill, 32>,
+    pub(crate) of_order: Table<OrderId, Bill, 32>,
     /// The order that holds a bill: it is paying it, or has paid it.
-    held: Table<(SpId, BillNumber), OrderId, 32>,
+    pub(crate) held: Table<(SpId, BillNumber), OrderId, 32>,
     /// Ceilings for bills, and what was used of them.
-    allowances: Allowances,
+    pub(crate) allowances: Allowances,
 }
 
 /// Customers that one subscriber pays bills for without the password; of more, the one paid for longest ago is forgotten.
@@ -193,7 +193,7 @@ pub(crate) struct KnownCustomer {
 pub(crate) struct Allowances {
     policy: BillPolicy,
     /// Payments for bills, for as long as the payment is kept.
-    payments: Table<PaymentId, BillPayment, 64>,
+    pub(crate) payments: Table<PaymentId, BillPayment, 64>,
     /// What bills have used of the newest day on which there was one.
     used: Table<(Msisdn, AccountKind), (BusinessDay, BillUse), 64>,
     known: Table<(Msisdn, BillCustomer), KnownCustomer, 64>,

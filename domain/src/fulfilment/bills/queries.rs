@@ -15,6 +15,13 @@ impl State {
         self.outside.bills.of_order.get(&order).copied()
     }
 
+    /// The status of the order that pays a bill of an SP, or has paid it.
+    #[must_use]
+    pub fn bill_standing(&self, sp: SpId, number: BillNumber) -> Option<OrderStatus> {
+        // One that has left memory and still has the bill has paid it.
+        Some(self.order(self.bill_payer(sp, number)?).map_or(OrderStatus::Delivered, |order| order.status))
+    }
+
     /// The order that pays a bill of an SP, or has paid it.
     #[must_use]
     pub fn bill_payer(&self, sp: SpId, number: BillNumber) -> Option<OrderId> {
@@ -35,9 +42,9 @@ pub(crate) fn check_bill(state: &State, terms: &Terms, bill: Option<&Bill>) -> R
         Some(_) if !is_for_bills => Err(Refusal::NotForBills),
         #[cfg(feature = "mutants")]
         Some(_) if state.is_mutant(crate::base::mutant::Mutant::BillPaidTwice) => Ok(()),
-        Some(bill) => match state.bill_payer(terms.sp, bill.number).and_then(|order| state.order(order)) {
+        Some(bill) => match state.bill_standing(terms.sp, bill.number) {
             None => Ok(()),
-            Some(order) if order.status == OrderStatus::Delivered => Err(Refusal::BillPaid),
+            Some(OrderStatus::Delivered) => Err(Refusal::BillPaid),
             Some(_) => Err(Refusal::BillBeingPaid),
         },
     }

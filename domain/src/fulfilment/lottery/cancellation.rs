@@ -12,6 +12,7 @@
 use crate::base::ids::{DrawId, IssuedId, OrderId, ProductId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::cold::keys;
 use crate::fulfilment::lottery::{DrawCancellation, DrawRecord};
 use crate::orders::{OrderStatus, ReversalReason, refund, reversal};
 use crate::state::State;
@@ -78,10 +79,16 @@ pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
     let mut bets = state.outside.draws.of_order.iter_from(from);
     let looked_at: Vec<(OrderId, DrawId)> =
         bets.by_ref().take(BETS_PER_FIRING).map(|(order, bet)| (*order, bet.id)).collect();
-    let next = bets.next().map(|(order, _)| *order);
+    let mut next = bets.next().map(|(order, _)| *order);
     drop(bets);
 
+    let mut again = state.now;
     for (order, bet) in looked_at {
+        if bet == draw && keys::is_cold(state, order.bits()) {
+            // Whoever proposes the next tick recalls it first.
+            (next, again) = (Some(order), state.now.plus_ms(1));
+            break;
+        }
         if bet == draw && state.order(order).is_some_and(|order| order.product.id == product) {
             give_bet_back(state, order);
         }
@@ -90,10 +97,20 @@ pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
     row.cancelled.as_mut().expect("just found").next = next;
     state.entry.digest.feed(&*row);
     if next.is_some() {
-        state.timers.insert(Timer::new(state.now, TimerKind::DrawCancelled(id)), ());
+        state.timers.insert(Timer::new(again, TimerKind::DrawCancelled(id)), ());
     } else {
         state.safeguards.draws.cancelling.remove(&id);
     }
+}
+
+/// The bets that cancellations come to next.
+pub(crate) fn next_bets(state: &State) -> Vec<OrderId> {
+    let of_draw = |(_, &(product, draw)): (_, &(ProductId, DrawId))| {
+        let from = state.draw_record(product, draw)?.cancelled.as_ref()?.next?;
+        let bets = state.outside.draws.of_order.iter_from(from).take(4 * BETS_PER_FIRING);
+        Some(bets.filter(move |(_, bet)| bet.id == draw).map(|(order, _)| *order))
+    };
+    state.safeguards.draws.cancelling.iter().filter_map(of_draw).flatten().collect()
 }
 
 fn give_bet_back(state: &mut State, id: OrderId) {

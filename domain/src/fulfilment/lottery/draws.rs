@@ -159,6 +159,9 @@ pub(crate) fn bet_on(state: &mut State, order: OrderId, draw: Draw) {
 /// See [`State::check_all`].
 pub(crate) fn check_draws(state: &State) -> Result<(), String> {
     for (id, draw) in state.outside.draws.of_order.iter() {
+        if state.order(*id).is_none() && state.may_be_cold((*id).into()) {
+            continue;
+        }
         let order = state.order(*id).ok_or_else(|| format!("{id} is a bet and is forgotten"))?;
         let taken = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
         if taken >= draw.closes_at {

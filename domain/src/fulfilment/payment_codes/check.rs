@@ -17,6 +17,9 @@ pub(crate) fn check_codes(state: &State) -> Result<(), String> {
         if !paid.insert(payment) {
             return Err(format!("{payment} was paid by two codes"));
         }
+        if state.payment(payment).is_none() && state.may_be_cold(payment.into()) {
+            continue;
+        }
         let known = state.payment(payment).ok_or_else(|| format!("{code:?} paid {payment}, which is not there"))?;
         if known.account != Some(row.account) || known.amount > row.amount {
             return Err(format!("{code:?} is good for {} and paid {}", row.amount, known.amount));

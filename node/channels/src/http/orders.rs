@@ -8,6 +8,7 @@ use axum::response::Response;
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{PlaceOrder, PurchaseKind};
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::cold::Name;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
@@ -399,17 +400,29 @@ impl ApiParts {
     /// The order that a reply is about. The change has happened: when this replica can not show it in
     /// time, the caller has to ask again, not to believe that nothing was done.
     pub(super) async fn order_of(&self, reply: &Reply, id: OrderId) -> Result<OrderFound, Problem> {
-        let found = self.context.replica.read_at(reply.index, |state| OrderFound::find(state, id)).await;
-        let found = found.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?;
-        found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
+        self.after_reply(reply, id, |state| OrderFound::find(state, id)).await
+    }
+
+    /// What `look` finds of the order that a reply is about.
+    pub(super) async fn after_reply<R>(
+        &self,
+        reply: &Reply,
+        id: OrderId,
+        look: impl Fn(&mpss_domain::State) -> Option<R>,
+    ) -> Result<R, Problem> {
+        let replica = &self.context.replica;
+        let found = match replica.read_at(reply.index, &look).await {
+            Ok(None) => replica.read_about(&[id.into()], look).await,
+            found => found,
+        };
+        found.map_err(|_| EdgeCode::OutcomeUnknown)?.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
     }
 
     /// The same in short.
     pub(super) async fn order_taken(&self, reply: &Reply) -> Result<Taken, Problem> {
         let Outcome::Order(id) = reply.outcome else { return Err(unexpected(reply)) };
         let look = |state: &mpss_domain::State| Some(state.order(id)?.as_of(reply.index).status.name());
-        let status = self.context.replica.read_at(reply.index, look).await.map_err(|_| EdgeCode::OutcomeUnknown)?;
-        let status = status.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())?;
+        let status = self.after_reply(reply, id, look).await?;
         Ok(Taken { order_id: field::Shown(id), award_id: None, status, log_index: reply.index })
     }
 
@@ -422,7 +435,7 @@ impl ApiParts {
     /// The order now, or when it is final, whichever comes first within `wait`.
     async fn order_now(&self, id: OrderId, wait: Duration) -> Result<(OrderFound, u64), Problem> {
         let look = |state: &mpss_domain::State| OrderFound::find(state, id);
-        let found = self.now_or_final(wait, look, OrderFound::is_final).await?;
+        let found = self.now_or_final(id, wait, look, OrderFound::is_final).await?;
         found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
     }
 
@@ -430,13 +443,14 @@ impl ApiParts {
     /// shows.
     pub(super) async fn now_or_final<F: Clone + Send>(
         &self,
+        id: impl Into<Name>,
         wait: Duration,
         look: impl Fn(&mpss_domain::State) -> Option<F> + Send + Sync,
         is_final: impl Fn(&F) -> bool,
     ) -> Result<Option<(F, u64)>, Problem> {
         let replica = &self.context.replica;
         let look = |state: &mpss_domain::State| look(state).map(|found| (found, state.index()));
-        let found = replica.read_linearizable(look).await.map_err(RequestError::from)?;
+        let found = replica.read_linearizable_about(id, look).await.map_err(RequestError::from)?;
         let Some((mut found, mut index)) = found else { return Ok(None) };
         if wait.is_zero() || is_final(&found) {
             return Ok(Some((found, index)));

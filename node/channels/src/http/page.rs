@@ -10,7 +10,8 @@ use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_O
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_core::amount::{Yuan, YuanSum};
-use mpss_domain::{LogTime, Money, RowCounts, State as ProvinceState};
+use mpss_domain::cold::Sales;
+use mpss_domain::{BusinessDay, LogTime, RowCounts, State as ProvinceState};
 use parking_lot::Mutex;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -61,7 +62,7 @@ struct NodePage<'a> {
 /// Business of the current day (China time).
 #[derive(Debug, Clone, Default)]
 struct Today {
-    orders: usize,
+    orders: u64,
     /// Delivered and not given back, in yuan.
     sold: String,
 }
@@ -80,7 +81,7 @@ impl Recent {
         match &*last {
             Some((counted, today)) if now.saturating_sub(*counted) < Self::GOOD => today.clone(),
             _ => {
-                let today = Today::of(state, state.now().max(wall).business_day().start());
+                let today = Today::of(state, state.now().max(wall).business_day());
                 *last = Some((now, today.clone()));
                 today
             }
@@ -89,14 +90,8 @@ impl Recent {
 }
 
 impl Today {
-    fn of(state: &ProvinceState, start: LogTime) -> Self {
-        let (mut orders, mut sold) = (0, Money::ZERO);
-        for order in state.orders_since(start) {
-            orders += 1;
-            if matches!(order.status.name(), "delivered" | "partly_refunded" | "refunded") {
-                sold = sold + order.amount - order.refunded;
-            }
-        }
+    fn of(state: &ProvinceState, day: BusinessDay) -> Self {
+        let Sales { orders, sold } = state.sales_on(day, None);
         Self { orders, sold: Yuan(sold).to_string() }
     }
 }

@@ -98,7 +98,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
             (1_u32..).zip(tickets).map(|(place, ticket)| TicketPart::of(TicketId { order: id, place }, *ticket, pen));
         Ok((parts.collect(), state.index()))
     };
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    let found = api.context.replica.read_linearizable_about(id, look).await.map_err(RequestError::from)?;
     let (tickets, log_index) = found.map_err(|refusal| Problem::refused(refusal).of_path())?;
     let mut response = answer::found(&TicketsBody { order_id: Shown(id), tickets, log_index });
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));

@@ -348,7 +348,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let wait = wait_preferred(call.headers());
     let look = |state: &ProvinceState| Found::find(state, id);
     let is_final = |found: &Found| found.final_at.is_some();
-    let found = api.now_or_final(wait.unwrap_or_default(), look, is_final).await?;
+    let found = api.now_or_final(id, wait.unwrap_or_default(), look, is_final).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::TopUpNotFound).of_path())?;
     let mut response = answer::found(&found.into_now(index));
     if let Some(wait) = wait {

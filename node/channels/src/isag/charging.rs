@@ -8,6 +8,7 @@
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::serving::AskCharge;
+use mpss_domain::cold;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountSelector, Channel, Money, Order, OrderId, Outcome, ProductId, Reply, Request, State};
 use mpss_gateways::isag_sps::IsagSp;
@@ -118,7 +119,8 @@ impl Charging<'_> {
             let price = wanted.and_then(|id| state.product(id)).map(|found| (found.terms().sp, found.terms().price));
             (request.id.and_then(|id| state.first_answer(id)), price)
         };
-        let (first, price) = self.door.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+        self.door.context.replica.recall_answer(request.id).await.map_err(RequestError::from)?;
+        let (first, price) = self.door.context.replica.read(look);
         // A price may have changed since: what was asked before is not looked at anew.
         let reply = match first {
             Some(first) => first,
@@ -158,7 +160,8 @@ impl Charging<'_> {
             let id = code.parse::<OrderId>().ok().or_else(|| state.order_of_request(by_reference))?;
             state.order(id).filter(|order| order.sp == sp).cloned()
         };
-        let found = self.door.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+        let name = code.parse::<OrderId>().map_or(cold::Name::Request(by_reference), cold::Name::from);
+        let found = self.door.context.replica.read_linearizable_about(name, look).await.map_err(RequestError::from)?;
         let order = found.ok_or_else(|| Fault::input("charge.code"))?;
         if order.msisdn != user.0 {
             return Err(Fault::input("endUserIdentifier"));
@@ -181,7 +184,7 @@ impl Charging<'_> {
         let id: OrderId = reservation.parse().map_err(|_| none())?;
         let sp = self.sp.sp;
         let look = |state: &State| state.order(id).filter(|order| order.sp == sp).cloned();
-        let found = self.door.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+        let found = self.door.context.replica.read_linearizable_about(id, look).await.map_err(RequestError::from)?;
         found.ok_or_else(none)
     }
 

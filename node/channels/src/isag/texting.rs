@@ -6,6 +6,7 @@
 
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
+use mpss_domain::cold;
 use mpss_domain::sms::SendText;
 use mpss_domain::sms::SmsStatus;
 use mpss_domain::sms::from_sp::{SP_NUMBERS_MAX, SP_WORDS_CHARS_MAX, TextStanding};
@@ -156,7 +157,13 @@ impl Texting<'_> {
             let taken = state.texts_of_request(request).filter(|taken| taken.sp == sp)?;
             Some(taken.texts().map(|(id, to)| (to, state.text_standing(id))).collect::<Vec<_>>())
         };
-        let found = self.door.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+        let found = self
+            .door
+            .context
+            .replica
+            .read_linearizable_about(cold::Name::Request(request), look)
+            .await
+            .map_err(RequestError::from)?;
         // Another SP's is as unknown as one that never was.
         let found = found.ok_or_else(|| Fault::input("requestIdentifier"))?;
         let tells = self.door.context.settings.tells_of_texts();

@@ -361,7 +361,7 @@ async fn whose(State(door): State<PeerDoor>, message: Message) -> Answer {
 /// side reverse.
 async fn fate(State(door): State<PeerDoor>, message: Message) -> Answer {
     let payment: PaymentId = message.id()?;
-    let found = door.context.replica.read_linearizable(|state| {
+    let found = door.context.replica.read_linearizable_about(payment, |state| {
         (state.payment(payment).map(|payment| payment.status), state.index(), About::Payment(payment).days(state))
     });
     let (status, log_index, days) = found.await.map_err(RequestError::from)?;

@@ -153,17 +153,23 @@ pub fn numbers_of_days(
     last: u64,
     days: &RangeInclusive<BusinessDay>,
 ) -> Result<RangeInclusive<u64>, JournalError> {
-    let first_from = |time: LogTime| {
-        let (mut low, mut high) = (1, last + 1);
-        while low < high {
-            let middle = low + (high - low) / 2;
-            each_record(history, stream, middle..=middle, |record| {
-                (low, high) = if record.at < time { (middle + 1, high) } else { (low, middle) };
-            })?;
-        }
-        Ok(low)
-    };
+    let first_from = |time| first_number_from(history, stream, last, time);
     Ok(first_from(days.start().start())?..=first_from(days.end().next().start())? - 1)
+}
+
+/// The number of the first record of `stream` from `time` on; `last + 1` when none up to `last` is. Blocks.
+///
+/// # Errors
+/// As [`each_record`].
+pub fn first_number_from(history: &History, stream: u64, last: u64, time: LogTime) -> Result<u64, JournalError> {
+    let (mut low, mut high) = (1, last + 1);
+    while low < high {
+        let middle = low + (high - low) / 2;
+        each_record(history, stream, middle..=middle, |record| {
+            (low, high) = if record.at < time { (middle + 1, high) } else { (low, middle) };
+        })?;
+    }
+    Ok(low)
 }
 
 /// Number of a counterparty's last line; 0 without any.
@@ -174,7 +180,7 @@ pub fn last_line(state: &State, counterparty: &Counterparty) -> u64 {
 
 /// A counterparty's lines, read part by part from async code.
 pub struct Lines {
-    context: Context,
+    pub(super) context: Context,
     counterparty: Counterparty,
     numbers: RangeInclusive<u64>,
     days: Option<RangeInclusive<BusinessDay>>,

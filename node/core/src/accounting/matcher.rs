@@ -23,6 +23,7 @@ use ractor::ActorProcessingErr;
 use super::desk::{Phase, Progress};
 use super::worker::{Changes, RETRY};
 use super::{journal, take};
+use crate::accounting::journal::JournalError;
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
@@ -85,6 +86,10 @@ async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Resul
     let paper = context.replica.papers().open(run.file().ok_or("it has no file")?.sha256).await?;
     journal::wait_for(context, run.counterparty.key().0, journal::last_line(&state, &run.counterparty)).await?;
 
+    let index = state.index();
+    // Cold rows that their lines name are looked for in it.
+    journal::read(context, move |history| (history.cursor() >= index).then_some(()).ok_or(JournalError::NotYet(index)))
+        .await?;
     let (history, shown) = (context.replica.history().clone(), Meter(Arc::downgrade(&meter)));
     let work = context.seams.spawner.long_work("matching", move || result_of(&state, &run, &history, paper, &shown));
     let parts = work.await.ok_or("matching has ended early")??;
@@ -172,5 +177,6 @@ fn result_of(
         done += 1;
         meter.show(Phase::Matching, done, file.lines);
     })?;
-    Ok(matcher.finish())
+    let with_cold_rows = state.clone().with_cold_rows(&matcher.strangers(), history)?;
+    Ok(matcher.seeing(&with_cold_rows).finish())
 }

@@ -8,6 +8,7 @@ use futures::StreamExt as _;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::lines::{ClearingLine, Detail, LineKind};
 use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
+use mpss_domain::cold::Name;
 use mpss_domain::{BusinessDay, LogTime, Money, OrderId, ProductId, SettlementId, State};
 
 use super::journal::{self, Lines};
@@ -112,18 +113,40 @@ impl Statement {
         let last = (first - 1).saturating_add(limit as u64).min(*self.numbers.end());
         let (mut lines, mut rows) = (Lines::numbered(context, &self.with, first..=last), Vec::new());
         while let Some(part) = lines.next_part().await? {
-            rows.extend(part.into_iter().map(|(at, line)| self.row(at, line)));
+            rows.extend(self.rows_of(context, part).await?);
         }
         Ok(rows)
     }
 
-    fn row(&self, at: LogTime, line: ClearingLine) -> StatementRow {
+    async fn rows_of(
+        &self,
+        context: &Context,
+        lines: Vec<(LogTime, ClearingLine)>,
+    ) -> Result<Vec<StatementRow>, RequestError> {
+        let renamed: Vec<Name> = lines.iter().filter_map(|(_, line)| self.cold_and_renamed(line)).collect();
+        let with_orders = match renamed.is_empty() {
+            true => None,
+            false => Some(context.replica.with_cold_rows(&self.state, renamed).await?),
+        };
+        let state = with_orders.as_deref().unwrap_or(&self.state);
+        Ok(lines.into_iter().map(|(at, line)| self.row(state, at, line)).collect())
+    }
+
+    /// The order of a line, when it has left memory and it alone can say under which title its product was sold.
+    fn cold_and_renamed(&self, line: &ClearingLine) -> Option<Name> {
+        let Detail::Order { order, product, .. } = line.detail else { return None };
+        let product = self.state.product(product)?;
+        let is_renamed = product.versions.iter().any(|terms| terms.title != product.terms().title);
+        Some(order.into()).filter(|name| is_renamed && self.state.may_be_cold(*name))
+    }
+
+    fn row(&self, state: &State, at: LogTime, line: ClearingLine) -> StatementRow {
         let signed = line.kind.signed(line.amount - line.fee);
         let net = (!line.kind.is_of_pool()).then_some(if self.with.is_seller() { signed } else { -signed });
         let Detail::Order { order, product, sold_on } = line.detail else {
             return StatementRow { line, at, order: None, product: None, title: String::new(), earlier: None, net };
         };
-        let as_sold = self.state.order(order).and_then(|order| self.state.terms_of(order));
+        let as_sold = state.order(order).and_then(|order| state.terms_of(order));
         let terms = as_sold.or_else(|| self.state.product(product).map(|product| product.terms()));
         let period = self.periods.get(self.periods.partition_point(|(upto, ..)| *upto < sold_on));
         let earlier =
@@ -189,8 +212,8 @@ impl Writing {
             self.write_sum("total", settlement.map_or(self.net, |row| row.payout - row.expected));
             return Ok(false);
         };
-        for (at, line) in part {
-            let StatementRow { line, order, product, title, earlier, net, .. } = self.statement.row(at, line);
+        for row in self.statement.rows_of(&self.lines.context, part).await? {
+            let StatementRow { line, at, order, product, title, earlier, net } = row;
             self.net += net.unwrap_or_default();
             self.write([
                 own(line.kind.name()),

@@ -77,7 +77,8 @@ impl Serving {
             (!request.id.is_some_and(|id| state.knows_request(id))).then(|| asked(state, product, bill.number))
         };
         // What the rules refuse anyway is for them to refuse, so that it is remembered with the request.
-        let Some(Ok(asked)) = self.context.replica.read_linearizable(look).await? else { return Ok(bill) };
+        self.context.replica.recall_answer(request.id).await?;
+        let Some(Ok(asked)) = self.context.replica.read(look) else { return Ok(bill) };
         if asked.held.is_some() {
             return Ok(bill);
         }
@@ -129,7 +130,7 @@ fn asked(state: &State, product: ProductId, number: BillNumber) -> Result<Asked,
     if terms.application != Application::BillPayment {
         return Err(RequestError::refused(Refusal::NotForBills));
     }
-    let held = state.bill_payer(sp.id, number).and_then(|order| state.order(order)).map(|order| order.status);
+    let held = state.bill_standing(sp.id, number);
     let query =
         BillQuery { sp_id: sp.id.to_string(), product_id: product.to_string(), bill_number: number.to_string() };
     Ok(Asked { sp: sp.id, url: sp.notice_url.clone(), query, held })

@@ -47,7 +47,8 @@ impl Serving {
             let sp = state.product(ask.product).map(|product| product.terms().sp);
             (request.id.and_then(|id| state.first_answer(id)), sp)
         };
-        let (first, sp) = self.context.replica.read_linearizable(look).await?;
+        self.context.replica.recall_answer(request.id).await?;
+        let (first, sp) = self.context.replica.read(look);
         if let Some(first) = first {
             return self.seen_to(accepted(first)?, ask.code).await;
         }

@@ -37,7 +37,8 @@ impl Serving {
             Err(why) => why,
         };
         let taken = |state: &State| request.id.is_some_and(|id| state.first_answer(id).is_some());
-        let taken = self.context.replica.read_linearizable(taken).await?;
+        self.context.replica.recall_answer(request.id).await?;
+        let taken = self.context.replica.read(taken);
         if taken { Ok(PasswordWay::Nowhere) } else { Err(RequestError::SealKey(why)) }
     }
 

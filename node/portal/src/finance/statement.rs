@@ -4,7 +4,9 @@
 use mpss_channels::http::ApiProblem;
 use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_domain::Money;
+use mpss_domain::OrderId;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::lines::LineKind;
 use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
 use mpss_domain::staff::Act;
 use serde_json::json;
@@ -145,9 +147,12 @@ pub(crate) async fn show_lines(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Set
     for StatementRow { line, at, order, title, earlier, net, .. } in desk.visit.told(rows.map_err(ApiProblem::from))? {
         let kind = line.kind.called(desk.lang);
         let what = Cell::text(if title.is_empty() { kind.to_owned() } else { format!("{kind} · {title}") });
-        // A share is of somebody else's order; orders are kept for less long than statements.
-        let is_there =
-            |id: &_| desk.state.order(*id).is_some_and(|order| desk.visit.own_sp().is_none_or(|own| own == order.sp));
+        // A share may be of somebody else's order.
+        let is_share = matches!(line.kind, LineKind::ShareIn | LineKind::ShareOut);
+        let is_there = |id: &OrderId| match desk.state.order(*id) {
+            Some(order) => desk.visit.own_sp().is_none_or(|own| own == order.sp),
+            None => desk.state.may_be_cold((*id).into()) && (!is_share || desk.visit.own_sp().is_none()),
+        };
         let link = order.filter(|id| is_there(id) && desk.visit.may(Act::OrderLook)).map(|id| format!("{orders}/{id}"));
         let id = order.map(|id| id.to_string()).or(line.ours.map(|id| id.to_string())).unwrap_or(line.theirs);
         let earlier = earlier.and_then(|id| desk.state.settlement(id));

@@ -4,9 +4,12 @@ use askama::Template;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use mpss_channels::http::ApiProblem;
-use mpss_channels::intake::field;
+use mpss_channels::http::{ApiProblem, encoded};
+use mpss_channels::intake::{EdgeCode, Problem, field};
 use mpss_core::amount::Yuan;
+use mpss_core::request_error::RequestError;
+use mpss_core::sp_orders::SpOrders;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{LogTime, OrderId, SpId, State};
 use serde::Serialize;
 use serde_json::json;
@@ -18,6 +21,8 @@ use crate::visit::{Refused, Shown, Visit};
 
 /// Orders on one page.
 const ROWS: usize = 50;
+/// Orders in one file, about.
+const FILE_ROWS_MAX: usize = 500_000;
 /// Milliseconds of a day.
 const DAY_MS: u64 = 86_400_000;
 
@@ -32,6 +37,8 @@ struct Orders {
     q: String,
     /// Address of the same orders as a file.
     file: String,
+    /// Address of the orders before these, when they are not all.
+    earlier: Option<String>,
 }
 
 #[derive(Template)]
@@ -68,14 +75,14 @@ const STATUSES: &[&str] =
 
 pub(super) async fn show(visit: Visit) -> Shown {
     let (_, sp) = visit.must_be_of_sp()?;
-    let (found, trouble) = match wanted(&visit, sp).await? {
+    let ((found, more_before), trouble) = match wanted(&visit, sp, 0).await {
         Ok(found) => (found, None),
-        Err(why) => (Vec::new(), Some(why)),
+        Err(why) => ((Vec::new(), None), Some(why)),
     };
     let (p, status) = visit.page_with(visit.w.orders, "/sp/orders", trouble.as_ref());
     let field = |name: &str| visit.query.get(name).to_owned();
-    let asked = visit.query.without("page").filter(|(name, _)| *name != "lang");
-    let asked: Vec<_> = asked.map(|(name, value)| format!("{name}={}", mpss_channels::http::encoded(value))).collect();
+    let asked = visit.query.without("page").filter(|(name, _)| !matches!(*name, "lang" | "before"));
+    let asked: Vec<_> = asked.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
     let shown = Orders {
         p,
         orders: visit.paged("/sp/orders", found, ROWS),
@@ -84,51 +91,73 @@ pub(super) async fn show(visit: Visit) -> Shown {
         statuses: STATUSES,
         q: field("q"),
         file: format!("/sp/orders.csv?{}", asked.join("&")),
+        earlier: more_before
+            .map(|before| format!("/sp/orders?{}&before={}", asked.join("&"), encoded(&before.to_string()))),
     };
     Ok(visit.shows(status, &shown))
 }
 
-/// The orders that the address asks for, the newest first; or what is wrong with it.
-async fn wanted(visit: &Visit, sp: SpId) -> Result<Result<Vec<Row>, ApiProblem>, Refused> {
-    let day = visit.query.said("day").map(|day| field::time("day", &format!("{day}T00:00:00+08:00"))).transpose();
-    let within = match day {
-        Ok(from) => from.map(|from| (from, from.plus_ms(DAY_MS))),
-        Err(problem) => return Ok(Err(problem.into())),
+/// The orders that the address asks for, the newest first, and the time before which there may be more. The search goes on
+/// behind its first part until it has `at_least` so many.
+async fn wanted(visit: &Visit, sp: SpId, at_least: usize) -> Result<(Vec<Row>, Option<LogTime>), ApiProblem> {
+    let day = visit.query.said("day").map(|day| field::time("day", &format!("{day}T00:00:00+08:00"))).transpose()?;
+    let before = visit.query.said("before").map(|before| field::time("before", before)).transpose()?;
+    let mut taken = day.map_or(LogTime(0)..LogTime(u64::MAX), |from| from..from.plus_ms(DAY_MS));
+    taken.end = taken.end.min(before.unwrap_or(taken.end));
+    let (context, status, mut rows) = (&visit.portal.context, visit.query.get("status"), Vec::new());
+    let mut keep = |state: &State, order: &mpss_domain::Order| {
+        let row = Row::of(state, order);
+        if (status.is_empty() || row.status == status) && visit.is_wanted(&[&row.title, &row.order_id, &row.buyer]) {
+            rows.push(row);
+        }
+        rows.len()
     };
-    // Tables are copied by a pointer each, so a long walk stops nobody.
-    let state = visit.told(visit.portal.api.look(State::clone).await)?;
-    let mut rows = orders_of(&state, sp, within, visit.query.get("status"));
-    rows.retain(|row| visit.is_wanted(&[&row.title, &row.order_id, &row.buyer]));
-    Ok(Ok(rows))
+    if let Ok(id) = visit.query.get("q").trim().parse::<OrderId>() {
+        let look = |state: &State| {
+            state
+                .order(id)
+                .filter(|order| order.sp == sp && taken.contains(&id.issued_at()))
+                .map(|order| keep(state, order))
+        };
+        context.replica.read_linearizable_about(id, look).await.map_err(RequestError::from)?;
+        return Ok((rows, None));
+    }
+    let mut kept = 0;
+    loop {
+        let found = SpOrders::find(context, sp, taken.clone()).await?;
+        found.orders().for_each(|order| kept = keep(found.state(), order));
+        match found.more_before {
+            Some(before) if kept < at_least => taken.end = before,
+            more_before => return Ok((rows, more_before)),
+        }
+    }
 }
 
-fn orders_of(state: &State, sp: SpId, within: Option<(LogTime, LogTime)>, status: &str) -> Vec<Row> {
-    let taken = |order: &mpss_domain::Order| order.timeline.first().map_or(LogTime(0), |entry| entry.at);
-    let wanted = |order: &&mpss_domain::Order| {
-        let at = taken(order);
-        order.sp == sp
-            && (status.is_empty() || order.status.name() == status)
-            && within.is_none_or(|(from, until)| from <= at && at < until)
-    };
-    let found = state.orders().filter(wanted).map(|order| Row {
-        order_id: order.id.to_string(),
-        at: taken(order).to_string(),
-        status: order.status.name(),
-        title: state.terms_of(order).map_or_else(String::new, |terms| terms.title.clone()),
-        quantity: order.quantity,
-        amount: Yuan(order.amount).to_string(),
-        refunded: Yuan(order.refunded).to_string(),
-        buyer: order.msisdn.masked(),
-    });
-    let mut rows: Vec<_> = found.collect();
-    rows.reverse();
-    rows
+impl Row {
+    fn of(state: &State, order: &mpss_domain::Order) -> Self {
+        Self {
+            order_id: order.id.to_string(),
+            at: order.timeline.first().map_or(LogTime(0), |entry| entry.at).to_string(),
+            status: order.status.name(),
+            title: state.terms_of(order).map_or_else(String::new, |terms| terms.title.clone()),
+            quantity: order.quantity,
+            amount: Yuan(order.amount).to_string(),
+            refunded: Yuan(order.refunded).to_string(),
+            buyer: order.msisdn.masked(),
+        }
+    }
 }
 
 /// The same orders as CSV, for a spreadsheet.
 pub(super) async fn file(visit: Visit) -> Shown {
     let (_, sp) = visit.must_be_of_sp()?;
-    let rows = visit.told(wanted(&visit, sp).await?)?;
+    let (rows, more_before) = visit.told(wanted(&visit, sp, FILE_ROWS_MAX).await)?;
+    if more_before.is_some() {
+        // A file that ends somewhere would be taken for all.
+        let why =
+            "there are too many orders for one file: choose a day or a status, or download the settlement's statement";
+        return visit.told(Err(Problem::field(EdgeCode::InvalidChoice, "day", why).into()));
+    }
     // Spreadsheets take a file for UTF-8 when it begins with this mark.
     let mut writer = csv::Writer::from_writer("\u{feff}".as_bytes().to_vec());
     for mut row in rows {
@@ -151,7 +180,8 @@ pub(super) async fn file(visit: Visit) -> Shown {
 async fn own_order(visit: &Visit, sp: SpId) -> Result<Order, Refused> {
     let id = visit.id().parse::<OrderId>().map_err(|_| visit.nowhere())?;
     let look = |state: &State| state.order(id).is_some_and(|order| order.sp == sp);
-    if !visit.told(visit.portal.api.look(look).await)? {
+    let is_own = visit.portal.context.replica.read_linearizable_about(id, look).await;
+    if !visit.told(is_own.map_err(|error| RequestError::from(error).into()))? {
         return Err(visit.nowhere().into());
     }
     visit.told(visit.api().get(&["orders", visit.id()], &[]).await)

@@ -7,7 +7,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::settlement::Settlement;
 use mpss_domain::staff::Act;
-use mpss_domain::{BusinessDay, Money, SpId, State};
+use mpss_domain::{BusinessDay, OrderId, SpId, State};
 
 use super::SETTLEMENT;
 use crate::finance::desk::Desk;
@@ -64,19 +64,10 @@ fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {
 /// Sales less refunds of each of the last [`DAYS`] days.
 fn show_sales(visit: &Visit, sheet: &mut Sheet<'_>, state: &State, sp: SpId) {
     let first = BusinessDay(mpss_domain::LogTime(visit.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
-    let mut sums = vec![Money::ZERO; DAYS as usize];
-    let is_sale = |order: &&mpss_domain::Order| {
-        order.sp == sp && matches!(order.status.name(), "delivered" | "partly_refunded" | "refunded")
-    };
-    for order in state.orders_since(first.start()).filter(is_sale) {
-        let day = order.timeline.first().map_or(0, |entry| entry.at.business_day().0);
-        if let Some(sum) = day.checked_sub(first.0).and_then(|place| sums.get_mut(place as usize)) {
-            *sum += order.amount - order.refunded;
-        }
-    }
+    let sums = (first.0..first.0 + DAYS).map(|day| Some(state.sales_on(BusinessDay(day), Some(sp)).sold));
     sheet.heading(visit.w.sold_by_day);
     let name = visit.lang.pick("销售额（已扣退款）", "Sales less refunds");
-    sheet.plot(Plot::by_day(visit.lang, first, &[(name, sums.into_iter().map(Some).collect())]));
+    sheet.plot(Plot::by_day(visit.lang, first, &[(name, sums.collect())]));
 }
 
 fn show_reconciliation(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterparty) {
@@ -86,8 +77,12 @@ fn show_reconciliation(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterpar
         let sides = row.theirs.iter().chain(&row.ours).flat_map(|side| [&side.our_id, &side.their_id]);
         let id = sides.into_iter().find(|id| !id.is_empty()).map_or("", String::as_str);
         // A file may name anybody's order.
-        let own = row.order.and_then(|id| desk.state.order(id)).filter(|order| Counterparty::Sp(order.sp) == *with);
-        let what = own.map(|order| format!("/sp/orders/{}", order.id)).into_iter().fold(what, Cell::to);
+        let is_own = |id: &OrderId| {
+            desk.state
+                .order(*id)
+                .map_or(desk.state.may_be_cold((*id).into()), |order| Counterparty::Sp(order.sp) == *with)
+        };
+        let what = row.order.filter(is_own).map(|id| format!("/sp/orders/{id}")).into_iter().fold(what, Cell::to);
         table.row([what.over(format!("{} · {id}", row.day))].into_iter().chain(rest));
     }
     sheet.section(desk.t("请核查的差错", "Differences to look at"), table);

@@ -175,6 +175,16 @@ async fn a_merchant_refunds_its_own_orders_and_has_them_as_a_file() {
     let lines: Vec<_> = file.lines().collect();
     assert_eq!(lines.len(), 2, "{file}");
     assert!(lines[1].contains("'=1+1") && lines[1].contains(",0.40,"), "no formula: {file}");
+
+    site.trial.cool_down().await;
+    let mut browser = site.browser();
+    signs_in(&mut browser, "sam", PASSWORD).await;
+    for path in ["/sp/orders".to_owned(), format!("/sp/orders?q={id}")] {
+        assert!(browser.get(&path).await.text.contains(&own), "{path}, once it has left memory");
+    }
+    assert_eq!(browser.get("/sp/orders.csv?status=partly_refunded").await.text, file);
+    assert!(browser.get(&own).await.text.contains("¥0.40"));
+    browser.get(&others).await.says(404, "not_found");
 }
 
 #[tokio::test]

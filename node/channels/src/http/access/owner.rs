@@ -128,7 +128,7 @@ impl Visitor<'_> {
         let row = if self.api.elsewhere(id.province()).is_some() {
             Row { is_elsewhere: true, ..Row::default() }
         } else {
-            let found = self.api.context.replica.read_linearizable(|state| find(state, id)).await;
+            let found = self.api.context.replica.read_linearizable_about(id, |state| find(state, id)).await;
             found.map_err(RequestError::from)?.unwrap_or_default()
         };
         Ok(Row { id: Some(id.to_string()), missing: Some(missing.into().of_path()), ..row })

@@ -123,7 +123,8 @@ impl ApiParts {
         let id: OrderId = call.id()?;
         let look = |state: &ProvinceState| state.order(id).is_some_and(|order| order.sp == sp);
         // The signature was checked against a state that holds everything acknowledged before.
-        if self.context.replica.read(look) { Ok(id) } else { Err(Problem::refused(Refusal::OrderNotFound).of_path()) }
+        let is_own = self.context.replica.read_about(&[id.into()], look).await.map_err(RequestError::from)?;
+        if is_own { Ok(id) } else { Err(Problem::refused(Refusal::OrderNotFound).of_path()) }
     }
 }
 

@@ -21,7 +21,7 @@ use crate::http::order_body::RefundPart;
 use crate::http::orders::{DeliveryAsk, RefundAsk, preference_applied, wait_preferred};
 use crate::intake::amount::amount;
 use crate::intake::json::Str;
-use crate::intake::{EdgeCode, Problem, field, text};
+use crate::intake::{Problem, field, text};
 
 pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -35,9 +35,7 @@ pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
 impl ApiParts {
     /// The order that a reply is about, as its SP sees it.
     pub(super) async fn sp_order_of(&self, reply: &Reply, id: OrderId) -> Result<SpOrderFound, Problem> {
-        let found = self.context.replica.read_at(reply.index, |state| SpOrderFound::find(state, id)).await;
-        let found = found.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?;
-        found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
+        self.after_reply(reply, id, |state| SpOrderFound::find(state, id)).await
     }
 
     async fn sp_order_changed(&self, reply: &Reply, id: OrderId) -> Answer {
@@ -63,7 +61,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let id = api.own_order(sp, &call).await?;
     let wait = wait_preferred(call.headers());
     let look = |state: &mpss_domain::State| SpOrderFound::find(state, id);
-    let found = api.now_or_final(wait.unwrap_or_default(), look, SpOrderFound::is_final).await?;
+    let found = api.now_or_final(id, wait.unwrap_or_default(), look, SpOrderFound::is_final).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())?;
     let mut response = answer::found(&found.now(index));
     if let Some(wait) = wait {

@@ -2,6 +2,8 @@
 //! heard.
 
 use axum::extract::State;
+use mpss_core::request_error::RequestError;
+use mpss_domain::cold::Name;
 use mpss_domain::{AwardId, OrderId, Outcome, RefundId};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -63,7 +65,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     call.query(&[])?;
     let text = call.param("id");
     let key = RequestKey::parse(text.as_bytes())?.of_sp(sp);
-    let reply = api.context.replica.read(|state| state.answer_to(key.number()));
+    let names = [Name::Request(key.number())];
+    let reply = api.context.replica.read_about(&names, |state| state.answer_to(key.number())).await;
+    let reply = reply.map_err(RequestError::from)?;
     let reply = reply.ok_or_else(|| Problem::edge(EdgeCode::RequestNotFound))?;
     let mut body = SpRequestBody {
         request_id: text.to_owned(),

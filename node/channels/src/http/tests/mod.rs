@@ -33,6 +33,7 @@ mod batches;
 mod bills;
 mod binding_requests;
 mod card_change;
+mod cold_rows;
 mod confirmations;
 mod document;
 mod draws;

@@ -24,6 +24,20 @@ impl Shop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_charge_that_has_left_memory_is_repeated_and_refunded_by_its_reference() {
+    let shop = Shop::open().await;
+    let actors = shop.trial.actors().await;
+    shop.trial.cool_down().await;
+    shop.charged("R1", 5).await;
+    shop.trial.cool_down().await;
+    assert_eq!(shop.charges("R1", &format!("<amount>5</amount>{}", shop.code())).await.status, 200);
+    shop.trial.cool_down().await;
+    assert_eq!(shop.refunds("F1", "<amount>2</amount><code>R1</code>").await.status, 200);
+    assert_eq!(shop.balance(), Money::yuan(47));
+    actors.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_refund_names_what_it_gives_back() {
     let shop = Shop::open().await;
     let actors = shop.trial.actors().await;

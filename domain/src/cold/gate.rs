@@ -1,0 +1,102 @@
+//! The gate before every rule: all that a command names has to be in memory. The ids are found in whatever the command
+//! serialises, so a new command needs no line here.
+
+use serde::Serialize;
+
+use super::keys::{Age, is_cold, is_past_retention, keys_in};
+use super::{Name, ShelfName};
+#[cfg(feature = "mutants")]
+use crate::base::mutant::Mutant;
+use crate::fulfilment::lottery::cancellation;
+use crate::machine::batch::Command;
+use crate::machine::command::Verb;
+use crate::state::State;
+
+/// A row that has to come back, or be proved not to exist.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Missing {
+    pub(super) shelf: ShelfName,
+    pub(super) key: u64,
+    /// Of [`ShelfName::Answers`]: the request id whose answer is looked for.
+    pub(super) request: u128,
+}
+
+/// True when all that `value` names is in memory; it stays there for a while then.
+pub(crate) fn admits(state: &mut State, value: &impl Serialize) -> bool {
+    let Some(policy) = state.cold.policy else { return true };
+    let keys = keys_in(state, value, Age::Old);
+    if keys.iter().any(|key| is_cold(state, *key)) {
+        #[cfg(feature = "mutants")]
+        if state.is_mutant(Mutant::ColdTakenForUnknown) {
+            return true;
+        }
+
+        return false;
+    }
+    let until = state.now.plus_ms(policy.stay_ms());
+    keys.into_iter().for_each(|key| state.cold.keep(key, until));
+    true
+}
+
+fn cold_in(state: &State, value: &impl Serialize) -> impl Iterator<Item = Missing> {
+    let keys = keys_in(state, value, Age::Old).into_iter();
+    keys.filter(|key| is_cold(state, *key)).map(|key| Missing { shelf: ShelfName::Orders, key, request: 0 })
+}
+
+/// What is missing for a name. More may be missing once that is back.
+pub(super) fn missing(state: &State, name: Name) -> Vec<Missing> {
+    match name {
+        Name::Id(id) => cold_in(state, &id).collect(),
+        Name::Serial(_) => Vec::new(),
+        Name::Request(request) => match state.remembered(request) {
+            Some(first) => cold_in(state, &first.outcome).collect(),
+            None => {
+                let rows = state.cold.answers.rows_with(request);
+                rows.map(|key| Missing { shelf: ShelfName::Answers, key, request }).collect()
+            }
+        },
+    }
+}
+
+/// What is missing for a verb. A tick is never refused, but gets no further with bets that are cold.
+fn missing_for_verb(state: &State, verb: &Verb) -> Vec<Missing> {
+    match verb {
+        Verb::Tick => cold_in(state, &cancellation::next_bets(state)).collect(),
+        _ => cold_in(state, verb).collect(),
+    }
+}
+
+pub(super) fn missing_for(state: &State, command: &Command) -> Vec<Missing> {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(Mutant::ColdTakenForUnknown) {
+        return command.request.map(|request| missing(state, Name::Request(request.key))).unwrap_or_default();
+    }
+    let mut all = missing_for_verb(state, &command.verb);
+    if let Some(request) = command.request {
+        all.extend(missing(state, Name::Request(request.key)));
+    }
+    all
+}
+
+impl State {
+    /// True when `verb` names something that is cold.
+    #[must_use]
+    pub fn names_cold_rows(&self, verb: &Verb) -> bool {
+        self.cold.orders.passed > 0 && !missing_for_verb(self, verb).is_empty()
+    }
+
+    /// False when the disk has nothing to add to what memory knows of `name`.
+    #[must_use]
+    pub fn may_be_cold(&self, name: Name) -> bool {
+        self.cold.policy.is_some()
+            && match name {
+                Name::Serial(serial) => serial <= self.outside.last_serial && self.call_with_serial(serial).is_none(),
+                Name::Id(id)
+                    if id.as_id().is_some_and(|id| is_past_retention(self, id) && self.order(id).is_none()) =>
+                {
+                    true
+                }
+                _ => !missing(self, name).is_empty(),
+            }
+    }
+}

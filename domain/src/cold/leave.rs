@@ -1,0 +1,237 @@
+//! Leaving memory, a little at the end of each log entry: as much as its commands can have added, so that no entry waits for a
+//! backlog.
+
+use super::keys::{self, first_key_at, is_forgotten, time_of};
+use super::rows::{self, Piece, Row, SALES_DAYS, Standing};
+use super::shelf::{BLOCK_ROWS, Block, Digest};
+use super::{ColdPolicy, ColdRecord, ShelfName, pins};
+use crate::base::ids::{CallId, IssuedId, OrderId};
+use crate::base::table::Table;
+use crate::base::time::{BusinessDay, LogTime};
+use crate::state::State;
+use crate::state::journal::JournalBody;
+use crate::state::outcome::Outcome;
+
+/// Blocks of each shelf that a tick adds.
+const TICK_BLOCKS: usize = 16;
+
+/// Longest time between two reviews of rows that are in use, in ms.
+const REVIEW_MAX_MS: u64 = 7 * 86_400_000;
+
+/// Rows of a block that is not full wait a quarter of their age longer for neighbours.
+const fn overdue_ms(age_ms: u64) -> u64 {
+    age_ms.saturating_add(age_ms / 4)
+}
+
+pub(crate) fn set_policy(state: &mut State, policy: &ColdPolicy) -> Outcome {
+    state.entry.digest.feed(policy);
+    if state.cold.policy.replace(*policy).is_none() {
+        state.cold.since = state.index;
+        pins::begin(state);
+    }
+    Outcome::Done
+}
+
+fn record(state: &mut State, records: impl IntoIterator<Item = ColdRecord>) {
+    for record in records {
+        state.entry.record(None, JournalBody::Cold(Box::new(record)));
+    }
+}
+
+fn order_age_ms(state: &State, policy: ColdPolicy) -> u64 {
+    policy.age_ms(state.orders.len().max(state.payments.len()))
+}
+
+/// The next keys of each table that the shelf has to pass, `most` of each.
+fn next_keys(state: &State, most: usize) -> [Vec<u64>; 5] {
+    fn of<K: Ord + Copy, V: Clone, const LEAF: usize>(
+        table: &Table<K, V, LEAF>,
+        (from, most): (K, usize),
+        bits: fn(K) -> u64,
+    ) -> Vec<u64> {
+        table.iter_from(from).take(most).map(|(key, _)| bits(*key)).collect()
+    }
+    let from = state.cold.orders.passed + 1;
+    [
+        of(&state.orders, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.payments, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.doors.confirmations.rows, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.outside.calls, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.cold.signposts, (from, most), |key| key),
+    ]
+}
+
+fn oldest(state: &State) -> Option<LogTime> {
+    next_keys(state, 1).into_iter().flatten().min().map(time_of)
+}
+
+/// Log time at which a quiet province needs an entry for rows to leave.
+pub(crate) fn next_due(state: &State) -> Option<LogTime> {
+    let (policy, cold) = (state.cold.policy?, &state.cold);
+    let orders = oldest(state).map(|at| at.plus_ms(overdue_ms(order_age_ms(state, policy))));
+    let answers = cold.answers.oldest().map(|at| at.plus_ms(overdue_ms(policy.age_ms(cold.answers.len()))));
+    let review = cold.reviews.first().map(|((due, _), ())| *due);
+    [orders, answers, review].into_iter().flatten().min()
+}
+
+/// Lets go of what is due, after an entry of so many `commands`; `ticks` when one of them is a tick.
+pub(crate) fn end_entry(state: &mut State, commands: usize, ticks: bool) {
+    let Some(policy) = state.cold.policy.filter(|_| !state.entry.is_full()) else { return };
+    let blocks = 1 + 2 * commands / BLOCK_ROWS + if ticks { TICK_BLOCKS } else { 0 };
+    let (now, records) = (state.now, state.entry.journal.len());
+    let ago = |ms: u64| LogTime(now.0.saturating_sub(ms));
+
+    let age_ms = order_age_ms(state, policy);
+    for _ in 0..blocks {
+        let Some(oldest) = oldest(state).filter(|oldest| *oldest <= ago(age_ms)) else { break };
+        if !pass_block(state, policy, ago(age_ms), oldest <= ago(overdue_ms(age_ms))) {
+            break;
+        }
+    }
+    review(state, policy, (blocks * BLOCK_ROWS).min(TICK_BLOCKS * BLOCK_ROWS));
+    let age_ms = policy.age_ms(state.cold.answers.len());
+    for _ in 0..blocks {
+        let overdue = state.cold.answers.oldest().is_some_and(|oldest| oldest <= ago(overdue_ms(age_ms)));
+        let left = state.cold.answers.leave(ago(age_ms), overdue, (now, state.policy.duplicate_window_ms));
+        if left.is_empty() {
+            break;
+        }
+        record(state, left);
+    }
+    if state.entry.journal.len() > records {
+        state.entry.digest.feed(&state.entry.journal[records..]);
+    }
+}
+
+/// Writes the next block of keys issued up to `since`; one that is not full only when it is `overdue`. False when it has not.
+fn pass_block(state: &mut State, policy: ColdPolicy, since: LogTime, overdue: bool) -> bool {
+    // Never as far as an id that is still to be issued.
+    let next_id: OrderId = state.ids.clone().issue(state.now, state.province);
+    let due = first_key_at(since.plus_ms(1)).min(next_id.bits()).saturating_sub(1);
+    let mut next = next_keys(state, BLOCK_ROWS);
+    let full = next.iter().filter_map(|keys| keys.get(BLOCK_ROWS - 1).copied()).filter(|last| *last <= due).min();
+    let Some(last) = full.or_else(|| next.iter().flatten().copied().filter(|key| *key <= due && overdue).max()) else {
+        return false;
+    };
+    // Payments of our own orders go with those.
+    next[1].retain(|key| keys::key_of_payment(state, IssuedId::from_bits(*key)) == *key);
+    let mut keys: Vec<u64> = next.into_iter().flatten().filter(|key| *key <= last).collect();
+    keys.sort_unstable();
+    keys.dedup();
+
+    let mut block = Block { last, ends: Vec::with_capacity(keys.len()), bytes: Vec::with_capacity(256 * BLOCK_ROWS) };
+    let mut serials = Vec::new();
+    for key in keys {
+        if let Some((payment, serial)) = keys::signpost(state, CallId::from_bits(key)) {
+            state.cold.signposts.remove(&key);
+            rows::append(&Piece::Signpost(payment, serial), &mut block.bytes);
+            block.end_row(key);
+            serials.push((serial, payment));
+        } else if state.cold.kept.get(&key).is_none_or(|until| *until <= state.now)
+            && may_leave(state, policy, key, since)
+        {
+            rows::write(state, key, Row::Leaves, key, &mut block.bytes);
+            block.end_row(key);
+        }
+    }
+    let left = state.cold.orders.put(ShelfName::Orders, block, state.now);
+    record(state, left.into_iter().chain((!serials.is_empty()).then_some(ColdRecord::Serials(serials))));
+    true
+}
+
+/// True when the rows of a key are over, and no longer kept; those in use get their next review.
+fn may_leave(state: &mut State, policy: ColdPolicy, key: u64, since: LogTime) -> bool {
+    if let Some(until) = state.cold.kept.remove(&key) {
+        state.cold.reviews.remove(&(until, key));
+    }
+    // What could never come back stays until retention takes it.
+    let standing = if is_forgotten(state, key) { Standing::Nothing } else { rows::standing(state, key, since) };
+    if standing == Standing::InUse {
+        let pause_ms = (state.now.ms_since(time_of(key)) / 4).min(REVIEW_MAX_MS).max(order_age_ms(state, policy));
+        state.cold.keep(key, state.now.plus_ms(pause_ms.max(1)));
+    }
+    standing == Standing::Over
+}
+
+/// Looks again at keys that were in use, or named; `most` at most.
+fn review(state: &mut State, policy: ColdPolicy, most: usize) {
+    let since = LogTime(state.now.0.saturating_sub(policy.stay_ms()));
+    for _ in 0..most {
+        let Some((&(due, key), ())) = state.cold.reviews.first().filter(|((due, _), ())| *due <= state.now) else {
+            break;
+        };
+        if key > state.cold.orders.passed {
+            state.cold.reviews.remove(&(due, key));
+            state.cold.kept.remove(&key);
+            continue;
+        }
+        state.cold.signposts.remove(&key);
+        if may_leave(state, policy, key, since) {
+            let digest = write_late(state, key, Row::Leaves);
+            state.cold.late.insert(key, Some(digest));
+        }
+    }
+}
+
+fn write_late(state: &mut State, key: u64, how: Row) -> Digest {
+    let mut bytes = Vec::new();
+    rows::write(state, key, how, state.cold.orders.passed, &mut bytes);
+    let digest = Digest::of(&bytes);
+    record(state, [ColdRecord::Late { key, index: state.index, bytes }]);
+    digest
+}
+
+/// An order is about to be forgotten without having left: the journal gets it, for whoever looks for it later.
+pub(crate) fn before_forgetting(state: &mut State, id: OrderId) {
+    if state.cold.policy.is_some() {
+        write_late(state, id.bits(), Row::Stays);
+        state.cold.pins.remove(&id.bits());
+    }
+}
+
+/// Log time at which [`prune`] has something to do; rows are kept for `keep_ms`.
+pub(crate) fn prune_due(state: &State, keep_ms: u64) -> Option<LogTime> {
+    let (cold, outside) = (&state.cold, &state.outside);
+    cold.policy?;
+    let is_cold = |id: &OrderId| state.order(*id).is_none();
+    let keys = [
+        cold.orders.first_page().map(|(last, _)| last),
+        cold.late.first().map(|(key, _)| *key),
+        cold.paid_bills.first().map(|(id, _)| id.bits()),
+        outside.draws.of_order.first().map(|(id, _)| *id).filter(is_cold).map(IssuedId::bits),
+    ];
+    let sales = cold.sales.first().map(|((day, _), _)| BusinessDay(day.0 + SALES_DAYS + 1).start());
+    keys.into_iter().flatten().map(|key| time_of(key).plus_ms(keep_ms)).chain(sales).min()
+}
+
+/// Forgets what the state keeps of cold rows issued `before`.
+pub(crate) fn prune(state: &mut State, before: LogTime, rows_max: usize) {
+    fn old<K: Ord + Copy, V: Clone, const LEAF: usize>(table: &Table<K, V, LEAF>, end: K) -> impl Iterator<Item = K> {
+        table.iter().map(|(key, _)| *key).take_while(move |key| *key < end)
+    }
+    if state.cold.policy.is_none() {
+        return;
+    }
+    let end = first_key_at(before);
+    while let Some((last, _)) = state.cold.orders.first_page().filter(|(last, _)| *last < end) {
+        state.cold.orders.forget_page(last);
+    }
+    let late: Vec<_> = old(&state.cold.late, end).take(rows_max).collect();
+    let pins: Vec<_> = old(&state.cold.pins, end).take(rows_max).collect();
+    let first_day = BusinessDay(state.now.business_day().0.saturating_sub(SALES_DAYS));
+    let sales: Vec<_> = old(&state.cold.sales, (first_day, IssuedId::from_bits(0))).take(rows_max).collect();
+    let (is_cold, end) = (|id: &OrderId| state.order(*id).is_none(), OrderId::from_bits(end));
+    let bills: Vec<_> = old(&state.cold.paid_bills, end).take(rows_max).collect();
+    let bets: Vec<_> = old(&state.outside.draws.of_order, end).filter(is_cold).take(rows_max).collect();
+    if [late.len(), pins.len(), sales.len(), bills.len(), bets.len()].contains(&rows_max) {
+        state.retention.due = state.now;
+    }
+
+    late.iter().for_each(|key| _ = state.cold.late.remove(key));
+    pins.iter().for_each(|key| _ = state.cold.pins.remove(key));
+    sales.iter().for_each(|key| _ = state.cold.sales.remove(key));
+    bets.iter().for_each(|id| _ = state.outside.draws.of_order.remove(id));
+    for bill in bills.iter().filter_map(|id| state.cold.paid_bills.remove(id)) {
+        state.outside.bills.held.remove(&bill);
+    }
+}

@@ -1,0 +1,46 @@
+//! Pins: rows elsewhere in the state that will come back to an order without a command that names it.
+
+use serde::Serialize;
+
+use super::{Pin, keys};
+use crate::accounting::balancing::Difference;
+use crate::base::ids::EffectId;
+use crate::state::State;
+use crate::state::effect::Effect;
+
+fn is_there(state: &State, pin: Pin) -> bool {
+    match pin {
+        Pin::Effect(id) => state.effect(id).is_some(),
+        Pin::Act(id) => state.asked_act(id).is_some(),
+        Pin::Difference(id) => state.difference(id).is_some(),
+    }
+}
+
+/// Pins the orders and payments whose ids are in `about`.
+pub(crate) fn pin(state: &mut State, about: &impl Serialize, pin: Pin) {
+    if state.cold.policy.is_none() {
+        return;
+    }
+    for key in keys::keys_in(state, about, keys::Age::Any) {
+        state.cold.pins.get_or_insert_with(key, Vec::new).push(pin);
+    }
+}
+
+/// Pins the payment of a difference's call.
+pub(crate) fn pin_difference(state: &mut State, row: &Difference) {
+    pin(state, &row.case.as_ref().map(|case| case.subject), Pin::Difference(row.id));
+}
+
+pub(super) fn holds(state: &State, key: u64) -> bool {
+    state.cold.pins.get(&key).is_some_and(|pins| pins.iter().any(|pin| is_there(state, *pin)))
+}
+
+/// Sets the pins of rows that are older than the first policy.
+pub(super) fn begin(state: &mut State) {
+    let before = state.clone();
+    for row in before.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::CancelNotice { .. })) {
+        pin(state, &row.effect, Pin::Effect(row.id));
+    }
+    before.asked_acts().for_each(|row| pin(state, &row.verb(), Pin::Act(row.id)));
+    before.differences_after(None).for_each(|row| pin_difference(state, row));
+}

@@ -1,0 +1,253 @@
+//! The rows that leave and come back together: an order with its payment, or the payment of another province's order. Their key
+//! is the bits of that order's or payment's id.
+
+use bincode::config::standard;
+use serde::{Deserialize, Serialize};
+
+use super::keys::time_of;
+use super::{Sales, pins};
+use crate::accounting::cdrs::Goods;
+use crate::accounting::fees::Priced;
+use crate::base::ids::{ActId, EffectId, IssuedId, OrderId, PaymentId};
+use crate::base::money::Money;
+use crate::base::table::Table;
+use crate::base::time::{BusinessDay, LogTime};
+use crate::fulfilment::bills::{Bill, BillPayment};
+use crate::fulfilment::lottery::Draw;
+use crate::fulfilment::lottery::awards::PrizeStatus;
+use crate::fulfilment::shipping::Shipment;
+use crate::fulfilment::tickets::{self, Ticket};
+use crate::orders::payment::{Payment, PaymentStatus};
+use crate::orders::{Order, OrderStatus};
+use crate::rails::call::{Call, Phase};
+use crate::rails::funding::RailPayment;
+use crate::staff::Approval;
+use crate::state::State;
+use crate::state::requests::FirstAnswer;
+
+/// Days for which the sums of cold orders are kept.
+pub(super) const SALES_DAYS: u32 = 31;
+
+/// The ids behind a key.
+#[derive(Clone, Copy)]
+struct Ids {
+    order: OrderId,
+    payment: PaymentId,
+}
+
+impl Ids {
+    fn of(state: &State, key: u64) -> Self {
+        let order = OrderId::from_bits(key);
+        // A payment's id is issued right after its order's.
+        let is_ours = order.province() == Some(state.province);
+        Self { order, payment: PaymentId::from_bits(key.wrapping_add(is_ours.into())) }
+    }
+}
+
+/// What becomes of a row in memory when it is written.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Row {
+    Leaves,
+    Stays,
+}
+
+impl Row {
+    fn of<K: Ord + Copy, V: Clone, const LEAF: usize>(self, table: &mut Table<K, V, LEAF>, key: &K) -> Option<V> {
+        if self == Self::Leaves { table.remove(key) } else { table.get(key).cloned() }
+    }
+}
+
+macro_rules! pieces {
+    ($($name:ident($row:ty) by $id:ident in $($table:ident).+ $(, $stays:ident)?;)*) => {
+        /// One row. Written by its place: new kinds stand at the end.
+        #[derive(Debug, Serialize, Deserialize)]
+        pub(crate) enum Piece {
+            /// In the place of a call: the key of its payment, and its serial.
+            Signpost(u64, u64),
+            Call(Call),
+            NamedDay(u64, BusinessDay),
+            Answer(u128, FirstAnswer),
+            Approval(ActId, Approval),
+            $($name($row),)*
+        }
+
+        fn gather_by_id(state: &mut State, ids: Ids, how: Row, to: &mut impl FnMut(Piece)) {
+            $(if let Some(row) = pieces!(@how how $($stays)?).of(&mut state.$($table).+, &ids.$id) {
+                to(Piece::$name(row));
+            })*
+        }
+
+        fn put(state: &mut State, ids: Ids, piece: Piece) {
+            match piece {
+                Piece::Signpost(key, serial) => drop(state.cold.signposts.insert(ids.order.bits(), (key, serial))),
+                Piece::Call(call) => drop(state.outside.calls.insert(call.id, call)),
+                Piece::NamedDay(bits, day) => drop(state.accounting.lines.named_days.insert(bits, day)),
+                Piece::Answer(key, answer) => drop(state.requests.by_order.insert((ids.order, key), answer)),
+                Piece::Approval(act, row) => drop(state.access.staff.approvals.insert((ids.order, act), row)),
+                $(Piece::$name(row) => drop(state.$($table).+.insert(ids.$id, row)),)*
+            }
+        }
+    };
+    (@how $how:ident stays) => { Row::Stays };
+    (@how $how:ident) => { $how };
+}
+
+// One line for each table that has a row for an order or a payment. One that stays is walked by a rule.
+pieces! {
+    Order(Order) by order in orders;
+    Payment(Payment) by payment in payments;
+    RailPayment(RailPayment) by payment in outside.payments;
+    Hold(EffectId) by order in outside.holds;
+    Reservation(()) by order in doors.reservations;
+    Priced(Priced) by order in accounting.fees.priced;
+    Goods(Goods) by payment in accounting.cdrs.goods;
+    Tickets(Vec<Ticket>) by order in outside.tickets.issued;
+    Shipment(Shipment) by order in outside.shipping.rows;
+    BillPayment(BillPayment) by payment in outside.bills.allowances.payments;
+    Bill(Bill) by order in outside.bills.of_order;
+    Draw(Draw) by order in outside.draws.of_order, stays;
+}
+
+pub(super) fn append(piece: &Piece, to: &mut Vec<u8>) {
+    bincode::serde::encode_into_std_write(piece, to, standard()).expect("memory takes all");
+}
+
+/// Appends the rows of a key to `to`. The shelf has all calls up to the key `passed`, or will have them before this one.
+pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut Vec<u8>) {
+    let ids = Ids::of(state, key);
+    let (mut calls, mut events, mut sales, mut bill) = (Vec::new(), Vec::new(), None, None);
+    gather_by_id(state, ids, how, &mut |piece| {
+        append(&piece, to);
+        match piece {
+            Piece::Order(order) => sales = Some((order.sp, sales_of(&order))),
+            Piece::RailPayment(row) => calls = row.calls,
+            Piece::Bill(row) => bill = Some(row.number),
+            Piece::Payment(row) if row.id.bits() == key => {
+                let refunds = row.refunds.iter().map(|(id, _)| id.bits());
+                events.extend(refunds.chain(row.reversal.map(IssuedId::bits)).chain([key]));
+            }
+            _ => {}
+        }
+    });
+    for id in calls {
+        let Some(call) = how.of(&mut state.outside.calls, &id) else { continue };
+        if how == Row::Leaves && id.bits() > passed {
+            state.cold.signposts.insert(id.bits(), (key, call.keys.serial));
+        }
+        append(&Piece::Call(call), to);
+    }
+    for bits in events {
+        if let Some(day) = how.of(&mut state.accounting.lines.named_days, &bits) {
+            append(&Piece::NamedDay(bits, day), to);
+        }
+    }
+    for (request, answer) in of_order(&mut state.requests.by_order, (ids.order, 0), how) {
+        append(&Piece::Answer(request, answer), to);
+    }
+    for (act, row) in of_order(&mut state.access.staff.approvals, (ids.order, ActId::from_bits(0)), how) {
+        append(&Piece::Approval(act, row), to);
+    }
+    if how == Row::Leaves {
+        state.cold.pins.remove(&key);
+        if let Some((sp, one)) = sales {
+            let sum = state.cold.sales.get_or_insert_with((time_of(key).business_day(), sp), Sales::default);
+            (sum.orders, sum.sold) = (sum.orders + one.orders, sum.sold + one.sold);
+            if let Some(number) = bill.filter(|number| state.bill_payer(sp, *number) == Some(ids.order)) {
+                state.cold.paid_bills.insert(ids.order, (sp, number));
+            }
+        }
+    }
+}
+
+/// The rows of a table that has many for one order, from its `first` possible key on.
+fn of_order<K: Ord + Copy, V: Clone, const LEAF: usize>(
+    table: &mut Table<(OrderId, K), V, LEAF>,
+    first: (OrderId, K),
+    how: Row,
+) -> Vec<(K, V)> {
+    if table.is_empty() {
+        return Vec::new();
+    }
+    let keys: Vec<_> = table.iter_from(first).map(|(key, _)| *key).take_while(|key| key.0 == first.0).collect();
+    keys.into_iter().filter_map(|key| Some((key.1, how.of(table, &key)?))).collect()
+}
+
+/// Puts what [`write`] has written into its tables; false when that was only a signpost.
+///
+/// # Panics
+/// For bytes that `write` has not written; a digest has vouched for them.
+pub(super) fn put_back(state: &mut State, key: u64, mut bytes: &[u8]) -> bool {
+    let (ids, mut has_rows) = (Ids::of(state, key), false);
+    state.cold.paid_bills.remove(&ids.order);
+    while !bytes.is_empty() {
+        let (piece, read) = bincode::serde::decode_from_slice(bytes, standard()).expect("cold rows are frozen");
+        bytes = &bytes[read..];
+        has_rows |= !matches!(piece, Piece::Signpost(..));
+        if let Piece::Order(order) = &piece
+            && let Some(sum) = state.cold.sales.get_mut(&(time_of(key).business_day(), order.sp))
+        {
+            (sum.orders, sum.sold) = (sum.orders.saturating_sub(1), sum.sold - sales_of(order).sold);
+        }
+        put(state, ids, piece);
+    }
+    has_rows
+}
+
+pub(super) fn sales_of(order: &Order) -> Sales {
+    let is_sold = matches!(order.status, OrderStatus::Delivered | OrderStatus::PartlyRefunded);
+    Sales { orders: 1, sold: if is_sold { order.amount - order.refunded } else { Money::ZERO } }
+}
+
+/// How the rows of a key stand.
+#[derive(Debug, PartialEq)]
+pub(super) enum Standing {
+    /// There are none in memory.
+    Nothing,
+    /// Something may still happen to them without a command that names them.
+    InUse,
+    /// They may leave.
+    Over,
+}
+
+/// How the rows of a key stand; what has happened to them after `since` keeps them.
+pub(super) fn standing(state: &State, key: u64, since: LogTime) -> Standing {
+    let ids = Ids::of(state, key);
+    let is_ours = ids.payment.bits() != key;
+    let (order, payment) = (is_ours.then(|| state.order(ids.order)).flatten(), state.payment(ids.payment));
+    let is_over = match (order, payment) {
+        (Some(order), _) if order.payment != ids.payment || !order_is_over(state, order, since) => false,
+        (Some(_), None) => true,
+        // Of the UPP, whose orders are found by its own numbers; or its order is forgotten.
+        (None, _) if is_ours => return Standing::Nothing,
+        (_, Some(payment)) => payment_is_over(state, payment, since),
+        (None, None) if state.confirmation(ids.payment).is_some() => false,
+        (None, None) => return Standing::Nothing,
+    };
+    if is_over && !pins::holds(state, key) { Standing::Over } else { Standing::InUse }
+}
+
+fn order_is_over(state: &State, order: &Order, since: LogTime) -> bool {
+    let award_is_over = state.award_of(order.id).is_none_or(|award| {
+        let is_over = |status| matches!(status, PrizeStatus::Paid(_) | PrizeStatus::Refused(_));
+        award.status.is_final() && state.prize(award.id).is_none_or(|prize| is_over(prize.status))
+    });
+    order.status.is_final()
+        && order.timeline.last().is_some_and(|last| last.at <= since)
+        && !order.refund_pending.is_positive()
+        && state.outside.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0))
+        && state.outside.vault.dealt.get(&order.id).is_none()
+        && !tickets::issue::has_tickets_to_check(state, order)
+        // The journal is never edited, and a recipient's address is erased once the goods are there.
+        && state.shipment_of(order.id).is_none_or(|row| row.to.is_none())
+        && award_is_over
+}
+
+fn payment_is_over(state: &State, payment: &Payment, since: LogTime) -> bool {
+    // A call without a certain end may still be answered, or be found in a file.
+    let has_ended = |call: &Call| {
+        matches!(call.phase, Phase::Approved | Phase::Declined(_) | Phase::RequestError) && call.id.issued_at() <= since
+    };
+    !matches!(payment.status, PaymentStatus::Reserved | PaymentStatus::Pending | PaymentStatus::Reversing)
+        && payment.at <= since
+        && state.calls_of(payment.id).all(has_ended)
+}

@@ -1,0 +1,40 @@
+//! Where the first answer to a request is: in its generation, or from the first cold policy on in the queue that leaves memory.
+
+use crate::base::ids::OrderId;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+use crate::state::requests::{FirstAnswer, Known, Place, Request};
+
+impl State {
+    /// The answer under a request id, when it is in memory; those that name an order too, for as long as any other.
+    pub(crate) fn remembered(&self, key: u128) -> Option<&FirstAnswer> {
+        let queued = self.cold.answers.get(key, self.now, self.policy.duplicate_window_ms);
+        queued.or_else(|| self.requests.answer_to(key))
+    }
+
+    /// What is known of a request, `order` being the order it names.
+    pub(crate) fn look_up(&mut self, request: Request, order: Option<OrderId>) -> Known {
+        if self.cold.policy.is_none() {
+            return self.requests.look_up(self.now, request, order);
+        }
+        match self.remembered(request.key).or_else(|| self.requests.by_order.get(&(order?, request.key))) {
+            Some(first) => request.compare(first),
+            #[cfg(feature = "mutants")]
+            None if self.is_mutant(crate::base::mutant::Mutant::ColdRequestTakenForNew) => Known::Nothing(Place::Queue),
+            None if self.cold.answers.rows_with(request.key).next().is_some() => Known::Cold,
+            None => Known::Nothing(Place::Queue),
+        }
+    }
+
+    /// Remembers the answer to a request of which nothing was known.
+    pub(crate) fn remember(&mut self, place: &Place, request: Request, order: Option<OrderId>, outcome: Outcome) {
+        let answer = FirstAnswer { content: request.content, index: self.index, outcome };
+        if let Some(order) = order {
+            self.requests.by_order.insert((order, request.key), answer.clone());
+        }
+        match *place {
+            Place::Generation(number, slot) => self.requests.insert_at((number, slot), request.key, answer),
+            Place::Queue => self.cold.answers.remember(request.key, self.now, answer),
+        }
+    }
+}

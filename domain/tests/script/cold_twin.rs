@@ -1,0 +1,113 @@
+//! A province whose rows leave memory as soon as they may, beside one that keeps all of them: the same log has to give both the
+//! same answers and the same journal.
+
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::cold::{ColdPolicy, Name, Recall};
+use mpss_domain::command::RaiseVersion;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{Applied, Batch, Command, LogTime, Outcome, ProvinceId, State, StateVersion, Verb};
+
+use super::cold_disk::Disk;
+
+pub(crate) struct Twins {
+    warm: State,
+    cold: State,
+    disk: Disk,
+    /// Proofs that were needed so far.
+    pub(crate) recalled: usize,
+}
+
+impl Twins {
+    pub(crate) fn new(province: ProvinceId) -> Self {
+        Self { warm: State::new(province), cold: State::new(province), disk: Disk::default(), recalled: 0 }
+    }
+
+    /// Raises both to the newest version; one of them lets its rows go from here on.
+    pub(crate) fn part(&mut self, at: LogTime) {
+        let raise = Command::internal(Verb::RaiseVersion(RaiseVersion { to: StateVersion::NEWEST }));
+        let policy = Command::internal(Verb::SetColdPolicy(ColdPolicy { after_ms: 0, rows_max: u64::MAX }));
+        self.warm.apply(self.warm.index() + 1, &Batch { at, commands: vec![raise.clone()] });
+        let applied = self.cold.apply(self.cold.index() + 1, &Batch { at, commands: vec![raise, policy] });
+        self.disk.feed(applied.journal);
+    }
+
+    /// Applies an entry to both.
+    pub(crate) fn apply(&mut self, batch: &Batch) -> Result<(), String> {
+        let index = self.warm.index() + 1;
+        let proofs = batch
+            .commands
+            .iter()
+            .flat_map(|command| self.cold.clone().proofs_for(command, &self.disk).expect("on disk"));
+        let recall = Recall { proofs: proofs.collect() };
+        self.recalled += recall.proofs.len();
+        let mut with_proofs = batch.clone();
+        with_proofs.commands.insert(0, Command::internal(Verb::Recall(recall)));
+        let (mut warm, mut cold) = (self.warm.apply(index, batch), self.cold.apply(index, &with_proofs));
+        self.cold.check_all()?;
+        cold.journal = self.disk.feed(cold.journal);
+        if self.cold.cold_policy().is_some() && cold.replies[0].outcome != Outcome::Done {
+            return Err("its proofs do not hold".to_owned());
+        }
+        cold.replies.remove(0);
+        // Cold rows outlive the retention, on purpose.
+        if self.warm.now().ms_since(super::START) >= self.warm.policy().retention_ms {
+            return Ok(());
+        }
+        [&mut warm, &mut cold].into_iter().for_each(without_digests);
+        if warm != cold {
+            return Err(format!("with all rows in memory: {warm:#?}\nwith cold rows: {cold:#?}"));
+        }
+        self.compare_rows()
+    }
+
+    /// Whoever looks sees the same.
+    fn compare_rows(&self) -> Result<(), String> {
+        let (warm, today) = (&self.warm, self.warm.now().business_day());
+        if warm.sales_on(today, None) != self.cold.sales_on(today, None) {
+            return Err("the day's sales differ".to_owned());
+        }
+        let look = |name: Name| self.cold.clone().with_cold_rows(&[name], &self.disk).expect("on disk");
+        // The newest few; some scripts have thousands.
+        for order in warm.orders().skip(warm.row_counts().orders.saturating_sub(8)) {
+            let (id, cold) = (order.id, look(order.id.into()));
+            let rows = |state: &State| {
+                let goods = (state.bill_of(id), state.draw_of(id), state.shipment_of(id), state.tickets_of(id));
+                format!(
+                    "{:?} {goods:?} {} {:?}",
+                    state.order(id),
+                    state.fee_of(id),
+                    Vec::from_iter(state.approvals_of(id))
+                )
+            };
+            same(id, rows(warm), rows(&cold))?;
+        }
+        for id in warm.payments().map(|payment| payment.id).skip(warm.row_counts().payments.saturating_sub(8)) {
+            let rows = |state: &State| {
+                let calls = Vec::from_iter(state.calls_of(id));
+                // What was declined has no line; a script may give its bits to an id that has.
+                let days = state.payment(id).and_then(|row| row.account).map(|_| state.clearing_days(Some(id), None));
+                format!("{:?} {calls:?} {days:?}", state.payment(id))
+            };
+            same(id, rows(warm), rows(&look(id.into())))?;
+        }
+        for call in warm.calls() {
+            for name in [call.id.into(), Name::Serial(call.keys.serial)] {
+                same(call.id, format!("{:?}", Some(call)), format!("{:?}", look(name).call(call.id)))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn same(id: impl IssuedId, warm: String, cold: String) -> Result<(), String> {
+    if warm == cold { Ok(()) } else { Err(format!("{id} is\n{warm}\nand, from the disk,\n{cold}")) }
+}
+
+/// The running digest covers what leaves, so it is another.
+fn without_digests(applied: &mut Applied) {
+    for record in &mut applied.journal {
+        if let JournalBody::DayCut(cut) = &mut record.body {
+            cut.digest = 0;
+        }
+    }
+}
