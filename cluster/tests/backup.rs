@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use mpss_cluster::ReplicaOptions;
 use mpss_cluster::backup::{BackupError, BackupOptions, Point, Reached, restore, verify};
-use mpss_domain::State;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::cold::ColdPolicy;
+use mpss_domain::{Command, OrderId, PaymentId, ProvinceId, ReversalId, State, Verb, command};
 use mpss_runtime::Disk;
 use mpss_runtime::memory::{Crash, Device};
 use support::memory_group::{MemoryGroup, address};
-use support::{admit, propose, province, quick, until, within};
+use support::{admit, propose, province, quick, tick, until, within};
 
 fn keep(group: &MemoryGroup, node: u64, to: &Device) -> tokio::sync::watch::Receiver<u64> {
     group.replica(node).keep_backup(BackupOptions {
@@ -32,6 +34,7 @@ async fn begin_again(lost: MemoryGroup, from: &Device, to: Point) -> MemoryGroup
     let source: Arc<dyn Disk> = from.open();
     for node in group.founders.keys().copied().collect::<Vec<_>>() {
         let device = Device::default();
+        device.keep_stand_in();
         let (seams, _) = group.machine(node, &device, &address(node));
         let options = ReplicaOptions::new(node, province(), group.founders.clone());
         restore(&source, to, &options, &seams, &mut |_| {}).await.expect("restored");
@@ -114,6 +117,52 @@ async fn a_backup_goes_back_to_every_moment_since_its_oldest_snapshot() {
     }
     let error = check(&backup, Point::Entry(states[3].0)).await.expect_err("it was let go");
     assert!(matches!(error, BackupError::Unfit(_)), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_says_that_it_lacks_cold_rows_until_its_replica_has_them_and_then_gives_them_back() {
+    let mut group = MemoryGroup::start_tuned(3, |options| {
+        quick(options);
+        options.cold_policy = Some(ColdPolicy { after_ms: 1_000, rows_max: 1_000 });
+    })
+    .await;
+    let leader = group.leader().await;
+    let (keeper, backup) = (leader % 3 + 1, Device::default());
+    let replica = group.replica(keeper);
+    until(replica, "the policy", |_| replica.read(State::cold_policy).is_some()).await;
+    let (now, sichuan) = (replica.read(State::now), ProvinceId::new(51).expect("a province"));
+    let (order, payment) = (OrderId::issue(now, sichuan, 0), PaymentId::issue(now, sichuan, 1));
+    let reversal = ReversalId::issue(now, sichuan, 2);
+    propose(replica, Command::internal(Verb::ReversePayment(command::ReversePayment { payment, reversal, order })))
+        .await;
+    until(replica, "the payment to leave", |_| replica.read(|state| state.may_be_cold(payment.into()))).await;
+
+    // Its journal is in memory, so it begins with its snapshot and nothing else; and it hears no answers.
+    replica.snapshot_now().await.expect("taken");
+    group.crash(keeper, Crash::Kept);
+    let set_deaf = |group: &MemoryGroup, deaf| {
+        (1..=3).for_each(|node| group.network.set_deaf(&address(keeper), &address(node), deaf));
+    };
+    set_deaf(&group, true);
+    group.start_node(keeper).await.expect("starts again");
+    let mut reached = keep(&group, keeper, &backup);
+    let mut go_on = async |group: &MemoryGroup| {
+        let index = propose(group.replica(leader), tick()).await.index;
+        within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
+    };
+    go_on(&group).await;
+    let error = check(&backup, Point::Newest).await.expect_err("the payment is nowhere in it");
+    assert!(error.to_string().contains("lacks the journal"), "{error}");
+
+    set_deaf(&group, false);
+    group.replica(keeper).read_about(&[payment.into()], |_| ()).await.expect("the gap is filled");
+    group.replica(keeper).snapshot_now().await.expect("taken");
+    go_on(&group).await;
+    go_on(&group).await;
+    check(&backup, Point::Newest).await.expect("it is whole");
+    let group = begin_again(end(group), &backup, Point::Newest).await;
+    let first = |state: &State| state.payment(payment).and_then(|row| row.reversal);
+    assert_eq!(group.replica(group.leader().await).read_about(&[payment.into()], first).await, Ok(Some(reversal)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -48,6 +48,20 @@ pub(super) fn history_range(name: &str) -> Option<(u64, u64)> {
     Some((u64::from_str_radix(after, 16).ok()?, u64::from_str_radix(upto, 16).ok()?))
 }
 
+/// The ranges of the entries behind `after` up to `upto` that none of `ranges` has, each likewise as after and up to.
+pub(super) fn holes(ranges: impl IntoIterator<Item = (u64, u64)>, mut after: u64, upto: u64) -> Vec<(u64, u64)> {
+    let mut ranges: Vec<_> = ranges.into_iter().chain([(upto, upto)]).collect();
+    ranges.sort_unstable();
+    let mut holes = Vec::new();
+    for (from, to) in ranges {
+        if after < from.min(upto) {
+            holes.push((after, from.min(upto)));
+        }
+        after = after.max(to);
+    }
+    holes
+}
+
 /// The log file that grows.
 pub(super) struct LogFile {
     file: Arc<dyn DiskFile>,

@@ -25,6 +25,8 @@ const PAUSE: Duration = Duration::from_secs(10);
 const WRITE_BYTES: u64 = 8 << 20;
 /// Journal rows in one part, in bytes.
 const HISTORY_BYTES: usize = 512 << 10;
+/// Size at which a file of the journal ends, in bytes: it is read whole.
+const HISTORY_FILE_BYTES: u64 = 64 << 20;
 
 /// See the module.
 pub(crate) struct Keeper {
@@ -152,31 +154,39 @@ impl Keeper {
         disk.sync_dir().await
     }
 
+    /// Copies what the backup lacks of the journal, and this replica has: one that is new fills its own gaps for a long time.
     async fn copy_history(&self, upto: u64) -> io::Result<()> {
+        let names = self.options.disk.list().await?;
+        for (mut after, upto) in files::holes(names.iter().filter_map(|name| files::history_range(name)), 0, upto) {
+            while let Some(copied) = self.copy_history_file(after, upto).await? {
+                after = copied;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes one file without a gap, and returns its last entry; `None` when there is nothing to copy in the range.
+    async fn copy_history_file(&self, after: u64, upto: u64) -> io::Result<Option<u64>> {
+        let read = |after| self.history.part(after, upto, HISTORY_BYTES).map_err(io::Error::other);
+        let (begin, mut to, mut rows) = read(after)?;
+        if begin >= to {
+            return Ok(None);
+        }
         let disk = &self.options.disk;
-        let names = disk.list().await?;
-        let copied = names.iter().filter_map(|name| files::history_range(name)).map(|(_, upto)| upto).max();
-        let begin = copied.unwrap_or_default();
         let file = disk.open(files::UNFINISHED).await?;
         file.set_len(0).await?;
-        let (mut after, mut offset) = (begin, 0);
-        while after < upto {
-            let (from, to, rows) = self.history.part(after, upto, HISTORY_BYTES).map_err(io::Error::other)?;
-            if from >= to {
-                break;
-            }
-            let rows = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec())).collect();
-            let part = sealed_file::seal(&HistoryPart { after: from, upto: to, rows });
+        let (mut from, mut end, mut offset) = (begin, begin, 0);
+        while from == end && from < to && offset < HISTORY_FILE_BYTES {
+            let stored = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec())).collect();
+            let part = sealed_file::seal(&HistoryPart { after: from, upto: to, rows: stored });
             file.write_at(offset, &part).await?;
-            offset += part.len() as u64;
-            after = to;
-        }
-        if after == begin {
-            return disk.remove(files::UNFINISHED).await;
+            (offset, end) = (offset + part.len() as u64, to);
+            (from, to, rows) = read(end)?;
         }
         file.sync().await?;
-        disk.rename(files::UNFINISHED, &files::history_name(begin, after)).await?;
-        disk.sync_dir().await
+        disk.rename(files::UNFINISHED, &files::history_name(begin, end)).await?;
+        disk.sync_dir().await?;
+        Ok(Some(end))
     }
 
     /// Removes the oldest snapshots above the number kept, and the log before those that stay.

@@ -96,8 +96,8 @@ impl BackupError {
     }
 }
 
-/// Reads a backup, or the folder of a replica that has ended, up to `to`, builds the state, and checks every row of it
-/// and every paper.
+/// Reads a backup, or the folder of a replica that has ended, up to `to`, builds the state, and checks every row of it,
+/// every paper, and a backup's journal.
 /// `tell` hears of every so many entries.
 ///
 /// # Errors
@@ -109,7 +109,14 @@ pub fn verify<'a>(
 ) -> BoxFuture<'a, Result<Reached, BackupError>> {
     Box::pin(async move {
         let source = source::Source::open(from).await?;
-        let replayed = replay::replay(&source, to, &mut |_, _| Ok(()), tell).await?;
+        let mut first = None;
+        let mut note = |index, _| {
+            first.get_or_insert(index);
+            Ok(())
+        };
+        let replayed = replay::replay(&source, to, &mut note, tell).await?;
+        let in_snapshot = first.map_or(replayed.last.index, |first: u64| first.saturating_sub(1));
+        source.verify_history(replayed.state.cold_since(), in_snapshot).await?;
         papers::verify(from).await?;
         Ok(Reached::by(&replayed.state, replayed.last.index))
     })

@@ -94,6 +94,39 @@ impl Source {
                 after = to;
             }
         }
+        self.each_history_part(upto, |part| {
+            let (after, to, rows) = part.into_rows();
+            history.fill(after, to, rows).map_err(failed)
+        })
+        .await
+    }
+
+    /// Reads a backup's journal up to entry `upto`. It has to be whole from entry `needed_from` on.
+    pub(super) async fn verify_history(&self, needed_from: Option<u64>, upto: u64) -> Result<(), BackupError> {
+        if !self.is_backup {
+            return Ok(());
+        }
+        let mut ranges = Vec::new();
+        self.each_history_part(upto, |part| {
+            ranges.push((part.after, part.upto));
+            Ok(())
+        })
+        .await?;
+        let holes = needed_from.map(|first| files::holes(ranges, first.saturating_sub(1), upto)).unwrap_or_default();
+        holes.first().map_or(Ok(()), |(after, upto)| {
+            Err(BackupError::Unfit(format!(
+                "it lacks the journal of entries {} to {upto}: orders that left memory there could not be read or refunded. \
+                 A replica copies it with the first snapshot after its mpss_history_missing_entries is 0",
+                after + 1
+            )))
+        })
+    }
+
+    async fn each_history_part(
+        &self,
+        upto: u64,
+        mut take: impl FnMut(HistoryPart) -> Result<(), BackupError>,
+    ) -> Result<(), BackupError> {
         let io = || BackupError::io("reading the history");
         for name in self.disk.list().await.map_err(io())? {
             if files::history_range(&name).is_none_or(|(after, _)| after >= upto) {
@@ -103,8 +136,7 @@ impl Source {
             while let Some(mut part) = parts.next().map_err(|what| BackupError::Damaged { file: name.clone(), what })? {
                 part.cut(upto);
                 if part.after < part.upto {
-                    let (after, to, rows) = part.into_rows();
-                    history.fill(after, to, rows).map_err(failed)?;
+                    take(part)?;
                 }
             }
         }
