@@ -75,6 +75,7 @@ async fn play(plan: &RunPlan) -> Record {
         // A program of before can not open an account there.
         upp_accounts: plan.scenario.upp_accounts().filter(|province| !upgraded.contains(province)).collect(),
         upgraded,
+        hot_ms: plan.scenario.topology.hot_ms.unwrap_or_default(),
         recorded: plan.recorded,
         echo: plan.echo,
     };

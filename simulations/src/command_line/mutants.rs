@@ -57,6 +57,9 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "correction-posted-twice"
         | "fee-by-tomorrows-plan"
         | "day-named-by-asking-side" => "accounting",
+        "cold-taken-for-unknown" | "cold-request-taken-for-new" | "proof-of-any-page" | "older-row-taken-back" => {
+            "cold-rows"
+        }
         "sp-oversold" => "rush",
         "code-pays-twice" | "replaced-card-asked" => "all-parties",
         _ => USUAL,

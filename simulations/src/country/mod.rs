@@ -35,6 +35,8 @@ pub struct CountryPlan {
     pub upgraded: BTreeSet<ProvinceId>,
     /// Those whose virtual accounts the platform of unified payments keeps.
     pub upp_accounts: BTreeSet<ProvinceId>,
+    /// What is over leaves memory after this time, in milliseconds; 0 for never.
+    pub hot_ms: u64,
     /// Keep what a report needs.
     pub recorded: bool,
     /// Print what happens as it happens.
@@ -140,7 +142,7 @@ impl Country {
         let trace = Trace::new(clock.clone(), plan.echo, plan.recorded);
         let tally = Tally::new();
         let calendar = Calendar::new(&clock, &plan.provinces);
-        let oracles = Oracles::new(clock.clone(), calendar.clone(), trace.clone(), &tally);
+        let oracles = Oracles::new(clock.clone(), calendar.clone(), trace.clone(), &tally, plan.hot_ms > 0);
         let exchanges = Exchanges::new(plan.recorded);
         let disks = Disks::default();
         let listener = Arc::new(Listener { oracles: oracles.clone(), disks: disks.clone() });
@@ -196,6 +198,10 @@ impl Country {
     /// Gives a machine's disk its pace and its onlooker.
     fn equip(&self, name: &str, machine: &Machine) {
         let random = self.random().named(&format!("disk {name} {}", machine.number));
+        if self.plan().hot_ms > 0 {
+            // Elsewhere a journal that is lost with its process keeps the refilling busy.
+            machine.device.keep_stand_in();
+        }
         machine.device.set_pace(disks::pace(self.clock(), random, machine.slow_sync_ms.clone()));
         let (disks, oracles, name, province) =
             (self.parts.disks.clone(), self.parts.oracles.clone(), name.to_owned(), machine.province);
@@ -335,9 +341,13 @@ impl Country {
         *self.parts.machines.lock()[name].slow_sync_ms.lock() = ms;
     }
 
-    /// Reads the state of one replica; `None` while it does not run.
+    /// Reads the state of one replica; `None` while it does not run. A country at rest is judged with its cold rows.
     pub fn read<R>(&self, name: &str, look: impl FnOnce(&State) -> R) -> Option<R> {
-        self.context(name).map(|context| context.replica.read(look))
+        let context = self.context(name)?;
+        Some(match self.oracles().judged_twin(context.province) {
+            Some(twin) => look(&twin),
+            None => context.replica.read(look),
+        })
     }
 
     /// The machine that leads a province: of those that think so, the one that was elected last.

@@ -34,6 +34,7 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line("replication.election_min_ms = 400".to_owned());
     line("replication.election_max_ms = 800".to_owned());
     line(format!("replication.state_version_max = {}", machine.program));
+    line(format!("history.hot_ms = {}", country.plan().hot_ms));
     line("door.callers = \"loopback\"".to_owned());
     line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));
     line(format!("seal.keys.1 = \"{:02x}{}\"", machine.province.code(), "4d".repeat(31)));

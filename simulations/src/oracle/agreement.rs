@@ -23,8 +23,8 @@ impl Property for Agreement {
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
         match seen {
-            Seen::Applied { machine, province, entry, .. } => {
-                let here = (entry.term, entry.state.digest());
+            Seen::Applied { machine, province, entry, digest, .. } => {
+                let here = (entry.term, *digest);
                 let known = *self.digests.entry((*province, entry.index)).or_insert(here);
                 if known == here {
                     return Vec::new();
@@ -70,7 +70,8 @@ fn apart(country: &crate::country::Country) -> Vec<String> {
     for province in &country.plan().provinces {
         let mut seen = BTreeMap::new();
         for name in country.names_of(*province) {
-            match country.read(&name, |state| (state.index(), state.digest(), state.content_digest())) {
+            let look = |state: &mpss_domain::State| (state.index(), state.digest(), state.content_digest());
+            match country.context(&name).map(|node| node.replica.read(look)) {
                 Some(at) => {
                     seen.insert(name, at);
                 }

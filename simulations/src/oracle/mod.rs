@@ -2,6 +2,7 @@
 //! property.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use mpss_cluster::inspect::{DurableLog, Place};
@@ -12,6 +13,7 @@ use mpss_domain::{ProvinceId, State};
 use mpss_gateways::sp::Notice;
 use parking_lot::Mutex;
 
+use self::cold_rows::{Followed, Twins};
 use crate::country::Country;
 use crate::people::Told;
 use crate::record::Violation;
@@ -29,6 +31,7 @@ mod bill_payers;
 mod bills;
 mod card_buyers;
 mod clearing;
+mod cold_rows;
 mod debits_at_home;
 mod deliveries;
 mod finality;
@@ -76,6 +79,8 @@ pub enum Seen<'a> {
         province: ProvinceId,
         /// The entry.
         entry: &'a AppliedEntry<'a>,
+        /// The replica's running digest after it.
+        digest: u128,
         /// No replica had applied it before.
         first: bool,
     },
@@ -192,15 +197,17 @@ pub fn quiet(country: &Country) -> bool {
         && agreement::are_level(country)
         && versions::behind(country).is_empty()
         && accounting::is_done(country)
+        && cold_rows::are_on_disk(country)
 }
 
 /// Names of all properties and where they come from, for a reader.
 #[must_use]
 pub fn catalogue() -> Vec<(&'static str, &'static str)> {
-    all(&Tally::new()).iter().map(|property| (property.name(), property.clause())).collect()
+    let properties = all(&Tally::new(), &Twins::new(Tally::new()));
+    properties.iter().map(|property| (property.name(), property.clause())).chain([cold_rows::SAME_ANSWERS]).collect()
 }
 
-fn all(tally: &Tally) -> Vec<Box<dyn Property>> {
+fn all(tally: &Tally, twins: &Twins) -> Vec<Box<dyn Property>> {
     let mut all: Vec<Box<dyn Property>> = vec![
         Box::<rights::Rights>::default(),
         Box::<promises::Promises>::default(),
@@ -239,6 +246,7 @@ fn all(tally: &Tally) -> Vec<Box<dyn Property>> {
         Box::<group::Group>::default(),
         Box::<versions::Versions>::default(),
         Box::new(replay::Replay::new(tally.clone())),
+        Box::new(cold_rows::RowsAreKept(twins.clone())),
     ];
     all.extend(accounting::all(tally));
     all
@@ -258,15 +266,31 @@ pub struct Oracles {
     clock: SimClock,
     calendar: Calendar,
     trace: Trace,
+    /// Where rows leave memory.
+    twins: Option<Twins>,
+    is_judging: Arc<AtomicBool>,
 }
 
 impl Oracles {
     /// Properties that have seen nothing yet.
     #[must_use]
-    pub fn new(clock: SimClock, calendar: Calendar, trace: Trace, tally: &Tally) -> Self {
-        let properties = all(tally);
+    pub fn new(clock: SimClock, calendar: Calendar, trace: Trace, tally: &Tally, has_cold_rows: bool) -> Self {
+        let twins = Twins::new(tally.clone());
+        let properties = all(tally, &twins);
         let inner = Inner { properties, applied: std::collections::BTreeMap::new(), violations: Vec::new() };
-        Self { inner: Arc::new(Mutex::new(inner)), clock, calendar, trace }
+        Self {
+            inner: Arc::new(Mutex::new(inner)),
+            clock,
+            calendar,
+            trace,
+            twins: has_cold_rows.then_some(twins),
+            is_judging: Arc::default(),
+        }
+    }
+
+    /// While a country whose rows leave memory is judged: a province's state with all of them.
+    pub(crate) fn judged_twin(&self, province: ProvinceId) -> Option<State> {
+        self.twins.as_ref().filter(|_| self.is_judging.load(Ordering::Relaxed))?.state(province)
     }
 
     /// Something was seen.
@@ -289,13 +313,40 @@ impl Oracles {
             *last = entry.index.max(*last);
             first
         };
+        let digest = entry.state.digest();
+        let Some(twins) = self.twins.as_ref().filter(|_| first) else {
+            return self.see_entry(machine, province, entry, digest, first);
+        };
+        let Followed { batch, applied, state, wrong } = twins.follow(province, entry);
+        let (property, clause) = cold_rows::SAME_ANSWERS;
+        wrong.into_iter().for_each(|what| self.object(property, clause, what));
+        let warm = AppliedEntry {
+            batch: &batch,
+            replies: &applied.replies,
+            journal: &applied.journal,
+            state: &state,
+            ..*entry
+        };
+        self.see_entry(machine, province, &warm, digest, first);
+        twins.take_back(state);
+    }
+
+    fn see_entry(&self, machine: &str, province: ProvinceId, entry: &AppliedEntry<'_>, digest: u128, first: bool) {
         if first {
             self.tell_calls(province, entry);
         }
         let at_ms = self.clock.elapsed_ms();
         let batch = without_notes(entry.batch);
         let entry = &AppliedEntry { batch: batch.as_ref().unwrap_or(entry.batch), ..*entry };
-        self.see(&Seen::Applied { at_ms, moved_ms: self.calendar.moved_ms(province), machine, province, entry, first });
+        self.see(&Seen::Applied {
+            at_ms,
+            moved_ms: self.calendar.moved_ms(province),
+            machine,
+            province,
+            entry,
+            digest,
+            first,
+        });
     }
 
     /// Tells what becomes of calls to the external systems that hold subscribers' money.
@@ -321,6 +372,7 @@ impl Oracles {
     pub fn judge(&self, rest: &AtRest<'_>) {
         let mut inner = self.inner.lock();
         let Inner { properties, violations, .. } = &mut *inner;
+        self.is_judging.store(true, Ordering::Relaxed);
         for property in properties {
             let wrong = property.at_rest(rest);
             self.note(violations, property.name(), property.clause(), wrong);

@@ -108,6 +108,10 @@ flows! {
     Codes codes = 0;
     /// Tops the virtual account up from the bank account: from two phones at once, again, with a wrong password.
     BankTopUp bank_top_up = 0;
+    /// Sends a request that has made an order again, long after.
+    Repeat repeat = 0;
+    /// A faulty node proposes the wrong proof for an order that has left memory; then a fen of it is refunded.
+    Forgery forgery = 0;
 }
 
 impl Habits {

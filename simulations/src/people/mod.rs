@@ -17,6 +17,7 @@ mod desk;
 mod finance;
 mod flows;
 mod gate;
+mod looking_back;
 mod mistakes;
 mod outside;
 mod proposals;

@@ -56,7 +56,11 @@ pub(super) struct Living {
     /// The payment password, as far as I know.
     pub(super) password: &'static str,
     /// Orders I can still change my mind about.
-    bought: Vec<(ProvinceId, String)>,
+    pub(super) bought: Vec<(ProvinceId, String)>,
+    /// Requests that have made orders: where, with which request id and body, and the order.
+    pub(super) placed: Vec<(ProvinceId, String, Value, String)>,
+    /// Proofs that a node has had for my orders.
+    pub(super) proofs: Vec<mpss_domain::cold::Proof>,
     /// SP of each order.
     sold_by: BTreeMap<String, String>,
     /// The last order I placed: where, with which request id and body.
@@ -94,6 +98,8 @@ pub async fn live(session: ApiSession, me: Person, scene: Arc<Scene>, rules: Rul
         location,
         password: PASSWORD,
         bought: Vec::new(),
+        placed: Vec::new(),
+        proofs: Vec::new(),
         sold_by: BTreeMap::new(),
         last: None,
         outside: [false; 2],
@@ -181,6 +187,8 @@ impl Living {
             Flow::Bets => self.bet(key, random).await,
             Flow::Codes => self.pay_by_code(key, random).await,
             Flow::BankTopUp => self.top_up_from_card(key, random).await,
+            Flow::Repeat => self.repeat(random).await,
+            Flow::Forgery => self.forge(key, random).await,
         }
     }
 
@@ -313,7 +321,9 @@ impl Living {
     pub(super) async fn place(&mut self, flow: Flow, asked: ProvinceId, key: &str, body: &Value) -> Option<String> {
         let answer = self.change(flow, asked, "POST", "/v1/orders".to_owned(), key, body.clone()).await?;
         self.learn(&answer);
-        self.took_order(key, &answer)
+        let order = self.took_order(key, &answer)?;
+        self.placed.push((asked, key.to_owned(), body.clone(), order.clone()));
+        Some(order)
     }
 
     pub(super) fn took_order(&mut self, key: &str, answer: &Answer) -> Option<String> {

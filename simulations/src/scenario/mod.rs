@@ -68,11 +68,19 @@ pub struct Topology {
     /// program keeps its own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub upp_accounts: Vec<String>,
+    /// What is over leaves memory after this time, in virtual milliseconds; never when not given.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hot_ms: Option<u64>,
 }
 
 impl Default for Topology {
     fn default() -> Self {
-        Self { provinces: ["11", "44", "51"].map(str::to_owned).to_vec(), replicas: 3, upp_accounts: Vec::new() }
+        Self {
+            provinces: ["11", "44", "51"].map(str::to_owned).to_vec(),
+            replicas: 3,
+            upp_accounts: Vec::new(),
+            hot_ms: None,
+        }
     }
 }
 
@@ -320,6 +328,9 @@ impl Scenario {
             if province.is_national() {
                 return Err(wrong(key, "nobody lives at the national platform"));
             }
+        }
+        if self.topology.hot_ms.is_some_and(|ms| !(1_000..=86_400_000).contains(&ms)) {
+            return Err(wrong("topology.hot_ms", "1000 to 86400000"));
         }
         if ![1, 3, 5].contains(&self.topology.replicas) {
             return Err(wrong("topology.replicas", format!("{} is not 1, 3 or 5", self.topology.replicas)));

@@ -17,6 +17,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("all-parties", include_str!("../../scenarios/all-parties.toml")),
     ("accounting", include_str!("../../scenarios/accounting.toml")),
     ("goods", include_str!("../../scenarios/goods.toml")),
+    ("cold-rows", include_str!("../../scenarios/cold-rows.toml")),
     ("one-wrong-machine", include_str!("../../scenarios/one-wrong-machine.toml")),
     ("rush", include_str!("../../scenarios/rush.toml")),
     ("hot-sp", include_str!("../../scenarios/hot-sp.toml")),

@@ -1,0 +1,150 @@
+//! Cold rows change nothing: a twin of each province reads the same log and keeps every row in memory. It has to give the same
+//! answers and the same journal, and in the end every replica has to have its rows, in memory or on its own disk. All other
+//! properties look at the twin, so they hold of what has left as well.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use mpss_cluster::AppliedEntry;
+use mpss_domain::cold::{ColdJournal, ColdRecord, Name};
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{Applied, Batch, JournalRecord, Outcome, ProvinceId, State, Verb};
+use parking_lot::Mutex;
+
+use super::{AtRest, Property};
+use crate::country::Country;
+use crate::tally::Tally;
+
+pub(super) const SAME_ANSWERS: (&str, &str) = ("cold rows change no answer", "product §4: identity; decision 0113");
+
+/// The twins of all provinces, in a country whose rows leave memory. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct Twins {
+    states: Arc<Mutex<BTreeMap<ProvinceId, State>>>,
+    tally: Tally,
+}
+
+/// An entry as a twin has applied it.
+pub(super) struct Followed {
+    pub(super) batch: Batch,
+    pub(super) applied: Applied,
+    pub(super) state: State,
+    pub(super) wrong: Vec<String>,
+}
+
+impl Twins {
+    pub(super) fn new(tally: Tally) -> Self {
+        Self { states: Arc::default(), tally }
+    }
+
+    pub(super) fn state(&self, province: ProvinceId) -> Option<State> {
+        self.states.lock().get(&province).cloned()
+    }
+
+    /// Applies the next entry of a province, without what only moves rows and what was sent back for rows. The state is
+    /// lent: [`Self::take_back`].
+    pub(super) fn follow(&self, province: ProvinceId, entry: &AppliedEntry<'_>) -> Followed {
+        self.count(entry);
+        let decided = entry.batch.commands.iter().zip(entry.replies).filter(|(command, reply)| {
+            !matches!(command.verb, Verb::Recall(_) | Verb::SetColdPolicy(_)) && reply.outcome != Outcome::NotInMemory
+        });
+        let (commands, replies): (Vec<_>, Vec<_>) = decided.map(|(command, reply)| (command.clone(), reply)).unzip();
+        let batch = Batch { at: entry.batch.at, commands };
+        let mut state = self.states.lock().remove(&province).unwrap_or_else(|| State::new(province));
+        let mut applied = state.apply(entry.index, &batch);
+
+        let answers = batch.commands.iter().zip(replies.into_iter().zip(&applied.replies));
+        let mut wrong: Vec<_> = answers
+            .filter(|(_, (cold, warm))| cold != warm)
+            .map(|(command, (cold, warm))| {
+                format!("{:?} is answered {cold:?}, and {warm:?} with all rows in memory", command.verb)
+            })
+            .collect();
+        let journal: Vec<_> =
+            entry.journal.iter().filter(|record| !matches!(record.body, JournalBody::Cold(_))).cloned().collect();
+        if journal.len() != applied.journal.len() || !journal.iter().zip(&applied.journal).all(is_same) {
+            wrong.push(format!("its journal is {journal:?}, and {:?} with all rows in memory", applied.journal));
+        }
+        applied.journal = journal;
+        let wrong = wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect();
+        Followed { batch, applied, state, wrong }
+    }
+
+    pub(super) fn take_back(&self, state: State) {
+        self.states.lock().insert(state.province(), state);
+    }
+
+    fn count(&self, entry: &AppliedEntry<'_>) {
+        for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
+            match (&command.verb, &reply.outcome) {
+                (Verb::Recall(recall), Outcome::Done) => {
+                    self.tally.add("cold rows: recalled", recall.proofs.len() as u64)
+                }
+                (Verb::Recall(_), _) => self.tally.count("cold rows: proofs refused"),
+                (_, Outcome::NotInMemory) => self.tally.count("cold rows: commands sent back for rows"),
+                _ => {}
+            }
+        }
+        for record in entry.journal {
+            let JournalBody::Cold(cold) = &record.body else { continue };
+            match **cold {
+                ColdRecord::Page(..) => self.tally.count("cold rows: pages"),
+                ColdRecord::Late { .. } => self.tally.count("cold rows: left late or again"),
+                ColdRecord::Block(..) | ColdRecord::Serials(_) => {}
+            }
+        }
+    }
+}
+
+/// The running digest, which a day's cut names, covers what leaves.
+fn is_same((cold, warm): (&JournalRecord, &JournalRecord)) -> bool {
+    match (&cold.body, &warm.body) {
+        (JournalBody::DayCut(cold), JournalBody::DayCut(warm)) => (cold.day, cold.cdrs) == (warm.day, warm.cdrs),
+        _ => cold == warm,
+    }
+}
+
+/// True when every replica's journal has all that it has applied.
+pub(super) fn are_on_disk(country: &Country) -> bool {
+    let is_whole = |name: &String| {
+        country.context(name).is_some_and(|node| node.replica.history().is_whole(0, node.replica.read(State::index)))
+    };
+    country.plan().hot_ms == 0 || country.names().iter().all(is_whole)
+}
+
+/// See the module.
+pub(super) struct RowsAreKept(pub(super) Twins);
+
+impl Property for RowsAreKept {
+    fn name(&self) -> &'static str {
+        "what has left memory is on every disk"
+    }
+
+    fn clause(&self) -> &'static str {
+        "product §8: an acknowledged purchase survives any one machine"
+    }
+
+    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+        let mut wrong = Vec::new();
+        for (name, node) in rest.country.names().iter().filter_map(|name| Some((name, rest.country.context(name)?))) {
+            let (Some(warm), cold) = (self.0.state(node.province), node.replica.view()) else { continue };
+            wrong.extend(cold.check_all().err().map(|broken| format!("{name}: {broken}")));
+            let orders = warm.orders().map(|order| order.id.into());
+            let names: Vec<Name> = orders.chain(warm.payments().map(|payment| payment.id.into())).collect();
+            let whole = match cold.with_cold_rows(&names, node.replica.history()) {
+                Ok(whole) => whole,
+                Err(error) => {
+                    wrong.push(format!("{name}: {error}"));
+                    continue;
+                }
+            };
+            for order in warm.orders().filter(|order| whole.order(order.id) != Some(order)) {
+                wrong.push(format!("{name} has {:?} for {order:?}", whole.order(order.id)));
+            }
+            for payment in warm.payments().filter(|payment| whole.payment(payment.id) != Some(payment)) {
+                wrong.push(format!("{name} has {:?} for {payment:?}", whole.payment(payment.id)));
+            }
+        }
+        wrong
+    }
+}
