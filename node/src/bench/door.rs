@@ -134,6 +134,7 @@ pub(super) async fn buy(errand: &Errand<'_>) -> Bought {
         counted_ms: millis(errand.run),
         latency: Latency::of(&ledger.latency),
         errors: ledger.errors,
+        orders: Vec::new(),
     };
     Bought { done, orders: ledger.orders, next_key: ledger.next_key }
 }

@@ -92,7 +92,7 @@ pub(super) async fn measure(
 }
 
 /// Sets every node's business time so that `midnight` comes in `left`; returns that moment.
-async fn set_clocks(province: &Province, midnight: LogTime, left: Duration) -> Result<Instant, Failure> {
+pub(super) async fn set_clocks(province: &Province, midnight: LogTime, left: Duration) -> Result<Instant, Failure> {
     let comes = Instant::now() + left;
     let asked_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());
     for node in &province.nodes {

@@ -23,6 +23,8 @@ mod disk;
 mod door;
 mod http1;
 mod latency;
+mod long_run;
+mod many_accounts;
 mod midnight;
 mod postgres;
 mod processes;
@@ -114,7 +116,7 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     }
 
     printer.heading(format!("Proposer: {} commands under way inside the leader", arguments.in_flight));
-    let measured = bench.at_the_proposer(&many, 1, &mut proof).await?;
+    let measured = bench.at_the_proposer(&many, loaded.len() as u64, 1, &mut proof).await?;
     report.add(measured, printer);
 
     printer.heading("Proof");
@@ -140,8 +142,11 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
         report.midnight = Some(midnight::measure(arguments, &folder.join("midnight"), printer).await?);
     }
     if arguments.scale_accounts > 0 {
-        let scale = scale::measure(&folder.join("scale"), u64::from(arguments.scale_accounts), printer).await?;
+        let scale = scale::measure(arguments, &folder.join("scale"), printer).await?;
         report.scale(scale);
+    }
+    if arguments.purchases > 0 {
+        report.long_run = Some(long_run::measure(arguments, &folder.join("long-run"), printer).await?);
     }
     if let Some(path) = &arguments.json {
         report::write(&report, path)?;
@@ -173,10 +178,15 @@ impl Bench<'_> {
         }
         let rate = latency::per_second(done.counted, done.counted_ms);
         printer.line(format!("  {} accounts opened and filled, {} a second", figure(accounts), figure(rate)));
+        Ok(self.buyers(accounts))
+    }
+
+    /// The numbers of the first so many accounts.
+    fn buyers(&self, accounts: u64) -> Vec<Msisdn> {
         let province = self.province.nodes[0].place.province();
         let plan = national_plan();
         let numbers = subscribers_of(&plan, province);
-        Ok((0..accounts).filter_map(|position| numbers.at(position)).collect())
+        (0..accounts).filter_map(|position| numbers.at(position)).collect()
     }
 
     /// In this manner, and at this rate when the loop is open.
@@ -215,16 +225,18 @@ impl Bench<'_> {
     async fn at_the_proposer(
         &self,
         shop: &Shop,
+        accounts: u64,
         run: u64,
         proof: &mut proof::Acknowledged,
     ) -> Result<Measured, Failure> {
         let ask = Purchases {
             products: shop.ids(),
-            accounts: u64::from(self.arguments.accounts),
+            accounts,
             in_flight: self.arguments.in_flight as usize,
             warm_up_ms: self.arguments.warm_up_seconds * 1_000,
             run_ms: self.arguments.seconds * 1_000,
             count: 0,
+            is_paced: false,
             run,
         };
         let before = Usage::now(self.province);
@@ -252,19 +264,21 @@ impl Bench<'_> {
 
     /// Waits until the outbox is empty and all CDR files are rendered; gives the number of effects that were waiting.
     async fn rest(&self) -> Result<u64, Failure> {
-        let (begun, first) = (Instant::now(), rows(self.province).await?);
-        let mut left = first;
-        while left.effects + left.cdr_files > 0 {
-            if begun.elapsed() > REST_MAX {
-                let (effects, files) = (figure(left.effects), left.cdr_files);
-                return Err(Failure::check(format!(
-                    "the province does not come to rest: {effects} effects and {files} CDR files wait"
-                )));
+        let waiting = rows(self.province).await?.effects;
+        self.until("the province does not come to rest", |left| left.effects + left.cdr_files == 0).await?;
+        Ok(waiting)
+    }
+
+    /// Waits until the leader's rows are as `wanted`.
+    async fn until(&self, otherwise: &str, wanted: impl Fn(&proposer::Rows) -> bool) -> Result<(), Failure> {
+        let begun = Instant::now();
+        loop {
+            match rows(self.province).await? {
+                rows if wanted(&rows) => return Ok(()),
+                rows if begun.elapsed() > REST_MAX => return Err(Failure::check(format!("{otherwise}: {rows:?}"))),
+                _ => tokio::time::sleep(Duration::from_millis(50)).await,
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
-            left = rows(self.province).await?;
         }
-        Ok(first.effects)
     }
 
     async fn ask_leader<T: serde::de::DeserializeOwned>(

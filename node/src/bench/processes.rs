@@ -152,6 +152,11 @@ impl Province {
         Self::start_all(folder, USUAL).await
     }
 
+    /// The same, of so many replicas.
+    pub(super) async fn start_of(folder: &Path, replicas: u64) -> Result<Self, Failure> {
+        Self::start_all(folder, Setup { replicas, ..USUAL }).await
+    }
+
     /// The same, with rules no newer than `version`.
     pub(super) async fn start_up_to(folder: &Path, version: StateVersion) -> Result<Self, Failure> {
         Self::start_all(folder, Setup { version, ..USUAL }).await

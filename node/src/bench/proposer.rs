@@ -15,10 +15,11 @@ use hdrhistogram::Histogram;
 use mpss_cluster::ProposeError;
 use mpss_core::context::Context;
 use mpss_domain::accounts::{Language, Tier};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::{
-    AccountKind, AccountSelector, Channel, Command, Money, Msisdn, Outcome, PasswordVerdict, ProductId, Reply, Request,
-    Verb,
+    AccountKind, AccountSelector, Channel, Command, Money, Msisdn, OrderId, Outcome, PasswordVerdict, ProductId, Reply,
+    Request, Verb,
 };
 use mpss_routing::{Subscribers, subscribers_of};
 use mpss_runtime::MovableClock;
@@ -28,12 +29,17 @@ use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 
 use super::latency::{Latency, new_histogram};
+use super::shop::Shop;
 use crate::command_line::Failure;
 
 /// Everybody's payment password in the bench.
 pub(super) const PASSWORD: &str = "482913";
 /// Pause before a command is proposed again.
 const PAUSE: Duration = Duration::from_millis(2);
+/// Effects that may wait in a paced run.
+const OUTBOX_MAX: usize = 50_000;
+/// Orders that a run names, and how many purchases lie between two of them.
+const NAMED: (u64, u64) = (1_000, 47);
 /// Tries of one command.
 const TRIES_MAX: u32 = 2_000;
 
@@ -52,6 +58,7 @@ pub(crate) fn listen(address: SocketAddr, context: Context, clock: Arc<MovableCl
         .route("/bench/load", post(load))
         .route("/bench/purchases", post(purchases))
         .route("/bench/snapshot", post(snapshot))
+        .route("/bench/refunds", post(refunds))
         .route("/bench/state", get(state))
         .route(
             "/bench/clock",
@@ -94,8 +101,33 @@ pub(super) struct Purchases {
     pub(super) run_ms: u64,
     /// Ends after so many purchases, however long that takes; 0 ends after `run_ms`.
     pub(super) count: u64,
+    /// Waits while the outbox is far behind.
+    pub(super) is_paced: bool,
     /// Makes request ids of different runs different.
     pub(super) run: u64,
+}
+
+impl Purchases {
+    /// So many, as fast as the outbox follows.
+    pub(super) fn counted(shop: &Shop, accounts: u64, count: u64) -> Self {
+        Self {
+            products: shop.ids(),
+            accounts,
+            in_flight: 1_024,
+            warm_up_ms: 0,
+            run_ms: 0,
+            count,
+            is_paced: true,
+            run: 0,
+        }
+    }
+}
+
+/// Orders of which a fen is refunded, one after the other and in turn.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Refunds {
+    pub(super) old: Vec<String>,
+    pub(super) new: Vec<String>,
 }
 
 /// Result of a proposer run.
@@ -111,6 +143,8 @@ pub(super) struct Done {
     pub(super) latency: Latency,
     /// Everything else that was answered, by name.
     pub(super) errors: BTreeMap<String, u64>,
+    /// Some of the first orders of a run at the proposer, far enough apart to leave memory in different blocks.
+    pub(super) orders: Vec<String>,
 }
 
 /// Size of the state, in rows.
@@ -120,6 +154,10 @@ pub(super) struct Rows {
     pub(super) orders: u64,
     pub(super) payments: u64,
     pub(super) effects: u64,
+    /// Request ids whose answer is going to leave memory, and those whose answer has.
+    pub(super) requests: u64,
+    pub(super) cold_requests: u64,
+    pub(super) has_cold_policy: bool,
     /// CDR files that have ended and are not rendered yet.
     pub(super) cdr_files: u64,
     pub(super) index: u64,
@@ -135,6 +173,7 @@ struct Run {
     acknowledged: AtomicU64,
     latency: Mutex<Histogram<u64>>,
     errors: Mutex<BTreeMap<String, u64>>,
+    orders: Mutex<Vec<String>>,
 }
 
 impl Run {
@@ -145,11 +184,19 @@ impl Run {
             acknowledged: AtomicU64::new(0),
             latency: Mutex::new(new_histogram()),
             errors: Mutex::default(),
+            orders: Mutex::default(),
         })
     }
 
     fn error(&self, name: &str) {
         *self.errors.lock().entry(name.to_owned()).or_default() += 1;
+    }
+
+    /// Waits while the outbox is far behind: in a long run it would grow without end.
+    async fn keep_pace(&self) {
+        while self.context.replica.read(|state| state.row_counts().effects) > OUTBOX_MAX {
+            tokio::time::sleep(10 * PAUSE).await;
+        }
     }
 
     /// Proposes until there is an answer; the request id makes that one purchase.
@@ -178,6 +225,7 @@ impl Run {
             counted_ms,
             latency: Latency::of(&self.latency.lock()),
             errors: self.errors.lock().clone(),
+            orders: self.orders.lock().clone(),
         }
     }
 }
@@ -196,6 +244,7 @@ async fn load(State(context): State<Context>, Json(load): Json<Load>) -> Json<Do
                     return;
                 }
                 let Some(msisdn) = numbers.at(turn) else { continue };
+                run.keep_pace().await;
                 open(&run, msisdn, turn, load.balance).await;
             }
         });
@@ -239,9 +288,13 @@ async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
 /// Runs that are no purchases; those count from 0.
 const LOAD_RUN: u64 = u64::MAX;
 const TOP_UP_RUN: u64 = u64::MAX - 1;
+const REFUND_RUN: u64 = u64::MAX - 2;
 
 fn request(run: u64, turn: u64) -> Request {
-    Request { key: (u128::from(run) << 64) | u128::from(turn), content: turn }
+    // In no order, as the digests of callers' keys are: the tables of request ids are then as dear as in use.
+    let mix = |bits: u64| (bits ^ (bits >> 31)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let high = mix(mix(mix(run).wrapping_add(turn)));
+    Request { key: (u128::from(high) << 64) | u128::from(turn), content: turn }
 }
 
 async fn purchases(State(context): State<Context>, Json(ask): Json<Purchases>) -> Json<Done> {
@@ -271,10 +324,16 @@ async fn purchases(State(context): State<Context>, Json(ask): Json<Purchases>) -
                 let Some(msisdn) = numbers.at(scattered(turn) % ask.accounts) else { continue };
                 let product = products[usize::try_from(turn).unwrap_or_default() % products.len()];
                 let command = purchase(&run.context, msisdn, product, epoch, request(ask.run, turn));
+                if ask.is_paced {
+                    run.keep_pace().await;
+                }
                 let sent = Instant::now();
                 match run.propose(&command).await.map(|reply| reply.outcome) {
-                    Some(Outcome::Order(_)) => {
+                    Some(Outcome::Order(id)) => {
                         let answered = Instant::now();
+                        if turn < NAMED.0 * NAMED.1 && turn.is_multiple_of(NAMED.1) {
+                            run.orders.lock().push(id.to_string());
+                        }
                         run.acknowledged.fetch_add(1, Ordering::Relaxed);
                         if sent >= counts_from && (answered <= ends || ask.count > 0) {
                             counted.fetch_add(1, Ordering::Relaxed);
@@ -310,6 +369,24 @@ fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, r
     }
 }
 
+/// The latencies of the old orders' refunds and of the new ones'.
+async fn refunds(State(context): State<Context>, Json(ask): Json<Refunds>) -> Json<Result<[Latency; 2], String>> {
+    let mut latencies = [new_histogram(), new_histogram()];
+    for (side, id) in ask.old.iter().zip(&ask.new).flat_map(|(old, new)| [(0, old), (1, new)]) {
+        let Ok(order) = id.parse::<OrderId>() else { return Json(Err(format!("{id} is no order"))) };
+        if context.replica.read(|state| state.may_be_cold(order.into())) != (side == 0) {
+            return Json(Err(format!("{id} is not where an order of its age should be")));
+        }
+        let verb = Verb::RefundOrder(command::RefundOrder { order, amount: Money::fen(1), note: String::new() });
+        let sent = Instant::now();
+        match context.replica.propose(Command { request: Some(request(REFUND_RUN, order.bits())), verb }).await {
+            Ok(Reply { outcome: Outcome::Refund(..), .. }) => latencies[side].saturating_record(micros(sent.elapsed())),
+            other => return Json(Err(format!("{id} is not refunded: {other:?}"))),
+        }
+    }
+    Json(Ok(latencies.map(|latency| Latency::of(&latency))))
+}
+
 async fn snapshot(State(context): State<Context>) -> Json<serde_json::Value> {
     let begun = Instant::now();
     let taken = context.replica.snapshot_now().await;
@@ -325,6 +402,9 @@ async fn state(State(context): State<Context>) -> Json<Rows> {
             orders: rows.orders as u64,
             payments: rows.payments as u64,
             effects: rows.effects as u64,
+            requests: state.cold_counts().hot_answers as u64,
+            has_cold_policy: state.cold_policy().is_some(),
+            cold_requests: state.cold_counts().requests as u64,
             cdr_files: state.cdr_files_after(0).filter(|row| row.rendered.is_none()).count() as u64,
             index: state.index(),
             state_version: state.version().0,

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::disk::DurableWrites;
 use super::latency::{Latency, figure, ms, per_second, ratio};
+use super::long_run::LongRun;
 use super::midnight::Midnight;
 use super::postgres::Postgres;
 use super::proposer::Done;
@@ -25,7 +26,7 @@ pub(super) struct Measured {
     /// All purchases, warm-up included, by the time until their texts, notices and CDR files were done too.
     pub(super) sustained_per_second: u64,
     /// The leader's processor time for one purchase over that time, in ns.
-    leader_ns: u64,
+    pub(super) leader_ns: u64,
     /// Times the durable write rate of the disk, in tenths.
     disk_ratio_tenths: u64,
     #[serde(flatten)]
@@ -78,6 +79,7 @@ pub(super) struct Report {
     pub(super) tls_rate_percent: Option<u64>,
     pub(super) version_cost: Option<VersionCost>,
     pub(super) midnight: Option<Midnight>,
+    pub(super) long_run: Option<LongRun>,
     /// Discrepancy found by the proof, if any.
     wrong: Option<String>,
     scale: Option<Scale>,
@@ -94,6 +96,7 @@ impl Report {
             tls_rate_percent: None,
             version_cost: None,
             midnight: None,
+            long_run: None,
             wrong: None,
             scale: None,
         }

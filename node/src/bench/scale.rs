@@ -8,13 +8,16 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::latency::figure;
+use super::many_accounts::{self, ManyAccounts};
 use super::processes::Province;
 use super::proposer::{Done, Load, Purchases, Rows, millis};
 use super::{ask_leader, read, rows, shop};
-use crate::command_line::{Align, Failure, Printer, Table};
+use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
 /// One open order for so many accounts.
 const ACCOUNTS_PER_ORDER: u64 = 10;
+/// Open orders at most: one SP has to take them within their deadline afterwards.
+const ORDERS_MAX: u64 = 100_000;
 /// Opening balance of each account, in fen.
 const BALANCE: i64 = 10_000;
 /// Commands under way while loading.
@@ -40,12 +43,19 @@ pub(super) struct Scale {
     with_accounts_start_ms: u64,
     with_orders_start_ms: u64,
     snapshot_ms: u64,
+    #[serde(flatten)]
+    many: ManyAccounts,
 }
 
 /// Measures in a province of its own.
-pub(super) async fn measure(folder: &Path, accounts: u64, printer: &mut Printer) -> Result<Scale, Failure> {
-    printer.heading(format!("{} accounts", figure(accounts)));
-    let mut province = Province::start(folder).await?;
+pub(super) async fn measure(
+    arguments: &BenchArguments,
+    folder: &Path,
+    printer: &mut Printer,
+) -> Result<Scale, Failure> {
+    let accounts = u64::from(arguments.scale_accounts);
+    printer.heading(format!("{} accounts; replicas: {}", figure(accounts), arguments.replicas));
+    let mut province = Province::start_of(folder, arguments.replicas).await?;
     let follower = follower(&province).await?;
     let mut scale = Scale { accounts, ..Scale::default() };
     let (_, resident, start) = fresh_start(&mut province, follower).await?;
@@ -66,19 +76,11 @@ pub(super) async fn measure(folder: &Path, accounts: u64, printer: &mut Printer)
     let (snapshot, resident, start) = fresh_start(&mut province, follower).await?;
     (scale.snapshot_ms, scale.with_accounts_resident_bytes, scale.with_accounts_start_ms) = (snapshot, resident, start);
 
-    let orders = accounts / ACCOUNTS_PER_ORDER;
+    let orders = (accounts / ACCOUNTS_PER_ORDER).min(ORDERS_MAX);
     let shop = shop::open(&province, 1).await?;
     let silent = json!({ "mode": "silent" });
     province.caller.put(&province.map.sp_url(), "/simulator/sps/bench-1-0", &silent).await?;
-    let ask = Purchases {
-        products: shop.ids(),
-        accounts,
-        in_flight: IN_FLIGHT,
-        warm_up_ms: 0,
-        run_ms: 0,
-        count: orders,
-        run: 2,
-    };
+    let ask = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, accounts, orders) };
     let done: Done = ask_leader(&province, "/bench/purchases", &ask).await?;
     scale.open_orders = done.acknowledged;
     notices_only(&province, orders).await?;
@@ -90,6 +92,9 @@ pub(super) async fn measure(folder: &Path, accounts: u64, printer: &mut Printer)
     scale.bytes_per_open_order =
         grown(scale.with_orders_resident_bytes, scale.with_accounts_resident_bytes, scale.open_orders);
     print(&scale, printer);
+
+    province.caller.put(&province.map.sp_url(), "/simulator/sps/bench-1-0", &json!({ "mode": "accepts" })).await?;
+    scale.many = many_accounts::measure(arguments, (&province, accounts), &folder.join("few"), printer).await?;
     Ok(scale)
 }
 
@@ -109,15 +114,16 @@ fn print(scale: &Scale, printer: &mut Printer) {
     printer.line(format!("  taking the snapshot of all accounts: {} ms", figure(scale.snapshot_ms)));
 }
 
-async fn follower(province: &Province) -> Result<u64, Failure> {
+/// The number of a replica that does not lead, or of the only one.
+pub(super) async fn follower(province: &Province) -> Result<u64, Failure> {
     let leader = province.leader().await?.place.number;
     let number = province.nodes.iter().map(|node| node.place.number).find(|number| *number != leader);
-    number.ok_or_else(|| Failure::check("a province has more than one replica"))
+    Ok(number.unwrap_or(leader))
 }
 
 /// Has `number` take a snapshot, restarts it, and returns how long the snapshot took (ms), its
 /// memory (bytes) and how long its start took (ms).
-async fn fresh_start(province: &mut Province, number: u64) -> Result<(u64, u64, u64), Failure> {
+pub(super) async fn fresh_start(province: &mut Province, number: u64) -> Result<(u64, u64, u64), Failure> {
     let target = rows(province).await?.index;
     caught_up(province, number, target).await?;
     let node = province.nodes.iter().find(|node| node.place.number == number).expect("one of its nodes");

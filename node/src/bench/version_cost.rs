@@ -11,6 +11,7 @@ use super::http1::Manner;
 use super::latency::figure;
 use super::processes::Province;
 use super::proof::Acknowledged;
+use super::proposer::Rows;
 use super::{Bench, PRICE, rows, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::demo::nation::LOOK_PAUSE;
@@ -35,7 +36,7 @@ pub(super) async fn measure(
     folder: &Path,
     printer: &mut Printer,
 ) -> Result<VersionCost, Failure> {
-    let [newest, before] = [StateVersion::NEWEST.0, StateVersion::NEWEST.0 - 1];
+    let [newest, before] = [arguments.state_version, arguments.state_version - 1];
     printer.heading(format!("State version {newest} against {before}"));
     let mut sides = Vec::new();
     for version in [newest, before] {
@@ -53,7 +54,7 @@ pub(super) async fn measure(
             let (name, province, buyers, shop, proof) = &mut sides[side];
             let bench = Bench { arguments, province, visitors: None };
             let door = bench.at_the_door(name, (Manner::Single, None), shop, buyers, &mut key, proof).await?;
-            let proposer = bench.at_the_proposer(shop, u64::from(round), proof).await?;
+            let proposer = bench.at_the_proposer(shop, buyers.len() as u64, u64::from(round), proof).await?;
             let rates = [
                 door.purchases_per_second,
                 proposer.purchases_per_second,
@@ -81,7 +82,9 @@ pub(super) async fn measure(
 /// Waits until a new group goes by the rules of `version`.
 pub(super) async fn until_raised(province: &Province, version: StateVersion) -> Result<(), Failure> {
     let give_up = Instant::now() + RAISE_MAX;
-    while rows(province).await?.state_version != version.0 {
+    let is_there =
+        |rows: Rows| rows.state_version == version.0 && rows.has_cold_policy == (version >= StateVersion::COLD_ROWS);
+    while !is_there(rows(province).await?) {
         if Instant::now() > give_up {
             return Err(Failure::start(format!("the province has not come to state version {}", version.0)));
         }

@@ -1,21 +1,23 @@
-//! `mpss bench --count`: what a purchase at the HTTP door costs a leader, with its notice and its text. Counts hardly depend
+//! `mpss bench --count`: what a purchase at the HTTP door costs a leader, with its notice, its text and its way out of memory. Counts hardly depend
 //! on the machine or on its load, so a gate can hold them to bounds.
 //!
 //! One replica runs alone, twice: under callgrind for instructions and allocations, and by itself, for longer, for bytes.
 
 use std::path::Path;
+use std::time::Duration;
 
-use mpss_domain::{Msisdn, StateVersion};
+use mpss_domain::{LogTime, Msisdn, StateVersion};
 use serde::Serialize;
 
 use self::bounds::Bounds;
 use self::callgrind::Callgrind;
 use super::door::{self, Errand};
 use super::latency::figure;
+use super::midnight::set_clocks;
 use super::processes::Province;
 use super::shop::{self, Shop};
 use super::version_cost::until_raised;
-use super::{Bench, report};
+use super::{Bench, report, rows};
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
 mod bounds;
@@ -30,6 +32,8 @@ const WARM_UP: u64 = 128;
 const COUNTED: u64 = 1_024;
 /// Purchases whose bytes are counted: two whole CDR files, and many of the pieces that the journal's store grows by.
 const STORED: u64 = 40_000;
+/// Business time after which what is over has left memory.
+const OVER: Duration = Duration::from_secs(2 * 3_600);
 /// Callgrind makes a node fifty times slower, and its timers not: nothing may time out, and little may tick.
 const PATIENT: [&str; 7] = [
     "replication.heartbeat_ms = 2000",
@@ -113,6 +117,8 @@ struct Market<'a> {
     buyers: Vec<Msisdn>,
     shop: Shop,
     key: u64,
+    /// Business time is moved towards it, and never reaches it; with the time that is left.
+    midnight: (LogTime, Duration),
 }
 
 impl<'a> Market<'a> {
@@ -122,9 +128,11 @@ impl<'a> Market<'a> {
         printer: &mut Printer,
     ) -> Result<Self, Failure> {
         until_raised(province, StateVersion::NEWEST).await?;
+        let midnight = (LogTime(rows(province).await?.now_ms).business_day().next().next().start(), 4 * OVER);
+        set_clocks(province, midnight.0, midnight.1).await?;
         let bench = Bench { arguments, province, visitors: None };
         let (buyers, shop) = (bench.load_only(ACCOUNTS, printer).await?, shop::open(province, SPS).await?);
-        let mut market = Self { bench, buyers, shop, key: 1 };
+        let mut market = Self { bench, buyers, shop, key: 1, midnight };
         market.buy(WARM_UP).await?;
         Ok(market)
     }
@@ -138,18 +146,22 @@ impl<'a> Market<'a> {
             return Err(Failure::check(format!("not all purchases were taken: {:?}", bought.done.errors)));
         }
         self.key = bought.next_key;
+        self.bench.rest().await?;
+        self.midnight.1 -= OVER;
+        set_clocks(self.bench.province, self.midnight.0, self.midnight.1).await?;
+        self.bench.until("rows stay in memory", |rows| rows.orders + rows.requests == 0).await?;
         self.bench.rest().await.map(drop)
     }
 }
 
 /// Bytes in a node's folder.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Stored {
+pub(super) struct Stored {
     log: u64,
-    kept: u64,
+    pub(super) kept: u64,
 }
 
-fn bytes_below(folder: &Path) -> std::io::Result<Stored> {
+pub(super) fn bytes_below(folder: &Path) -> std::io::Result<Stored> {
     let mut all = Stored::default();
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
@@ -161,7 +173,7 @@ fn bytes_below(folder: &Path) -> std::io::Result<Stored> {
             // A segment has its whole size in zeros before its first entry.
             all.log +=
                 std::fs::read(entry.path())?.iter().rposition(|byte| *byte != 0).map_or(0, |last| last as u64 + 1);
-        } else if !name.starts_with("spare-") {
+        } else if !name.starts_with("spare-") && !folder.ends_with("snapshots") {
             // A file that is being put into place may be gone by now.
             all.kept += entry.metadata().map_or(0, |file| file.len());
         }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use mpss_domain::StateVersion;
 
 /// Purchases per second, durable, beside the disk's own speed.
 #[derive(Debug, Args)]
@@ -43,9 +44,17 @@ pub struct BenchArguments {
     pub sps: u32,
 
     /// Also load this many accounts and measure memory per account and per open order, and start-up
-    /// time from snapshot; 0 skips it
+    /// time from snapshot, and what so many cost a purchase; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=20_000_000))]
     pub scale_accounts: u32,
+
+    /// Also make this many purchases in one run, and measure memory meanwhile, what stays of each, and refunds of the first; 0 skips it
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub purchases: u64,
+
+    /// Replicas for --scale-accounts and --purchases; each needs the memory and the disk by itself
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=3))]
+    pub replicas: u64,
 
     /// Also measure the HTTP API with and without TLS between replicas and provinces, so many times each in turn; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0)]
@@ -55,6 +64,11 @@ pub struct BenchArguments {
     /// turn; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub version_rounds: u8,
+
+    /// The state version that --version-rounds compares with the one before
+    #[arg(long, value_name = "N", default_value_t = StateVersion::NEWEST.0, value_parser = clap::value_parser!(u16).range(2..=i64::from(StateVersion::NEWEST.0)))]
+    pub state_version: u16,
+
     /// Also have midnight come under load, and compare the second of the cut with the ten before
     #[arg(long)]
     pub midnight: bool,
@@ -64,7 +78,7 @@ pub struct BenchArguments {
     pub no_postgres: bool,
 
     /// Time nothing, and count instead what a purchase costs: instructions, allocations, bytes of log and of disk
-    #[arg(long, conflicts_with_all = ["midnight", "version_rounds", "tls_rounds", "scale_accounts"])]
+    #[arg(long, conflicts_with_all = ["midnight", "version_rounds", "tls_rounds", "scale_accounts", "purchases"])]
     pub count: bool,
 
     /// With --count: fail when a count is above its bound in this file

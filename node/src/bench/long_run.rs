@@ -1,0 +1,181 @@
+//! Millions of purchases in one run: memory while they go on, what stays of each, and a refund of the very first.
+//!
+//! The first half is a festival: it takes the time it takes, and rows leave because there are many. In the second half business
+//! time moves on by half a day after each part, so rows leave by their age and the window of request ids passes.
+
+use std::path::Path;
+
+use serde::Serialize;
+
+use super::count::bytes_below;
+use super::latency::{Latency, figure, ms, per_second, ratio};
+use super::processes::Province;
+use super::proof::Acknowledged;
+use super::proposer::{Done, Purchases, Refunds, Rows, millis};
+use super::scale::{follower, fresh_start};
+use super::usage::Usage;
+use super::version_cost::until_raised;
+use super::{Bench, PRICE, ask_leader, read, rows, shop};
+use crate::command_line::{BenchArguments, Failure, Printer};
+
+const PARTS: u64 = 20;
+/// Business time that passes after each part of the second half, in ms.
+const HALF_DAY_MS: i64 = 12 * 3_600_000;
+/// Purchases between which the new orders for refunds are found.
+const NEW_PURCHASES: u64 = 50_000;
+/// Purchases under way beside the refunds, and for how long, in ms.
+const BESIDE: (usize, u64) = (64, 20_000);
+/// What a large province has to carry: purchases a day.
+const DAY: u64 = 23_000_000;
+
+/// One part of the run.
+#[derive(Debug, Serialize)]
+struct Part {
+    purchases: u64,
+    per_second: u64,
+    leader_ns: u64,
+    resident_mib: u64,
+    #[serde(flatten)]
+    rows: Rows,
+}
+
+/// Figures of the long run.
+#[derive(Debug, Serialize)]
+pub(super) struct LongRun {
+    parts: Vec<Part>,
+    /// Of old orders and of new ones: in a quiet province, then beside purchases.
+    refunds: [[Latency; 2]; 2],
+    disk_bytes_per_purchase: u64,
+    /// Of a replica fresh from its snapshot, above what it had with its accounts alone.
+    resident_bytes_per_request_id: u64,
+    start_ms: u64,
+}
+
+/// Measures in a province of its own.
+pub(super) async fn measure(
+    arguments: &BenchArguments,
+    folder: &Path,
+    printer: &mut Printer,
+) -> Result<LongRun, Failure> {
+    printer.heading(format!("{} purchases in one run; replicas: {}", figure(arguments.purchases), arguments.replicas));
+    let mut province = Province::start_of(folder, arguments.replicas).await?;
+    until_raised(&province, mpss_domain::StateVersion::NEWEST).await?;
+    let bench = Bench { arguments, province: &province, visitors: None };
+    bench.load(printer).await?;
+    let (shop, mut days) = (shop::open(&province, arguments.sps).await?, 0);
+    pass_half_a_day(&bench).await?;
+    let restarted = follower(&province).await?;
+    let (_, resident_before, _) = fresh_start(&mut province, restarted).await?;
+    let ids_before = rows(&province).await?.cold_requests;
+    let bench = Bench { arguments, province: &province, visitors: None };
+    // A process that starts again has the machine's time.
+    catch_up_clocks(&province).await?;
+
+    let data = folder.join(province.nodes[0].place.name());
+    let on_disk = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
+    let (mut proof, mut parts, mut first, disk_before) = (Acknowledged::default(), Vec::new(), Vec::new(), on_disk()?);
+    let usual = Purchases::counted(&shop, arguments.accounts.into(), arguments.purchases.div_ceil(PARTS));
+    printer.line("   purchases  day  a second  leader µs  resident MiB  orders in memory  cold request ids");
+    for part in 1..=PARTS {
+        let before = Usage::now(&province);
+        let done: Done = ask_leader(&province, "/bench/purchases", &Purchases { run: part, ..usual.clone() }).await?;
+        let (leader, rows) = (province.leader().await?.process.name(), rows(&province).await?);
+        let resident_mib = province.leader().await?.process.usage().resident_bytes >> 20;
+        if part >= PARTS / 2 {
+            pass_half_a_day(&bench).await?;
+        }
+        let rate = per_second(done.acknowledged, millis(before.elapsed()));
+        let cpu_ms =
+            before.until_now(&province).iter().find(|used| used.process == leader).map_or(0, |used| used.cpu_ms);
+        let (purchases, leader_ns) = (part * usual.count, cpu_ms * 1_000_000 / done.acknowledged.max(1));
+        let [a, b, c, d, e] = [purchases, rate, resident_mib, rows.orders, rows.cold_requests].map(figure);
+        printer.line(format!(
+            "  {a:>10}  {:>3}  {b:>8}  {:>9}  {c:>12}  {d:>16}  {e:>16}",
+            days / 2,
+            ratio(leader_ns, 1_000)
+        ));
+        days += u64::from(part >= PARTS / 2);
+        proof.bought(&done, Vec::new());
+        parts.push(Part { purchases, per_second: rate, leader_ns, resident_mib, rows });
+        if part == 1 {
+            first = done.orders;
+        }
+    }
+    let disk_bytes_per_purchase = on_disk()?.kept.saturating_sub(disk_before.kept) / (PARTS * usual.count);
+    proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
+
+    let refunds = refund(&bench, &usual, first, printer).await?;
+    pass_half_a_day(&bench).await?;
+    let ids = rows(&province).await?.cold_requests.saturating_sub(ids_before);
+    let (_, resident, start_ms) = fresh_start(&mut province, restarted).await?;
+    let resident_bytes_per_request_id = resident.saturating_sub(resident_before) / ids.max(1);
+    printer.line(format!(
+        "  fresh from its snapshot a replica has {} MiB, {} with its accounts alone; it starts in {} ms",
+        figure(resident >> 20),
+        figure(resident_before >> 20),
+        figure(start_ms)
+    ));
+    printer.line(format!(
+        "  of a purchase that is over stay {resident_bytes_per_request_id} bytes in memory while its request id is remembered, \
+         and {} on disk: {} GB a year at {} a day",
+        figure(disk_bytes_per_purchase),
+        figure(disk_bytes_per_purchase * DAY * 365 / 1_000_000_000),
+        figure(DAY)
+    ));
+    Ok(LongRun { parts, refunds, disk_bytes_per_purchase, resident_bytes_per_request_id, start_ms })
+}
+
+/// Refunds the very `first` orders and new ones in turn: half of them in a quiet province, half beside purchases.
+async fn refund(
+    bench: &Bench<'_>,
+    usual: &Purchases,
+    mut first: Vec<String>,
+    printer: &mut Printer,
+) -> Result<[[Latency; 2]; 2], Failure> {
+    let fresh = Purchases { run: PARTS + 1, count: NEW_PURCHASES.min(usual.count), ..usual.clone() };
+    let mut new = bench.ask_leader::<Done>("/bench/purchases", &fresh).await?.orders;
+    bench.rest().await?;
+    let half = first.len().min(new.len()) / 2;
+    let later = Refunds { old: first.split_off(half), new: new.split_off(half) };
+    let quiet: Result<[Latency; 2], String> = bench.ask_leader("/bench/refunds", &Refunds { old: first, new }).await?;
+    let beside = Purchases { run: PARTS + 2, count: 0, in_flight: BESIDE.0, run_ms: BESIDE.1, ..usual.clone() };
+    let (_, busy): (Done, Result<[Latency; 2], String>) =
+        tokio::try_join!(bench.ask_leader("/bench/purchases", &beside), bench.ask_leader("/bench/refunds", &later))?;
+    let both = [quiet.map_err(Failure::check)?, busy.map_err(Failure::check)?];
+    for (name, [old, new]) in ["in a quiet province", "beside purchases"].into_iter().zip(both) {
+        printer.line(format!(
+            "  {half} refunds of the first orders, {name}: p50 {} ms, p99 {} ms; of new ones {} and {} ms: {} × their p99",
+            ms(old.p50_us),
+            ms(old.p99_us),
+            ms(new.p50_us),
+            ms(new.p99_us),
+            ratio(old.p99_us, new.p99_us)
+        ));
+    }
+    Ok(both)
+}
+
+/// Comes to rest, lets half a day pass, and waits until what is over has left memory.
+async fn pass_half_a_day(bench: &Bench<'_>) -> Result<(), Failure> {
+    bench.rest().await?;
+    for node in &bench.province.nodes {
+        move_clock(bench.province, &node.bench_url, HALF_DAY_MS).await?;
+    }
+    bench.until("rows stay in memory", |rows| rows.orders + rows.requests == 0).await?;
+    bench.rest().await.map(drop)
+}
+
+async fn move_clock(province: &Province, url: &String, by_ms: i64) -> Result<i64, Failure> {
+    let ask =
+        async |ms: i64| read::<i64>(province.caller.post(std::slice::from_ref(url), "/bench/clock", &ms.into()).await?);
+    ask(ask(0).await? + by_ms).await
+}
+
+async fn catch_up_clocks(province: &Province) -> Result<(), Failure> {
+    for node in &province.nodes {
+        if move_clock(province, &node.bench_url, 0).await? == 0 {
+            move_clock(province, &node.bench_url, HALF_DAY_MS).await?;
+        }
+    }
+    Ok(())
+}

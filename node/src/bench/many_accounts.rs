@@ -1,0 +1,114 @@
+//! What many accounts cost a purchase: the leader's processor time beside that of a province with few, and latency while a
+//! snapshot of all of them is written.
+
+use std::cell::{Cell, RefCell};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+use serde_json::json;
+
+use super::door::{self, Errand};
+use super::http1::Manner;
+use super::latency::{Latency, figure, ms, new_histogram, ratio};
+use super::processes::Province;
+use super::proof::Acknowledged;
+use super::proposer::{micros, millis};
+use super::shop::Shop;
+use super::{Bench, OPEN_LOOP_CONNECTIONS, shop};
+use crate::command_line::{BenchArguments, Failure, Printer};
+
+const FEW_ACCOUNTS: u64 = 10_000;
+const ROUNDS: u64 = 3;
+/// The time before the snapshot that it is compared with.
+const BEFORE: Duration = Duration::from_secs(10);
+
+/// Figures of a province with many accounts.
+#[derive(Debug, Clone, Copy, Default, Serialize)]
+pub(super) struct ManyAccounts {
+    /// The leader's processor time for a purchase, in percent of that with few accounts: at the door, at the proposer.
+    cost_percent: [u64; 2],
+    /// Of an open loop at half of the peak: before a snapshot, and while it is written.
+    latency: [Latency; 2],
+}
+
+/// Measures `province`, which has `accounts`, in turn with a new one.
+pub(super) async fn measure(
+    arguments: &BenchArguments,
+    (province, accounts): (&Province, u64),
+    folder: &Path,
+    printer: &mut Printer,
+) -> Result<ManyAccounts, Failure> {
+    let small = Province::start_of(folder, arguments.replicas).await?;
+    let [many, few] = [province, &small].map(|province| Bench { arguments, province, visitors: None });
+    let buyers = [many.buyers(accounts), few.load_only(FEW_ACCOUNTS, printer).await?];
+    let shops = [shop::open(province, arguments.sps).await?, shop::open(&small, arguments.sps).await?];
+    let (mut key, mut proof, mut sums, mut peak) = (1, Acknowledged::default(), [[0; 2]; 2], u64::MAX);
+    for round in 0..ROUNDS {
+        // Each goes first in turn, so that a machine that gets slower favours neither.
+        for side in [round % 2, 1 - round % 2].map(|side| side as usize) {
+            let (bench, shop, buyers) = ([&many, &few][side], &shops[side], &buyers[side]);
+            bench.rest().await?;
+            let door = bench.at_the_door("", (Manner::Single, None), shop, buyers, &mut key, &mut proof).await?;
+            let proposer = bench.at_the_proposer(shop, buyers.len() as u64, 10 + round, &mut proof).await?;
+            let [at_door, at_proposer] = [door.leader_ns, proposer.leader_ns].map(|ns| ratio(ns, 1_000));
+            let accounts = figure(buyers.len() as u64);
+            printer.line(format!(
+                "  {accounts} accounts: {at_door} µs of the leader at the door, {at_proposer} at the proposer"
+            ));
+            (sums[0][side], sums[1][side]) = (sums[0][side] + door.leader_ns, sums[1][side] + proposer.leader_ns);
+            peak = peak.min(door.sustained_per_second);
+        }
+    }
+    let cost_percent = sums.map(|[many, few]| many * 100 / few.max(1));
+    let [door, proposer] = cost_percent;
+    printer
+        .line(format!("  with many a purchase takes {door} % of the time at the door, {proposer} % at the proposer"));
+    drop(small);
+    let many = Bench { arguments, province, visitors: None };
+    let latency = beside_a_snapshot(&many, &shops[0], &buyers[0], (peak / 2, key), printer).await?;
+    Ok(ManyAccounts { cost_percent, latency })
+}
+
+/// Buys at a fixed `rate` from request id `first_key` on, until the leader has written a snapshot.
+async fn beside_a_snapshot(
+    bench: &Bench<'_>,
+    shop: &Shop,
+    buyers: &[mpss_domain::Msisdn],
+    (rate, first_key): (u64, u64),
+    printer: &mut Printer,
+) -> Result<[Latency; 2], Failure> {
+    let (doors, warm_up) = (bench.doors().await?, Duration::from_secs(bench.arguments.warm_up_seconds));
+    let (begun, windows) = (Cell::new(None), [(); 2].map(|()| RefCell::new(new_histogram())));
+    let counts_from = Instant::now() + warm_up;
+    let each = |sent: Instant, took: Duration| {
+        if sent >= counts_from {
+            let is_beside = begun.get().is_some_and(|begun| sent + took >= begun);
+            windows[usize::from(is_beside)].borrow_mut().saturating_record(micros(took));
+        }
+    };
+    let usual = Errand::new(&doors, bench.arguments.connections * OPEN_LOOP_CONNECTIONS, buyers, &shop.products);
+    let errand = Errand { rate: Some(rate.max(1)), first_key, each: &each, ..usual };
+    let snapshot = async {
+        tokio::time::sleep(warm_up + BEFORE).await;
+        begun.set(Some(Instant::now()));
+        bench.ask_leader::<serde_json::Value>("/bench/snapshot", &json!({})).await
+    };
+    tokio::select! {
+        biased;
+        taken = snapshot => if let Some(error) = taken?["error"].as_str() {
+            return Err(Failure::check(format!("no snapshot: {error}")));
+        },
+        _ = door::buy(&errand) => return Err(Failure::check("the snapshot takes more than an hour")),
+    }
+    let took = figure(begun.get().map_or(0, |begun| millis(begun.elapsed())));
+    let [before, beside] = [0, 1].map(|window| Latency::of(&windows[window].borrow()));
+    printer.line(format!(
+        "  at {} a second: p99 {} ms, and {} ms in the {took} ms of a snapshot: {} ×",
+        figure(rate),
+        ms(before.p99_us),
+        ms(beside.p99_us),
+        ratio(beside.p99_us, before.p99_us)
+    ));
+    Ok([before, beside])
+}
