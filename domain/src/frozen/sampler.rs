@@ -81,7 +81,7 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
 
     fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         self.words.push('b');
-        visitor.visit_byte_buf(vec![self.count() as u8])
+        visitor.visit_byte_buf(vec![self.count()])
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
