@@ -170,6 +170,15 @@ impl Replica {
         )))
     }
 
+    /// Waits until this replica has the rows that a reply names. A repeated answer has the index of the first, so reading at
+    /// that index would not wait for the entry that brought them back.
+    pub(crate) async fn with_its_rows(&self, reply: Reply) -> Result<Reply, ProposeError> {
+        if reply.replayed && self.read(|state| state.names_old_rows(&reply.outcome)) {
+            self.read_linearizable(|_| ()).await.map_err(|_| ProposeError::Unknown)?;
+        }
+        Ok(reply)
+    }
+
     /// Proposes a command behind the rows that it names. A proof may be overtaken, so it goes on until the deadline.
     pub(crate) fn propose_recalling(
         &self,

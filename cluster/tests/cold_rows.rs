@@ -5,10 +5,14 @@ mod support;
 use mpss_cluster::{MembershipError, ProposeError, Replica, ReplicaOptions};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdPolicy;
-use mpss_domain::{Command, OrderId, Outcome, PaymentId, ProvinceId, ReversalId, State, Verb, command};
+use mpss_domain::products::{Application, Terms};
+use mpss_domain::{
+    AccountKind, AccountSelector, Channel, Command, EffectId, Money, OrderId, Outcome, PasswordVerdict, PaymentId,
+    ProvinceId, Request, ReversalId, Scope, State, Verb, command,
+};
 use mpss_runtime::memory::Crash;
 use support::memory_group::{MemoryGroup, address};
-use support::{propose, quick, tick, within};
+use support::{admit, open_account, propose, province, quick, tick, within};
 
 fn forgetful(options: &mut ReplicaOptions) {
     quick(options);
@@ -56,4 +60,51 @@ async fn a_replica_without_its_journal_decides_nothing_about_cold_rows_and_is_no
     let (name, first) = ([payment.into()], |state: &State| state.payment(payment).and_then(|row| row.reversal));
     assert_eq!(group.replica(other).read_about(&name, first).await, Ok(Some(ReversalId::issue(now, sichuan, 2))));
     assert_eq!(group.replica(leader).change_voters(vec![other]).await, Ok(()));
+}
+
+/// Opens a shop and an account; returns a purchase there.
+async fn purchase_at(replica: &Replica) -> Command {
+    let ask = async |verb| propose(replica, Command::internal(verb)).await.outcome;
+    let Outcome::Account(buyer) = propose(replica, open_account(1)).await.outcome else { panic!("not opened") };
+    let (account, amount) = (buyer.account.id, Money::yuan(1));
+    ask(Verb::TopUpCash(command::TopUpCash { account, amount, agent: "agent".into() })).await;
+    let Outcome::Sp(sp) = propose(replica, admit("shop")).await.outcome else { panic!("not admitted") };
+    let (title, application, scope) = ("goods".into(), Application::PayPerUse, Scope::Local);
+    let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
+    let upload = Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "u".into() });
+    let Outcome::Product(product) = ask(upload).await else { panic!("not uploaded") };
+    ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() })).await;
+    ask(Verb::PublishProduct(command::PublishProduct { product })).await;
+    let verb = Verb::PlaceOrder(command::Purchase {
+        msisdn: buyer.account.msisdn,
+        home: province(),
+        epoch: replica.read(|state| state.plan().epoch),
+        location: province(),
+        product,
+        quantity: 1,
+        account: AccountSelector::Kind(AccountKind::StoredValue),
+        channel: Channel::App,
+        verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
+    });
+    Command { request: Some(Request { key: 1, content: 1 }), verb }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_that_repeats_an_old_answer_has_the_order_that_it_names() {
+    let group = MemoryGroup::start_tuned(3, forgetful).await;
+    let leader = group.leader().await;
+    let (leader, follower) = (group.replica(leader), group.replica(leader % 3 + 1));
+    until_state(leader, "the policy", |state| state.cold_policy().is_some()).await;
+    let purchase = purchase_at(leader).await;
+    let first = propose(leader, purchase.clone()).await;
+    let Outcome::Order(order) = first.outcome else { panic!("{first:?}") };
+    let delivered = Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, true)] });
+    propose(leader, Command::internal(delivered)).await;
+    let effects = leader.read(|state| state.effects_from(EffectId(0)).map(|row| row.id).collect());
+    propose(leader, Command::internal(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects }))).await;
+    until_state(follower, "the order to leave", |state| state.may_be_cold(order.into())).await;
+
+    let again = propose(follower, purchase).await;
+    assert_eq!((again.replayed, again.index), (true, first.index));
+    assert_eq!(follower.read_at(again.index, |state| state.order(order).is_some()).await, Ok(true));
 }

@@ -11,6 +11,7 @@ use crate::fulfilment::lottery::cancellation;
 use crate::machine::batch::Command;
 use crate::machine::command::Verb;
 use crate::state::State;
+use crate::state::outcome::Outcome;
 
 /// A row that has to come back, or be proved not to exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,6 +84,12 @@ impl State {
     #[must_use]
     pub fn names_cold_rows(&self, verb: &Verb) -> bool {
         self.cold.orders.passed > 0 && !missing_for_verb(self, verb).is_empty()
+    }
+
+    /// True when an answer names rows that are cold, or old enough to be so before it is read.
+    #[must_use]
+    pub fn names_old_rows(&self, outcome: &Outcome) -> bool {
+        self.cold.policy.is_some() && !keys_in(self, outcome, Age::Old).is_empty()
     }
 
     /// False when the disk has nothing to add to what memory knows of `name`.
