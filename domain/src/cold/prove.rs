@@ -30,9 +30,12 @@ pub struct NotOnDisk;
 /// The first numbers of the stream of a payment's id belong to the signature of its debit.
 const LATE_FROM: u64 = 2;
 
-fn newest_late(journal: &dyn ColdJournal, key: u64) -> Result<Option<Vec<u8>>, NotOnDisk> {
+/// The version that `state` knows: it may be a copy that the journal has gone past.
+fn newest_late(state: &State, journal: &dyn ColdJournal, key: u64) -> Result<Option<Vec<u8>>, NotOnDisk> {
     let (mut newest, mut from) = (None, LATE_FROM);
-    while let Some(ColdRecord::Late { index, bytes, .. }) = journal.first_from(key, from)? {
+    while let Some(ColdRecord::Late { index, bytes, .. }) = journal.first_from(key, from)?
+        && index <= state.index
+    {
         (newest, from) = (Some(bytes), index + 1);
     }
     Ok(newest)
@@ -56,7 +59,7 @@ fn proof(
 ) -> Result<Proof, NotOnDisk> {
     let bare = Proof { shelf, key, request, row: Vec::new(), block: Vec::new(), page: Vec::new() };
     if shelf == ShelfName::Orders && state.cold.late.get(&key).is_some() {
-        return Ok(Proof { row: newest_late(journal, key)?.ok_or(NotOnDisk)?, ..bare });
+        return Ok(Proof { row: newest_late(state, journal, key)?.ok_or(NotOnDisk)?, ..bare });
     }
     let block = block_of(journal, shelf, key)?.ok_or(NotOnDisk)?;
     let page =
@@ -157,7 +160,7 @@ fn show_forgotten(state: &mut State, order: OrderId, journal: &dyn ColdJournal) 
         return Err(NotOnDisk);
     }
     let key = order.bits();
-    let row = match newest_late(journal, key)? {
+    let row = match newest_late(state, journal, key)? {
         Some(row) => row,
         None => block_of(journal, ShelfName::Orders, key)?.map(|block| row_in(&block, key)).unwrap_or_default(),
     };

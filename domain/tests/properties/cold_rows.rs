@@ -194,6 +194,20 @@ fn only_the_newest_version_of_a_row_comes_back() {
 }
 
 #[test]
+fn a_copy_of_the_state_finds_its_version_of_a_row_that_has_left_again() {
+    let mut shop = Shop::new(u64::MAX);
+    let order = shop.sell(100)[0];
+    shop.later(2 * HOUR_MS);
+    let copies = [(); 2].map(|()| {
+        assert!(matches!(shop.ask(refund(order, 1)).outcome, Outcome::Refund(..)));
+        shop.later(2 * HOUR_MS);
+        shop.world.state.clone()
+    });
+    let seen = copies.map(|copy| copy.with_cold_rows(&[order.into()], &shop.disk).expect("on the disk"));
+    assert_eq!(seen.map(|state| state.order(order).expect("found").refunded.as_fen()), [1, 2]);
+}
+
+#[test]
 fn no_proof_but_its_own_says_what_a_key_holds() {
     let mut shop = Shop::new(u64::MAX);
     let paid = shop.payment_from_elsewhere(0);

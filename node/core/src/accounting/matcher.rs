@@ -106,6 +106,10 @@ async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Resul
 struct Meter(Weak<Mutex<(RunId, Progress)>>);
 
 impl Meter {
+    fn check_wanted(&self) -> io::Result<()> {
+        if self.0.strong_count() == 0 { Err(io::Error::other("nobody waits for it")) } else { Ok(()) }
+    }
+
     fn show(&self, phase: Phase, done: u64, of: u64) {
         if done.is_multiple_of(SHOWN_EVERY)
             && let Some(meter) = self.0.upgrade()
@@ -120,7 +124,8 @@ struct WhileWanted<'a>(PaperReader, &'a Meter);
 
 impl Read for WhileWanted<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.1.0.strong_count() == 0 { Err(io::Error::other("nobody waits for it")) } else { self.0.read(buffer) }
+        self.1.check_wanted()?;
+        self.0.read(buffer)
     }
 }
 
@@ -177,6 +182,11 @@ fn result_of(
         done += 1;
         meter.show(Phase::Matching, done, file.lines);
     })?;
-    let with_cold_rows = state.clone().with_cold_rows(&matcher.strangers(), history)?;
+    // The file of a wrong day names a hundred thousand of them.
+    let mut with_cold_rows = state.clone();
+    for stranger in matcher.strangers() {
+        meter.check_wanted()?;
+        with_cold_rows = with_cold_rows.with_cold_rows(&[stranger], history)?;
+    }
     Ok(matcher.seeing(&with_cold_rows).finish())
 }
