@@ -1,7 +1,9 @@
 //! What the state may have forgotten: asked before anything is taken for new.
 
+use crate::base::ids::OrderId;
 use crate::base::time::LogTime;
 use crate::base::version::EXACT_FORGETTING;
+use crate::orders::Order;
 use crate::state::State;
 
 impl State {
@@ -9,6 +11,17 @@ impl State {
     /// not be told from a first request.
     pub(crate) fn is_too_old(&self, issued_at: LogTime) -> bool {
         self.now.ms_since(issued_at) > self.policy.retention_ms || issued_at < self.retention.forgotten_before
+    }
+
+    /// An order that a rule may still act on. Its rows can be recalled for longer than the retention, for the sake of its payment.
+    pub(crate) fn retained_order(&self, id: OrderId) -> Option<&Order> {
+        let is_past = |order: &Order| {
+            let last = order.timeline.last().expect("an order has a beginning").at;
+            self.cold_policy().is_some()
+                && order.status.is_final()
+                && self.now.ms_since(last) > self.policy.retention_ms
+        };
+        self.order(id).filter(|order| !is_past(order))
     }
 
     /// True when something that was known of an identity may have been forgotten here. When not, and nothing is

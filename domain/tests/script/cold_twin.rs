@@ -49,11 +49,11 @@ impl Twins {
             return Err("its proofs do not hold".to_owned());
         }
         cold.replies.remove(0);
-        // Cold rows outlive the retention, on purpose.
-        if self.warm.now().ms_since(super::START) >= self.warm.policy().retention_ms {
+        [&mut warm, &mut cold].into_iter().for_each(without_digests);
+        // Cold rows outlive the retention, on purpose: a refusal may know more, but nothing else happens.
+        if self.warm.now().ms_since(super::START) >= self.warm.policy().retention_ms && warm.journal == cold.journal {
             return Ok(());
         }
-        [&mut warm, &mut cold].into_iter().for_each(without_digests);
         if warm != cold {
             return Err(format!("with all rows in memory: {warm:#?}\nwith cold rows: {cold:#?}"));
         }

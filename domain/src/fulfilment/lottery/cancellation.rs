@@ -89,7 +89,7 @@ pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
             (next, again) = (Some(order), state.now.plus_ms(1));
             break;
         }
-        if bet == draw && state.order(order).is_some_and(|order| order.product.id == product) {
+        if bet == draw && state.retained_order(order).is_some_and(|order| order.product.id == product) {
             give_bet_back(state, order);
         }
     }

@@ -100,7 +100,7 @@ pub(crate) fn ask_award(state: &mut State, asked: &AskAward) -> Result<Outcome, 
     if suspended {
         return Err(Refusal::SpSuspended);
     }
-    let order = state.order(asked.order).ok_or(Refusal::OrderNotFound)?;
+    let order = state.retained_order(asked.order).ok_or(Refusal::OrderNotFound)?;
     let terms = state.terms_of(order).expect("a product that was sold is kept");
     let is_bet = terms.application == Application::Lottery && order.sp == asked.sp && order.msisdn == asked.msisdn;
     if !is_bet || order.status != OrderStatus::Delivered || order.refund_pending.is_positive() {
