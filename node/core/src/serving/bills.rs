@@ -12,7 +12,7 @@
 use mpss_domain::base::ids::BillNumber;
 use mpss_domain::fulfilment::bills::{Bill, BillCustomer};
 use mpss_domain::products::{Application, ProductStatus};
-use mpss_domain::{Money, OrderStatus, ProductId, Refusal, SpId, State};
+use mpss_domain::{Money, OrderId, OrderStatus, ProductId, Refusal, SpId, State};
 use mpss_gateways::sp::{BillAnswer, BillQuery, BillStatus};
 use mpss_secrets::sp_digest::sp_digest;
 
@@ -46,7 +46,9 @@ struct Asked {
     url: String,
     query: BillQuery,
     /// The order here that has it, and whether it has paid it.
-    held: Option<OrderStatus>,
+    held: Option<(OrderId, OrderStatus)>,
+    /// Why its product is not sold at present.
+    off_sale: Option<Refusal>,
 }
 
 impl Serving {
@@ -58,11 +60,15 @@ impl Serving {
     pub async fn query_bill(&self, product: ProductId, number: BillNumber) -> Result<BillStanding, RequestError> {
         let look = |state: &State| asked(state, product, number);
         let asked = self.context.replica.read_linearizable(look).await??;
+        asked.off_sale.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal)))?;
         self.standing(asked).await
     }
 
     /// The bill, when it is still as the payer saw it, with the customer that its SP names. A request that was answered
     /// before is not looked at again: it gets its first answer.
+    ///
+    /// What the rules are going to refuse is for them to refuse, so that it is remembered with the request. Its amount is
+    /// checked all the same: by the time of the log entry the obstacle may be gone.
     ///
     /// # Errors
     /// Those of [`Serving::query_bill`] that the log would not give itself, and [`Refusal::BillPaid`],
@@ -76,11 +82,22 @@ impl Serving {
         let look = |state: &State| {
             (!request.id.is_some_and(|id| state.knows_request(id))).then(|| asked(state, product, bill.number))
         };
-        // What the rules refuse anyway is for them to refuse, so that it is remembered with the request.
         self.context.replica.recall_answer(request.id).await?;
         let Some(Ok(asked)) = self.context.replica.read(look) else { return Ok(bill) };
-        if asked.held.is_some() {
-            return Ok(bill);
+        let off_sale = asked.off_sale;
+        self.confirmed(asked, bill).await.map_err(|error| off_sale.map_or(error, RequestError::refused))
+    }
+
+    /// The bill as its SP has named it: to the order here that has it, or else now.
+    async fn confirmed(&self, asked: Asked, bill: Bill) -> Result<Bill, RequestError> {
+        if let Some((order, _)) = asked.held
+            && let Some(known) = self.context.replica.read_about(&[order.into()], |state| state.bill_of(order)).await?
+        {
+            return if known.amount == bill.amount {
+                Ok(known)
+            } else {
+                Err(RequestError::refused(Refusal::PriceChanged))
+            };
         }
         let standing = self.standing(asked).await?;
         match (standing.status, standing.amount) {
@@ -111,8 +128,9 @@ impl Serving {
         if status == BillStatus::Due && !amount.is_some_and(Money::is_positive) {
             return Err(RequestError::Unavailable("the SP of this bill gives no amount".into()));
         }
-        let status = if asked.held == Some(OrderStatus::Delivered) { BillStatus::Paid } else { status };
-        let being_paid = asked.held.is_some_and(|held| held != OrderStatus::Delivered);
+        let held = asked.held.map(|(_, status)| status);
+        let status = if held == Some(OrderStatus::Delivered) { BillStatus::Paid } else { status };
+        let being_paid = held.is_some_and(|held| held != OrderStatus::Delivered);
         // Too long or empty it names nobody.
         let customer = customer.filter(|word| (1..=CUSTOMER_BYTES_MAX).contains(&word.len()));
         let customer = customer.map(|word| BillCustomer::new(sp_digest("mpss-bill-customer", asked.sp, &word)));
@@ -122,16 +140,15 @@ impl Serving {
 
 fn asked(state: &State, product: ProductId, number: BillNumber) -> Result<Asked, RequestError> {
     let row = state.product(product).ok_or(RequestError::refused(Refusal::ProductNotFound))?;
-    if row.status != ProductStatus::Published {
-        return Err(RequestError::refused(Refusal::ProductNotPublished));
-    }
     let terms = row.terms();
-    let sp = state.sp(terms.sp).filter(|sp| !sp.suspended).ok_or(RequestError::refused(Refusal::SpSuspended))?;
+    let sp = state.sp(terms.sp).ok_or(RequestError::refused(Refusal::SpSuspended))?;
+    let unpublished = (row.status != ProductStatus::Published).then_some(Refusal::ProductNotPublished);
+    let off_sale = unpublished.or(sp.suspended.then_some(Refusal::SpSuspended));
     if terms.application != Application::BillPayment {
-        return Err(RequestError::refused(Refusal::NotForBills));
+        return Err(RequestError::refused(off_sale.unwrap_or(Refusal::NotForBills)));
     }
-    let held = state.bill_standing(sp.id, number);
+    let held = state.bill_payer(sp.id, number).zip(state.bill_standing(sp.id, number));
     let query =
         BillQuery { sp_id: sp.id.to_string(), product_id: product.to_string(), bill_number: number.to_string() };
-    Ok(Asked { sp: sp.id, url: sp.notice_url.clone(), query, held })
+    Ok(Asked { sp: sp.id, url: sp.notice_url.clone(), query, held, off_sale })
 }

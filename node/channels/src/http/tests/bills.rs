@@ -79,6 +79,8 @@ async fn a_bill_is_shown_and_paid_to_the_fen() {
     });
     assert_eq!(shop.standing(&product).await, being_paid);
     shop.post("/v1/orders", "p3", paying(2, &product, BILL, "86.50")).await.problem(422, "bill_being_paid");
+    // Left to the rules, another amount would be taken if the first order were reversed just then.
+    shop.post("/v1/orders", "less", paying(2, &product, BILL, "0.01")).await.problem(422, "price_changed");
 
     // Once it is paid nobody pays it again, whatever its SP says; and the first request has its first answer,
     // whatever its SP says.
