@@ -94,6 +94,9 @@ pub(super) async fn measure(
             days / 2,
             ratio(leader_ns, 1_000)
         ));
+        for (name, count) in &done.errors {
+            printer.line(format!("    {} were answered {name}", figure(*count)));
+        }
         days += u64::from(part >= PARTS / 2);
         proof.bought(&done, Vec::new());
         parts.push(Part { purchases, per_second: rate, leader_ns, resident_mib, rows });
