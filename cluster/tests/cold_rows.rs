@@ -92,8 +92,9 @@ async fn purchase_at(replica: &Replica) -> Command {
 #[tokio::test(start_paused = true)]
 async fn a_follower_that_repeats_an_old_answer_has_the_order_that_it_names() {
     let group = MemoryGroup::start_tuned(3, forgetful).await;
-    let leader = group.leader().await;
-    let (leader, follower) = (group.replica(leader), group.replica(leader % 3 + 1));
+    let leads = group.leader().await;
+    let follows = leads % 3 + 1;
+    let (leader, follower) = (group.replica(leads), group.replica(follows));
     until_state(leader, "the policy", |state| state.cold_policy().is_some()).await;
     let purchase = purchase_at(leader).await;
     let first = propose(leader, purchase.clone()).await;
@@ -104,6 +105,11 @@ async fn a_follower_that_repeats_an_old_answer_has_the_order_that_it_names() {
     propose(leader, Command::internal(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects }))).await;
     until_state(follower, "the order to leave", |state| state.may_be_cold(order.into())).await;
 
+    // The leader's reply reaches it, and the entry that has brought the order back does not.
+    group.network.cut_one_way(&address(leads), &address(follows));
+    propose(leader, purchase.clone()).await;
+    assert_eq!(follower.propose(purchase.clone()).await, Err(ProposeError::Unknown));
+    group.cut(follows, false);
     let again = propose(follower, purchase).await;
     assert_eq!((again.replayed, again.index), (true, first.index));
     assert_eq!(follower.read_at(again.index, |state| state.order(order).is_some()).await, Ok(true));

@@ -84,6 +84,11 @@ impl MemoryNetwork {
         self.wires.lock().asked_before_versions.subscribe()
     }
 
+    /// Requests from `from` to `to` do not arrive; those the other way do.
+    pub fn cut_one_way(&self, from: &str, to: &str) {
+        self.wires.lock().cut.insert((from.to_owned(), to.to_owned()));
+    }
+
     /// Answers from `to` to `from` are lost, or arrive again.
     pub fn set_deaf(&self, from: &str, to: &str, deaf: bool) {
         let link = (from.to_owned(), to.to_owned());
