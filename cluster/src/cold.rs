@@ -93,6 +93,21 @@ impl Replica {
         Ok(look(&*self.with_cold_rows(&state, names.to_vec()).await?))
     }
 
+    /// As [`Self::read_at`] and [`Self::read_about`]: a replica that catches up may be so far past `index` that the row has left again.
+    ///
+    /// # Errors
+    /// Those of both.
+    pub async fn read_at_about<R>(
+        &self,
+        index: u64,
+        name: impl Into<Name>,
+        look: impl FnOnce(&State) -> R,
+    ) -> Result<R, ReadError> {
+        let names = [name.into()];
+        self.read_at(index, |_| ()).await?;
+        self.read_about(&names, look).await
+    }
+
     /// As [`Self::read_linearizable`] and [`Self::read_about`].
     ///
     /// # Errors

@@ -161,7 +161,7 @@ pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let reply = api.propose(CallerRequest::new(call.caller.clone(), id), verb).await?;
     let Outcome::TicketChecked(ticket, at) = reply.outcome else { return Err(unexpected(&reply)) };
     let look = |state: &ProvinceState| Some(state.terms_of(state.order(ticket.order)?)?.title.clone());
-    let title = api.context.replica.read_at(reply.index, look).await;
+    let title = api.context.replica.read_at_about(reply.index, ticket.order, look).await;
     let title = title.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     let body = CheckedBody {
         order_id: Shown(ticket.order),

@@ -173,7 +173,7 @@ impl Charging<'_> {
         let Outcome::Refund(_, refund) = reply.outcome else { return Err(unknown()) };
         let is_back = |event| matches!(event, OrderEvent::Refunded(id, _) if id == refund);
         let back = |state: &State| state.order(order.id)?.timeline.iter().find(|entry| is_back(entry.event)).map(drop);
-        let back = self.door.context.replica.read_at(reply.index, back).await;
+        let back = self.door.context.replica.read_at_about(reply.index, order.id, back).await;
         // It is on its way and will come; but it may yet be refused at the payer's home.
         if matches!(back, Ok(Some(()))) { Ok(()) } else { Err(unknown()) }
     }

@@ -2,6 +2,7 @@
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::AnyId;
+use mpss_domain::cold::Name;
 use mpss_domain::{PaymentId, Reply, State};
 use mpss_routing::notes::NamedDays;
 use mpss_routing::wire::PeerAnswer;
@@ -21,6 +22,14 @@ pub(super) enum About {
 }
 
 impl About {
+    /// The row that has its days.
+    fn name(self) -> Name {
+        match self {
+            Self::Payment(payment) | Self::Undoing(payment, _) => payment.into(),
+            Self::Credit(event) => Name::Id(event),
+        }
+    }
+
     /// The same however often it is asked.
     pub(super) fn days(self, state: &State) -> NamedDays {
         let (payment, event) = match self {
@@ -49,7 +58,7 @@ impl PeerDoor {
     /// The answer to a message about `about`, with the days as of the entry that has decided it.
     pub(super) async fn dated_answer(&self, about: About, result: Result<Reply, RequestError>) -> Answer {
         let answer = self.answer(result)?;
-        let days = self.context.replica.read_at(answer.log_index, |state| about.days(state)).await;
+        let days = self.context.replica.read_at_about(answer.log_index, about.name(), |state| about.days(state)).await;
         // It is decided: the other province must ask again, and not take it for undone.
         Ok(json_answer(&Dated { days: days.map_err(|_| RequestError::Unknown)?, answer }))
     }

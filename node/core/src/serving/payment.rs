@@ -70,7 +70,7 @@ impl Serving {
     ) -> Result<Reply, RequestError> {
         let find = |state: &State| state.order(order).and_then(|order| standing(state, order));
         // A replica too far behind to see its own order leaves it to the driver.
-        let found = self.context.replica.read_at(taken.index, find).await.ok().flatten();
+        let found = self.context.replica.read_at_about(taken.index, order, find).await.ok().flatten();
         let decided = match found {
             Some(Standing::Decided(index, declined)) => Some((index, declined)),
             // Who pays was at home here when it was ordered, and has moved since: nobody else is asked.
@@ -175,7 +175,7 @@ async fn ask_and_record(
         match context.replica.propose(Command::internal(verb.clone())).await {
             Ok(reply) => {
                 let find = |state: &State| state.order(order).and_then(decided);
-                return context.replica.read_at(reply.index, find).await.ok().flatten();
+                return context.replica.read_at_about(reply.index, order, find).await.ok().flatten();
             }
             Err(error) => tracing::warn!(%error, "the payment's answer is not recorded yet"),
         }
