@@ -51,7 +51,8 @@ pub(crate) fn open(country: &Country) -> Vec<String> {
             let transfers = state.transfers().filter(|transfer| transfer.status == TransferStatus::Crediting);
             let transfers = transfers.map(|transfer| format!("{leader}: transfer {} is crediting", transfer.id));
             let waiting = state.effects_from(EffectId::default()).count();
-            let effects = (waiting > 0).then(|| format!("{leader}: {waiting} effects wait"));
+            let first = state.effects_from(EffectId::default()).next();
+            let effects = first.map(|first| format!("{leader}: {waiting} effects wait, first {first:?}"));
             orders.chain(transfers).chain(effects).collect::<Vec<_>>()
         });
         open.extend(seen.unwrap_or_default());

@@ -290,7 +290,8 @@ impl Driving {
         let ids: Vec<_> = hands.ready.drain(..room.min(hands.ready.len())).collect();
         let rows: Vec<(EffectId, Option<EffectRow>)> =
             self.context.replica.read(|state| ids.into_iter().map(|id| (id, state.effect(id).cloned())).collect());
-        let wall = LogTime(self.context.seams.clock.wall_ms());
+        // A clock that is months behind is set by the group a moment later, and a wait worked out from it would stay.
+        let wall = LogTime(self.context.seams.clock.wall_ms()).max(self.context.replica.read(mpss_domain::State::now));
         for (id, row) in rows {
             #[cfg(feature = "mutants")]
             let row = row.filter(|row| !is_forgotten(row, self.found));
