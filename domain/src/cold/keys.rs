@@ -30,7 +30,7 @@ pub(super) fn signpost(state: &State, id: CallId) -> Option<(u64, u64)> {
     state.call(id).and_then(in_memory).or_else(|| state.cold.signposts.get(&id.bits()).copied())
 }
 
-/// Which ids count.
+/// A filter on ids by the log time of their issue.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Age {
     Any,

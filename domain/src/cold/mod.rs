@@ -137,7 +137,7 @@ impl ColdRows {
     }
 }
 
-/// What the state keeps of cold rows.
+/// Sizes, in rows, of the indexes that stay in memory for cold rows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ColdCounts {
     /// Pages whose digest is kept.

@@ -15,7 +15,7 @@ pub trait ColdJournal {
     /// The first record of a stream whose number is not below `number`: see [`ColdRecord::stream`].
     ///
     /// # Errors
-    /// When the disk fails.
+    /// [`NotOnDisk`] for a read that fails; a record that is not there is `None`.
     fn first_from(&self, stream: u64, number: u64) -> Result<Option<ColdRecord>, NotOnDisk>;
 
     /// True when it has the records of all log entries from `first` to `last`.

@@ -25,7 +25,7 @@ impl State {
         (self.cold.orders.passed > 0).then(|| time_of(self.cold.orders.passed))
     }
 
-    /// What the state keeps of cold rows.
+    /// Sizes, in rows, of the indexes that stay in memory for cold rows.
     #[must_use]
     pub fn cold_counts(&self) -> ColdCounts {
         let cold = &self.cold;

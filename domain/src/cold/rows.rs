@@ -198,7 +198,7 @@ pub(super) fn sales_of(order: &Order) -> Sales {
     Sales { orders: 1, sold: if is_sold { order.amount - order.refunded } else { Money::ZERO } }
 }
 
-/// How the rows of a key stand.
+/// The verdict on the rows of a key: only those that are over may leave memory.
 #[derive(Debug, PartialEq)]
 pub(super) enum Standing {
     /// There are none in memory.

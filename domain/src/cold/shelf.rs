@@ -125,7 +125,7 @@ impl ColdRecord {
     }
 }
 
-/// What the state keeps of a shelf.
+/// The digests that stay in memory for one kind of cold rows; proofs are checked against them.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Shelf {
     /// The last key of the last block.

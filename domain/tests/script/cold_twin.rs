@@ -60,7 +60,7 @@ impl Twins {
         self.compare_rows()
     }
 
-    /// Whoever looks sees the same.
+    /// Compares the sales of the day, the newest orders and payments, and all calls, read back from the disk.
     fn compare_rows(&self) -> Result<(), String> {
         let (warm, today) = (&self.warm, self.warm.now().business_day());
         if warm.sales_on(today, None) != self.cold.sales_on(today, None) {

@@ -266,7 +266,7 @@ pub struct Oracles {
     clock: SimClock,
     calendar: Calendar,
     trace: Trace,
-    /// Where rows leave memory.
+    /// States that keep every row, to compare with; `None` in a scenario in which no row leaves memory.
     twins: Option<Twins>,
     is_judging: Arc<AtomicBool>,
 }
