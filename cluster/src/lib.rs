@@ -11,6 +11,7 @@
 
 pub mod apply_observer;
 pub mod backup;
+mod bulk_file;
 mod codec;
 mod cold;
 mod contact;

@@ -153,7 +153,7 @@ impl Machine {
         self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
         Builder {
             // A clone copies pointers; nobody waits for more than that.
-            state: self.shared.state.read().clone(),
+            state: Some(self.shared.state.read().clone()),
             last_log_id: self.last_applied,
             membership: self.membership.clone(),
             province: self.province,
@@ -228,7 +228,8 @@ impl RaftStateMachine<Types> for Machine {
         };
         let state = self.scope.on_dedicated("snapshot install", work).await.unwrap_or_else(|| Err(ended()))?;
         let index = meta.last_log_id.map_or(0, |id| id.index);
-        *self.shared.state.write() = state;
+        let replaced = std::mem::replace(&mut *self.shared.state.write(), state);
+        self.scope.spawn_dedicated("replaced state", async move { drop(replaced) });
         if let Some(observer) = &self.observer {
             observer.installed(&self.shared.state.read());
         }
@@ -262,7 +263,9 @@ pub(crate) fn as_raft(snapshot: SnapshotFile) -> Snapshot<RaftLeader, u64, crate
 
 /// The state at one position, to be written.
 pub(crate) struct Builder {
-    state: State,
+    /// Handed to the thread that writes it, and dropped there: by then it is the last owner of all that has changed meanwhile, up to
+    /// gigabytes, and freeing that would keep a thread from its requests for seconds.
+    state: Option<State>,
     last_log_id: Option<RaftLogId>,
     membership: StoredMembership,
     province: ProvinceId,
@@ -278,18 +281,19 @@ impl RaftSnapshotBuilder<Types> for Builder {
         // Journal records can be computed again only while the log is there, and a snapshot lets the
         // log go: so the read side catches up first.
         self.history.flush().await;
+        let state = self.state.take().ok_or_else(|| io::Error::other("a snapshot is built once"))?;
         let head = SnapshotHead {
-            state_version: self.state.version(),
+            state_version: state.version(),
             province: self.province,
             last_log_id: self.last_log_id.map(Into::into),
             membership: StoredMembershipRow::from(&self.membership),
             content_bytes: 0,
             content_digest: 0,
-            state_digest: self.state.digest(),
+            state_digest: state.digest(),
         };
-        let (state, snapshots) = (self.state.clone(), self.snapshots.clone());
+        let snapshots = self.snapshots.clone();
         let work = async move { snapshots.build(&state, head).await };
-        let built = self.scope.on_dedicated("snapshot build", work).await.unwrap_or_else(|| Err(ended()))?;
+        let built = self.scope.on_low_priority("snapshot build", work).await.unwrap_or_else(|| Err(ended()))?;
         Ok(as_raft(built))
     }
 }

@@ -205,7 +205,7 @@ impl Archivist {
     async fn has_room(&self) -> bool {
         let last = self.snapshots.current().map_or(0, |snapshot| snapshot.head.content_bytes);
         match self.disk.free_bytes().await {
-            Ok(free) if free < last * 2 + RESERVED_BYTES => {
+            Ok(free) if free.saturating_add(self.snapshots.spare_bytes()) < last * 2 + RESERVED_BYTES => {
                 tracing::warn!(free, "no snapshot is taken: there is too little room");
                 false
             }

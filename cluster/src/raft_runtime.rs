@@ -90,6 +90,18 @@ impl NodeScope {
         self.spawner.blocking(name, self.enter(work)).await
     }
 
+    /// The same with the processor time that requests leave.
+    pub(crate) async fn on_low_priority<T: Send + 'static>(
+        self: &Arc<Self>,
+        name: &'static str,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> Option<T> {
+        let (done, finished) = oneshot::channel();
+        let work = self.enter(work);
+        self.spawner.spawn_low_priority(name, Box::pin(async move { drop(done.send(work.await)) }));
+        finished.await.ok()
+    }
+
     fn current() -> Option<Arc<Self>> {
         CURRENT.with_borrow(Clone::clone)
     }

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::BackupOptions;
 use super::files::{self, LogFile, LogReader};
+use crate::bulk_file::BulkFile;
 use crate::history::History;
 use crate::log::store::LogStore;
 use crate::replica::{ReplicaStatus, Role};
@@ -173,7 +174,7 @@ impl Keeper {
             return Ok(None);
         }
         let disk = &self.options.disk;
-        let file = disk.open(files::UNFINISHED).await?;
+        let file = BulkFile::of(disk.open(files::UNFINISHED).await?);
         file.set_len(0).await?;
         let (mut from, mut end, mut offset) = (begin, begin, 0);
         while from == end && from < to && offset < HISTORY_FILE_BYTES {

@@ -20,6 +20,7 @@ use mpss_runtime::Seams;
 use super::row::RowKey;
 use super::store::JournalStore;
 use super::{History, HistoryError};
+use crate::bulk_file::SYNC_BYTES;
 use crate::machine::Shared;
 
 const FRAME_BYTES: u64 = 64 << 10;
@@ -40,6 +41,9 @@ pub(super) fn compress(plain: &File, to: &Path) -> io::Result<()> {
         let begin = end;
         end += deflated.len() as u64;
         archive.write_all_at([begin, end].map(u64::to_le_bytes).as_flattened(), 8 * number)?;
+        if end / SYNC_BYTES > begin / SYNC_BYTES {
+            archive.sync_data()?;
+        }
         if inflate(&archive, number)? != frame {
             return Err(io::Error::other("a frame does not read back as it was written"));
         }

@@ -15,13 +15,12 @@ use tokio::sync::watch;
 
 use super::reader::{PART_BYTES, PaperReader};
 use super::{PaperError, PaperId};
+use crate::bulk_file::BulkFile;
 
 const FOLDER: &str = "papers";
 const UNFINISHED: &str = ".unfinished-";
 /// Papers hold subscribers' numbers.
 const MODE: u32 = 0o640;
-/// Bytes written between two syncs. One sync of a whole gigabyte would hold up those of the log.
-const SYNC_BYTES: u64 = 8 << 20;
 
 /// File name of a paper.
 pub(crate) fn name(id: PaperId) -> String {
@@ -94,7 +93,7 @@ impl Shelf {
 
     pub(super) async fn begin(&self) -> io::Result<Unfinished> {
         let name = format!("{UNFINISHED}{}", self.next_unfinished.fetch_add(1, Ordering::Relaxed));
-        let file = self.disk.create(&name, MODE).await?;
+        let file = BulkFile::of(self.disk.create(&name, MODE).await?);
         Ok(Unfinished { name, file, hash: Sha256::new(), bytes: 0 })
     }
 
@@ -107,13 +106,9 @@ impl Shelf {
     /// After an error the file is of no use.
     pub(super) async fn append(&self, to: &mut Unfinished, bytes: &[u8]) -> Result<(), PaperError> {
         self.check_room(bytes.len() as u64).await?;
-        let before = to.bytes;
-        to.file.write_at(before, bytes).await?;
+        to.file.write_at(to.bytes, bytes).await?;
         to.hash.update(bytes);
         to.bytes += bytes.len() as u64;
-        if to.bytes / SYNC_BYTES > before / SYNC_BYTES {
-            to.file.sync().await?;
-        }
         Ok(())
     }
 

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::head::{self, corrupt};
+use crate::bulk_file::BulkFile;
 use crate::codec;
 use crate::stored::SnapshotHead;
 use crate::versions::Executes;
@@ -48,7 +49,7 @@ pub(crate) fn file_bytes(content_bytes: u64) -> u64 {
     HEAD_BYTES + content_bytes + content_bytes.div_ceil(CHUNK_BYTES as u64) * CHUNK_HEADER_BYTES
 }
 
-/// Writes `state` into a new file `name`: content first, the head that makes it valid last. Durable
+/// Writes `state` over whatever file `name` holds: content first, the head that makes it valid last. Durable
 /// when this returns, under a name that is not.
 pub(crate) async fn write(
     disk: &Arc<dyn Disk>,
@@ -56,8 +57,7 @@ pub(crate) async fn write(
     state: &State,
     head: SnapshotHead,
 ) -> io::Result<SnapshotFile> {
-    let file = disk.open(name).await?;
-    file.set_len(0).await?;
+    let file = BulkFile::of(disk.open(name).await?);
     let mut chunks = ChunkWriter {
         file: file.clone(),
         streams: disk.path().is_some(),
@@ -86,6 +86,7 @@ pub(crate) async fn write(
     }
     sealed.resize(usize::try_from(HEAD_BYTES).expect("small"), 0);
     file.write_at(0, &sealed).await?;
+    file.set_len(file_bytes(head.content_bytes)).await?;
     file.sync().await?;
     Ok(SnapshotFile { disk: disk.clone(), file, name: name.to_owned(), head })
 }
@@ -150,6 +151,16 @@ impl Write for ChunkWriter {
         Ok(taken)
     }
 
+    /// The encoder writes byte by byte, and nearly all of them fit.
+    #[inline]
+    fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+        while self.buffer.len() + bytes.len() >= CHUNK_BYTES {
+            bytes = &bytes[self.write(bytes)?..];
+        }
+        self.buffer.extend_from_slice(bytes);
+        Ok(())
+    }
+
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
@@ -179,7 +190,7 @@ pub(crate) async fn copy(
     from: &SnapshotFile,
     executes: Executes,
 ) -> io::Result<SnapshotFile> {
-    let file = disk.open(name).await?;
+    let file = BulkFile::of(disk.open(name).await?);
     file.set_len(0).await?;
     let length = file_bytes(from.head.content_bytes);
     let mut bytes = vec![0; CHUNK_BYTES];

@@ -10,6 +10,7 @@ use tokio::sync::Mutex;
 use super::file::{self, SnapshotFile};
 use super::head;
 use super::store::{RECEIVING, SnapshotStore};
+use crate::bulk_file::BulkFile;
 use crate::stored::VoteRow;
 
 /// Position of a chunk in its snapshot.
@@ -63,7 +64,7 @@ impl Receiver {
             }
             // A name of its own: the file before may be being installed still.
             let name = format!("{RECEIVING}{}", self.received.fetch_add(1, Ordering::Relaxed));
-            let file = self.store.disk.open(&name).await?;
+            let file = BulkFile::of(self.store.disk.open(&name).await?);
             *current = Some(Transfer { name, vote: place.vote, transfer: place.transfer, file, received: 0 });
         }
         let Some(transfer) = current.as_mut().filter(|transfer| {

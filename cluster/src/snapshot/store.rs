@@ -1,4 +1,7 @@
 //! The snapshots of one replica: one that counts, perhaps one being written.
+//!
+//! A large snapshot that is replaced stays as a spare, and the next is written over it. Removing it would free gigabytes at once, and a
+//! device that is told of free blocks (`discard`) holds up the syncs of the log for seconds.
 
 use std::io;
 use std::sync::Arc;
@@ -16,6 +19,10 @@ use crate::versions::Executes;
 const PREFIX: &str = "snapshot-";
 /// A snapshot that is being built from this replica's state.
 const BUILDING: &str = "building";
+/// The file that the next snapshot is written over.
+const SPARE: &str = "spare";
+/// Smaller snapshots are removed, in bytes.
+const SPARE_BYTES_MIN: u64 = 8 << 20;
 /// A snapshot that is coming from the leader.
 pub(crate) const RECEIVING: &str = "receiving-";
 
@@ -24,6 +31,7 @@ pub(crate) struct SnapshotStore {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) executes: Executes,
     current: Mutex<Option<SnapshotFile>>,
+    spare: Mutex<Option<SnapshotFile>>,
     /// One file is written and published at a time.
     writing: tokio::sync::Mutex<()>,
 }
@@ -42,6 +50,16 @@ pub(crate) fn place_of(name: &str) -> Option<LogIdRow> {
 }
 
 impl SnapshotStore {
+    fn new(disk: Arc<dyn Disk>, executes: Executes, current: Option<SnapshotFile>) -> Self {
+        Self {
+            disk,
+            executes,
+            current: Mutex::new(current),
+            spare: Mutex::default(),
+            writing: tokio::sync::Mutex::default(),
+        }
+    }
+
     /// Opens the folder, removes what was left unfinished, and loads the newest snapshot.
     ///
     /// # Errors
@@ -59,10 +77,7 @@ impl SnapshotStore {
         }
         names.retain(|name| name.starts_with(PREFIX));
         let Some(newest) = names.pop() else {
-            return Ok((
-                Self { disk, executes, current: Mutex::new(None), writing: tokio::sync::Mutex::new(()) },
-                None,
-            ));
+            return Ok((Self::new(disk, executes, None), None));
         };
         let damaged = |error: io::Error| {
             if head::is_other_version(&error) {
@@ -80,8 +95,7 @@ impl SnapshotStore {
             disk.remove(&older).await.map_err(io)?;
         }
         disk.sync_dir().await.map_err(io)?;
-        let store = Self { disk, executes, current: Mutex::new(Some(snapshot)), writing: tokio::sync::Mutex::new(()) };
-        Ok((store, Some(state)))
+        Ok((Self::new(disk, executes, Some(snapshot)), Some(state)))
     }
 
     /// The snapshot that counts.
@@ -89,10 +103,17 @@ impl SnapshotStore {
         self.current.lock().clone()
     }
 
+    /// Bytes of the next snapshot that need no more room on the disk.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        self.spare.lock().as_ref().map_or(0, |spare| spare.head.content_bytes)
+    }
+
     /// Writes `state` as a snapshot and makes it the one that counts, unless a newer one is there.
     pub(crate) async fn build(&self, state: &State, head: SnapshotHead) -> io::Result<SnapshotFile> {
         let _writing = self.writing.lock().await;
-        let built = file::write(&self.disk, BUILDING, state, head).await?;
+        // Whoever still has it open is sending it to a replica, or to the backup.
+        let is_unread = self.spare.lock().take().is_some_and(|spare| Arc::strong_count(&spare.file) == 1);
+        let built = file::write(&self.disk, if is_unread { SPARE } else { BUILDING }, state, head).await?;
         self.publish(built).await
     }
 
@@ -128,8 +149,14 @@ impl SnapshotStore {
         if let Some(before) = before
             && before.name != target
         {
-            self.disk.remove(&before.name).await?;
-            self.disk.sync_dir().await?;
+            if before.head.content_bytes < SPARE_BYTES_MIN {
+                self.disk.remove(&before.name).await?;
+                self.disk.sync_dir().await?;
+            } else {
+                self.disk.rename(&before.name, SPARE).await?;
+                self.disk.sync_dir().await?;
+                *self.spare.lock() = Some(before);
+            }
         }
         Ok(published)
     }

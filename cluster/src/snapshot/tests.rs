@@ -12,6 +12,7 @@ use mpss_runtime::real::FileDisk;
 use super::file;
 use super::receiver::{ChunkPlace, Receiver, Taken};
 use super::store::SnapshotStore;
+use crate::bulk_file::SYNC_BYTES;
 use crate::errors::StartError;
 use crate::stored::{LogIdRow, SnapshotHead, StoredMembershipRow, VoteRow};
 use crate::types::StoredMembership;
@@ -64,6 +65,46 @@ async fn a_state_comes_back_from_real_files_and_from_memory() {
         assert_eq!(loaded.content_digest(), state.content_digest());
         assert_eq!(store.current().unwrap().head.last_log_id, head(400).last_log_id);
     }
+}
+
+#[tokio::test]
+async fn a_large_snapshot_is_synced_in_steps_wherever_it_is_written() {
+    let (source, target, backup) = (Device::default(), Device::default(), Device::default());
+    let built = open(&source).await.unwrap().0.build(&state(5_000), head(5_000)).await.unwrap();
+    file::copy(&backup.open(), "copy", &built, Executes::everything()).await.unwrap();
+    let bytes = source.edit("snapshots", &built.name, |bytes| bytes.clone());
+    let receiver = Receiver::new(Arc::new(open(&target).await.unwrap().0));
+    let (vote, file_bytes) = (VoteRow { term: 1, node: 1, committed: true }, bytes.len() as u64);
+    for (offset, chunk) in (0..).step_by(1 << 20).zip(bytes.chunks(1 << 20)) {
+        receiver.take(ChunkPlace { vote, transfer: 1, offset, file_bytes }, chunk).await.unwrap();
+        assert!(target.unsynced_bytes() < SYNC_BYTES, "at {offset}");
+    }
+    assert_eq!(file_bytes / SYNC_BYTES, 4);
+    assert!(source.syncs() >= 5 && backup.syncs() >= 5, "{} and {}", source.syncs(), backup.syncs());
+}
+
+#[tokio::test]
+async fn a_large_snapshot_is_written_over_the_one_before_the_last_unless_that_is_being_read() {
+    let (device, large) = (Device::default(), state(5_000));
+    let (store, _) = open(&device).await.unwrap();
+    let being_sent = store.build(&large, head(1)).await.unwrap();
+    store.build(&large, head(2)).await.unwrap();
+    store.build(&large, head(3)).await.unwrap();
+    let mut sealed = vec![0; 4_096];
+    being_sent.file.read_at(0, &mut sealed).await.unwrap();
+    assert_eq!(sealed, [super::head::seal(&being_sent.head), vec![0; 4_096]].concat()[..4_096]);
+    drop(being_sent);
+
+    device.set_capacity(Some(device.used() + (1 << 20)));
+    let smaller = state(4_500);
+    store.build(&smaller, head(4)).await.expect("it needs no more room");
+    assert_eq!(device.names("snapshots"), [super::store::name(head(4).last_log_id).as_str(), "spare"]);
+
+    device.fail_sync_after(1);
+    store.build(&large, head(5)).await.expect_err("a sync failed");
+    device.crash(Crash::Kept);
+    assert_eq!(open(&device).await.unwrap().1.unwrap().content_digest(), smaller.content_digest());
+    assert_eq!(device.names("snapshots").len(), 1);
 }
 
 #[tokio::test]
