@@ -1,7 +1,7 @@
 //! Accounting's arithmetic and bytes: fees and shares lose no fen, and a CDR file of layout 1 is the same for ever.
 
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::cdrs::render::{RenderError, render};
+use mpss_domain::accounting::cdrs::render::{RenderError, Renderer, render};
 use mpss_domain::accounting::cdrs::{Cdr, CdrFile, CdrKind, EndReason, Goods, RECORD_BYTES_MAX, Rendered, Source};
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
 use mpss_domain::accounting::lines::{LineKind, line_digest};
@@ -98,6 +98,9 @@ fn a_file_of_layout_1_has_its_bytes_for_ever() {
     let (file, records) = sample();
     let text = text_of(&file, &records).expect("whole");
     let rendered = Rendered::of(text.as_bytes());
+    let mut renderer = Renderer::new(file).expect("layout 1");
+    records.iter().for_each(|(at, cdr)| renderer.record(*at, cdr));
+    assert_eq!(renderer.finish().expect("whole").1, rendered);
     assert_eq!(
         (hex::encode(rendered.sha256).as_str(), rendered.bytes),
         ("d1d84be619bd6dceeb19e681623dd0b60236596eacf4bc85ecfa4d4b474ed776", 798),

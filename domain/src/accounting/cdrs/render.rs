@@ -36,7 +36,7 @@ pub fn render<'a>(
     for (at, cdr) in records.into_iter().take(file.records as usize) {
         renderer.record(at, cdr);
     }
-    renderer.finish()
+    renderer.finish().map(|(bytes, _)| bytes)
 }
 
 /// Renders a file record by record, so that nobody has to hold them all.
@@ -81,18 +81,23 @@ impl Renderer {
         }
     }
 
-    /// Writes the trailer, and gives the bytes.
+    /// Writes the trailer, and gives the bytes with their digest.
     ///
     /// # Errors
     /// [`RenderError::Missing`].
-    pub fn finish(mut self) -> Result<Vec<u8>, RenderError> {
+    pub fn finish(mut self) -> Result<(Vec<u8>, Rendered), RenderError> {
         if self.next <= self.file.last() {
             return Err(RenderError::Missing(self.next));
         }
-        let digest = hex::encode(Sha256::digest(&self.out.0));
+        // The digest in the trailer and that of the whole file share all their work but the last line.
+        let (hash, trailer) = (Sha256::new_with_prefix(&self.out.0), self.out.0.len());
+        let digest = hex::encode(hash.clone().finalize());
         self.out.0.push(b'T');
         self.out.number(self.file.records).number(self.taken).number(self.given).word(&digest).0.push(b'\n');
-        Ok(self.out.0)
+        let bytes = self.out.0;
+        let sha256 = hash.chain_update(&bytes[trailer..]).finalize().into();
+        let rendered = Rendered { sha256, bytes: bytes.len() as u64 };
+        Ok((bytes, rendered))
     }
 }
 

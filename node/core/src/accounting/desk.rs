@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use mpss_domain::LogTime;
-use mpss_domain::accounting::cdrs::CdrFile;
 use mpss_domain::accounting::{Alarm, AlarmCode};
 use mpss_domain::base::ids::RunId;
 use parking_lot::Mutex;
+
+use super::cdr_files::RenderedFile;
 
 /// A step of matching.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,7 @@ struct Parts {
     /// By who has raised them.
     alarms: Mutex<BTreeMap<(AlarmCode, &'static str), Vec<Alarm>>>,
     /// The file rendered last: writer, leader and doors all want a new file at the same moment.
-    rendered: tokio::sync::Mutex<Option<(CdrFile, Bytes)>>,
+    rendered: tokio::sync::Mutex<Option<RenderedFile>>,
 }
 
 impl Desk {
@@ -91,7 +91,7 @@ impl Desk {
         self.0.alarms.lock().values().flatten().cloned().collect()
     }
 
-    pub(super) fn rendered(&self) -> &tokio::sync::Mutex<Option<(CdrFile, Bytes)>> {
+    pub(super) fn rendered(&self) -> &tokio::sync::Mutex<Option<RenderedFile>> {
         &self.0.rendered
     }
 }

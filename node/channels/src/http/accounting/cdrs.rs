@@ -160,7 +160,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let number = whole_number("number", call.param("number"))?;
     newest(&api).await?;
-    let (file, bytes) =
+    let cdr_files::RenderedFile { file, bytes, .. } =
         cdr_files::rendered(&api.context, number).await.map_err(|error| Problem::from(error).of_path())?;
     let sha256 = hex::encode(cdr_files::digest(&api.context, number).await?.sha256);
     let headers = [

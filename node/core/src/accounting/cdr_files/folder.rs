@@ -168,7 +168,7 @@ impl Writer {
 
     /// Puts a file into the folder; false when its name is taken by other bytes.
     async fn write(&mut self, folder: &Arc<dyn Disk>, number: u64) -> Result<bool, Waits> {
-        let (file, bytes) = super::rendered_in_background(&self.context, number).await?;
+        let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(&self.context, number).await?;
         #[cfg(feature = "mutants")]
         let bytes = self.with_planted_fault(file.records, bytes);
         let (folder, name, suffix) =

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use mpss_domain::Verb;
-use mpss_domain::accounting::cdrs::Rendered;
 use mpss_domain::command::RecordCdrFiles;
 use mpss_gateways::cdr_push::CdrPush;
 use ractor::ActorProcessingErr;
@@ -39,8 +38,7 @@ pub(in crate::accounting) async fn record_on(context: Context, term: LeadershipT
 async fn record(context: &Context, term: &LeadershipTerm, numbers: Vec<u64>) -> Result<(), ActorProcessingErr> {
     let mut rendered = Vec::new();
     for number in numbers {
-        let (_, bytes) = super::rendered_in_background(context, number).await?;
-        rendered.push((number, super::in_background(context, move || Rendered::of(&bytes)).await?));
+        rendered.push((number, super::rendered_in_background(context, number).await?.digest));
     }
     tell(term, RecordCdrFiles { rendered, pushed: 0 }).await
 }
@@ -78,7 +76,7 @@ async fn push(
     billing: &CdrPush,
     number: u64,
 ) -> Result<(), ActorProcessingErr> {
-    let (file, bytes) = super::rendered_in_background(context, number).await?;
+    let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(context, number).await?;
     billing.put(&file.name(), bytes.into(), context.seams.clock.real_ms()).await?;
     tell(term, RecordCdrFiles { rendered: Vec::new(), pushed: number }).await
 }

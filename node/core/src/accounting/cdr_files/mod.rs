@@ -16,41 +16,45 @@ pub(super) mod leader;
 pub mod receipt;
 pub(super) mod shelf;
 
+/// A closed file as it is handed out.
+#[derive(Debug, Clone)]
+pub struct RenderedFile {
+    /// Its header.
+    pub file: CdrFile,
+    /// All of it.
+    pub bytes: Bytes,
+    /// Digest and size of the bytes.
+    pub digest: Rendered,
+}
+
 /// A closed file, however old, and its bytes.
 ///
 /// # Errors
 /// [`Refusal::CdrFileNotFound`] by this replica's state; [`RequestError::Unavailable`] while its journal lacks a record.
-pub async fn rendered(context: &Context, number: u64) -> Result<(CdrFile, Bytes), RequestError> {
+pub async fn rendered(context: &Context, number: u64) -> Result<RenderedFile, RequestError> {
     let last = context.replica.read(State::last_cdr_file);
     if !(1..=last).contains(&number) {
         return Err(RequestError::refused(Refusal::CdrFileNotFound));
     }
     // A request does not wait for work of the lowest priority.
     let known = context.desk.rendered().try_lock().ok().and_then(|last| last.clone());
-    match known.filter(|(file, _)| file.number == number) {
+    match known.filter(|known| known.file.number == number) {
         Some(known) => Ok(known),
         None => journal::read(context, move |history| bytes_of(history, number)).await,
     }
 }
 
 /// The same for workers, with the processor time that purchases leave: at a peak files are late, and buyers are not.
-async fn rendered_in_background(context: &Context, number: u64) -> Result<(CdrFile, Bytes), RequestError> {
+async fn rendered_in_background(context: &Context, number: u64) -> Result<RenderedFile, RequestError> {
     let mut last = context.desk.rendered().lock().await;
-    if let Some(known) = last.as_ref().filter(|(file, _)| file.number == number) {
+    if let Some(known) = last.as_ref().filter(|known| known.file.number == number) {
         return Ok(known.clone());
     }
     journal::wait_for(context, CDR_FILES, number).await?;
     let history = context.replica.history().clone();
-    let file = in_background(context, move || bytes_of(&history, number)).await??;
+    let file = context.seams.spawner.long_work("CDR files", move || bytes_of(&history, number)).await;
+    let file = file.ok_or_else(|| RequestError::Unavailable("the node stops".to_owned()))??;
     Ok(last.insert(file).clone())
-}
-
-async fn in_background<R: Send + 'static>(
-    context: &Context,
-    work: impl FnOnce() -> R + Send + 'static,
-) -> Result<R, RequestError> {
-    let done = context.seams.spawner.long_work("CDR files", work).await;
-    done.ok_or_else(|| RequestError::Unavailable("the node stops".to_owned()))
 }
 
 /// Digest and size of a closed file: as recorded, else rendered now.
@@ -60,17 +64,15 @@ async fn in_background<R: Send + 'static>(
 pub async fn digest(context: &Context, number: u64) -> Result<Rendered, RequestError> {
     match context.replica.read(|state| state.cdr_file(number)?.rendered) {
         Some(recorded) => Ok(recorded),
-        None => {
-            let (_, bytes) = rendered(context, number).await?;
-            context.on_thread("CDR digest", move || Rendered::of(&bytes)).await
-        }
+        None => Ok(rendered(context, number).await?.digest),
     }
 }
 
-fn bytes_of(history: &History, number: u64) -> Result<(CdrFile, Bytes), JournalError> {
+fn bytes_of(history: &History, number: u64) -> Result<RenderedFile, JournalError> {
     let unreadable = |error: RenderError| JournalError::Unreadable(error.to_string());
     let file = journal::cdr_file(history, number)?;
     let mut renderer = Renderer::new(file).map_err(unreadable)?;
     journal::each_cdr(history, file.first..=file.last(), |at, cdr| renderer.record(at, &cdr))?;
-    Ok((file, renderer.finish().map_err(unreadable)?.into()))
+    let (bytes, digest) = renderer.finish().map_err(unreadable)?;
+    Ok(RenderedFile { file, bytes: bytes.into(), digest })
 }
