@@ -9,7 +9,9 @@
 //! tables are keyed by identities that ascend with time, so new rows land side by side in the last
 //! leaf and a snapshot costs copies of the few leaves that are still being written.
 
+use std::collections::VecDeque;
 use std::fmt;
+use std::hint::select_unpredictable;
 use std::sync::Arc;
 
 use serde::de::{SeqAccess, Visitor};
@@ -21,6 +23,9 @@ const BRANCH_LEAVES_MAX: usize = 128;
 
 /// Rows by which a leaf grows.
 const ROOM_ROWS: usize = 8;
+
+/// Searches that [`Table::get_many`] does side by side: about as many as a processor waits for memory at once.
+pub(crate) const LANES: usize = 16;
 
 /// An ordered map of copy-on-write leaves with at most `LEAF` rows each.
 pub struct Table<K, V, const LEAF: usize> {
@@ -43,7 +48,8 @@ struct Leaf<K, V> {
 /// Keys apart from rows, so that a search walks through a few cache lines.
 struct Rows<K, V> {
     keys: Vec<K>,
-    rows: Vec<V>,
+    /// Most rows leave in the order in which they came, and then none has to move.
+    rows: VecDeque<V>,
 }
 
 /// Position of a row; valid until the table is changed by an insertion or removal.
@@ -70,7 +76,8 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// Position of the row under `key`; `None` when there is none.
     #[must_use]
     pub fn find(&self, key: &K) -> Option<Slot> {
-        self.place(key).ok()
+        // Most tables that a purchase looks into are those of other kinds of goods and accounts.
+        if self.is_empty() { None } else { self.place(key).ok() }
     }
 
     /// The row at a slot that [`Table::find`] gave.
@@ -90,6 +97,24 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     #[must_use]
     pub fn get(&self, key: &K) -> Option<&V> {
         self.find(key).map(|slot| self.at(slot))
+    }
+
+    /// The row under each of `keys`. Faster than one after the other when the table is larger than the processor's cache.
+    pub(crate) fn get_many(&self, keys: &[K]) -> Vec<Option<&V>> {
+        if self.is_empty() {
+            return vec![None; keys.len()];
+        }
+        let mut found = Vec::with_capacity(keys.len());
+        for keys in keys.chunks(LANES) {
+            let branches = search_each([&self.branches[..]; LANES], keys, |branch| &branch.first);
+            let leaves = branches.map(|at| &self.branches[at].leaves[..]);
+            let places = search_each(leaves, keys, |leaf| &leaf.first);
+            let rows: [&Rows<K, V>; LANES] = std::array::from_fn(|lane| &*leaves[lane][places[lane]].rows);
+            let places = search_each(rows.map(|rows| &rows.keys[..]), keys, |key| key);
+            let lanes = keys.iter().zip(rows).zip(places);
+            found.extend(lanes.map(|((key, rows), at)| (rows.keys[at] == *key).then(|| &rows.rows[at])));
+        }
+        found
     }
 
     /// The row under `key`, to be changed. A miss copies nothing.
@@ -131,13 +156,13 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         let leaves = &self.branches[branch].leaves;
         let leaf = match leaves.last() {
             Some(last) if last.first <= *key => leaves.len() - 1,
-            _ => rank::<K, _>(leaves, |leaf| leaf.first <= *key).saturating_sub(1),
+            _ => leaves.partition_point(|leaf| leaf.first <= *key).saturating_sub(1),
         };
         let keys = &leaves[leaf].rows.keys;
         let found = match keys.last() {
             Some(last) if last < key => Err(keys.len()),
             _ => {
-                let row = rank::<K, _>(keys, |known| known < key);
+                let row = keys.partition_point(|known| known < key);
                 if keys[row] == *key { Ok(row) } else { Err(row) }
             }
         };
@@ -191,7 +216,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         let leaves = Arc::make_mut(&mut self.branches[at_branch].leaves);
         let rows = Arc::make_mut(&mut leaves[at_leaf].rows);
         rows.keys.remove(slot.row as usize);
-        let row = rows.rows.remove(slot.row as usize);
+        let row = rows.rows.remove(slot.row as usize).expect("each key has its row");
         self.rows -= 1;
         if rows.keys.is_empty() {
             leaves.remove(at_leaf);
@@ -237,23 +262,24 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     }
 }
 
-/// As `partition_point`, for keys of type `K`. A binary search waits for one cache line after the other; this looks at every
-/// eighth item first, which the processor fetches all at once. Keys that are dear to compare are better off without.
-fn rank<K, T>(items: &[T], is_before: impl Fn(&T) -> bool) -> usize {
-    if size_of::<K>() > size_of::<u128>() {
-        return items.partition_point(is_before);
+/// For each key, the place of the last item of its list that is not above it, or else of the first. The binary searches go step by
+/// step together, and without a branch on what they read, so that none waits for the memory of another. No list is empty.
+fn search_each<K: Ord, T>(lists: [&[T]; LANES], keys: &[K], key_of: impl Fn(&T) -> &K) -> [usize; LANES] {
+    let (mut places, mut sizes) = ([0; LANES], lists.map(<[T]>::len));
+    let longest = sizes.into_iter().take(keys.len()).max().unwrap_or(1);
+    for _ in 0..longest.next_power_of_two().ilog2() {
+        for (((key, list), place), size) in keys.iter().zip(&lists).zip(&mut places).zip(&mut sizes) {
+            let middle = *place + *size / 2;
+            *place = select_unpredictable(key_of(&list[middle]) <= key, middle, *place);
+            *size -= *size / 2;
+        }
     }
-    let mut eights = 0;
-    for eight in items.as_chunks::<8>().0 {
-        eights += usize::from(is_before(&eight[7]));
-    }
-    let rest = &items[8 * eights..];
-    8 * eights + rest[..rest.len().min(7)].partition_point(is_before)
+    places
 }
 
 impl<K: Copy, V> Leaf<K, V> {
     fn of_one(key: K, row: V, capacity: usize) -> Self {
-        let mut rows = Rows { keys: Vec::with_capacity(capacity), rows: Vec::with_capacity(capacity) };
+        let mut rows = Rows { keys: Vec::with_capacity(capacity), rows: VecDeque::with_capacity(capacity) };
         rows.insert(0, key, row);
         Self { first: key, rows: Arc::new(rows) }
     }
@@ -262,10 +288,12 @@ impl<K: Copy, V> Leaf<K, V> {
 impl<K: Copy, V: Clone> Clone for Rows<K, V> {
     fn clone(&self) -> Self {
         // A leaf is copied to be written, so the copy has the same room.
-        let mut copy =
-            Self { keys: Vec::with_capacity(self.keys.capacity()), rows: Vec::with_capacity(self.rows.capacity()) };
+        let mut copy = Self {
+            keys: Vec::with_capacity(self.keys.capacity()),
+            rows: VecDeque::with_capacity(self.keys.capacity()),
+        };
         copy.keys.extend_from_slice(&self.keys);
-        copy.rows.extend_from_slice(&self.rows);
+        copy.rows.extend(self.rows.iter().cloned());
         copy
     }
 }
@@ -289,7 +317,7 @@ impl<K, V> Rows<K, V> {
     }
 
     fn iter(&self, from: usize) -> impl Iterator<Item = (&K, &V)> {
-        self.keys[from..].iter().zip(&self.rows[from..])
+        self.keys[from..].iter().zip(self.rows.range(from..))
     }
 }
 
@@ -407,6 +435,8 @@ mod tests {
                 assert!(table.iter().eq(map.iter()));
                 assert!(table.iter_from(key).eq(map.range(key..)));
                 assert_eq!(table.first(), map.first_key_value());
+                let keys: Vec<u64> = (0..step + 10).step_by(7).chain([key]).collect();
+                assert!(table.get_many(&keys).into_iter().eq(keys.iter().map(|key| map.get(key))));
                 clones.push((table.clone(), map.clone()));
             }
         }

@@ -62,6 +62,12 @@ impl Answers {
         (!requests::is_past_window(answer.at, now, window_ms)).then_some(&answer.first)
     }
 
+    /// Brings the places of these request ids into the processor's cache.
+    pub(crate) fn prefetch(&self, requests: &[u128]) {
+        let fingerprints: Vec<u64> = requests.iter().copied().map(fingerprint).collect();
+        std::hint::black_box((self.places.get_many(requests), self.index.get_many(&fingerprints)));
+    }
+
     pub(crate) fn remember(&mut self, request: u128, now: LogTime, first: FirstAnswer) {
         self.push(now, Answer { request, at: now, first });
     }

@@ -8,6 +8,7 @@ pub(crate) mod check_all;
 pub mod command;
 pub mod compare_digest;
 pub(crate) mod forget;
+mod prefetch;
 pub(crate) mod raise_version;
 pub(crate) mod readable;
 pub mod reseal;
@@ -72,7 +73,10 @@ impl State {
             _ => 6,
         };
         self.entry.journal.reserve(batch.commands.iter().map(records).sum());
-        for command in &batch.commands {
+        for (place, command) in batch.commands.iter().enumerate() {
+            if place.is_multiple_of(prefetch::COMMANDS) {
+                prefetch::rows_of(self, &batch.commands[place..batch.commands.len().min(place + prefetch::COMMANDS)]);
+            }
             let records = self.entry.journal.len();
             let reply = answer(self, command);
             self.books.check();

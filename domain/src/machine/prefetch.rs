@@ -1,0 +1,77 @@
+//! Brings the rows that an entry will need into the processor's cache, all at once.
+//!
+//! A purchase searches five tables that have a row for each subscriber or request, and each step of a search waits for memory.
+//! Side by side, the searches of many commands wait together. Nothing is changed or decided here: what is left out is only slower.
+
+use std::hint::black_box;
+
+use crate::accounts::AccountSelector;
+use crate::base::ids::OrderId;
+use crate::base::table::LANES;
+use crate::machine::batch::Command;
+use crate::machine::command::Verb;
+use crate::state::State;
+
+/// Commands that are looked ahead at once: their rows must still be in the cache when their turn comes.
+pub(super) const COMMANDS: usize = 2 * LANES;
+/// Fewer searches are not worth doing twice.
+const SEARCHES_MIN: usize = 4;
+/// A table of fewer rows stays in the cache anyway.
+const ROWS_MIN: usize = 2_048;
+
+pub(super) fn rows_of(state: &State, commands: &[Command]) {
+    if commands.len() >= SEARCHES_MIN {
+        if state.subscribers.len() >= ROWS_MIN {
+            buyers(state, commands);
+        }
+        if state.cold.answers.len() >= ROWS_MIN {
+            let requests: Vec<u128> = commands.iter().filter_map(|command| Some(command.request?.key)).collect();
+            state.cold.answers.prefetch(&requests);
+        }
+    }
+    if state.orders.len() >= ROWS_MIN {
+        let answers = commands.iter().flat_map(|command| match &command.verb {
+            Verb::RecordDeliveries(told) => told.answers.as_slice(),
+            _ => &[],
+        });
+        delivered(state, &answers.map(|(order, _)| *order).collect::<Vec<_>>());
+    }
+}
+
+fn buyers(state: &State, commands: &[Command]) {
+    let purchases = commands.iter().filter_map(|command| match &command.verb {
+        Verb::PlaceOrder(purchase) => Some((purchase.msisdn, purchase.account)),
+        _ => None,
+    });
+    let (numbers, selectors): (Vec<_>, Vec<_>) = purchases.unzip();
+    let subscribers = state.subscribers.get_many(&numbers);
+    let accounts = subscribers.into_iter().zip(selectors).filter_map(|(subscriber, selector)| {
+        let subscriber = subscriber?;
+        black_box((subscriber.credential.version, subscriber.tier));
+        match selector {
+            AccountSelector::Id(id) => Some(id),
+            AccountSelector::Kind(kind) => subscriber.accounts[kind as usize],
+        }
+    });
+    let accounts: Vec<_> = accounts.collect();
+    for account in state.accounts.get_many(&accounts).into_iter().flatten() {
+        black_box((account.msisdn, account.available, account.open_orders));
+    }
+    for table in [&state.safeguards.cash, &state.bounds.cash_spent] {
+        for money in table.get_many(&accounts).into_iter().flatten() {
+            black_box(*money);
+        }
+    }
+}
+
+fn delivered(state: &State, orders: &[OrderId]) {
+    if orders.len() < SEARCHES_MIN {
+        return;
+    }
+    let notices = state.orders.get_many(orders).into_iter().flatten().map(|order| {
+        black_box((order.status, order.timeline.last().map(|entry| entry.index)));
+        order.waits_for
+    });
+    let notices: Vec<_> = notices.collect();
+    black_box((state.effects.get_many(&notices), state.doors.sp_events.notices.get_many(&notices)));
+}
