@@ -6,6 +6,29 @@ use std::fmt;
 /// The longest is a time in a year of nine digits.
 const BYTES_MAX: usize = 32;
 
+/// `00` to `99`.
+const PAIRS: [[u8; 2]; 100] = {
+    let (mut pairs, mut number) = ([[0; 2]; 100], 0);
+    while number < 100 {
+        pairs[number as usize] = [b'0' + number / 10, b'0' + number % 10];
+        number += 1;
+    }
+    pairs
+};
+
+/// Fills `digits` with the last digits of `number`.
+#[inline]
+pub(crate) fn fill(digits: &mut [u8], mut number: u64) {
+    let (first, pairs) = digits.as_rchunks_mut();
+    for pair in pairs.iter_mut().rev() {
+        *pair = PAIRS[(number % 100) as usize];
+        number /= 100;
+    }
+    if let [first] = first {
+        *first = b'0' + (number % 10) as u8;
+    }
+}
+
 /// A short ASCII text on the stack.
 #[derive(Default)]
 pub(crate) struct Digits {
@@ -24,24 +47,18 @@ impl Digits {
 
     /// Adds a number, with leading zeros up to `WIDTH` digits.
     #[inline]
-    pub(crate) fn number<const WIDTH: usize>(&mut self, mut number: u64) -> &mut Self {
+    pub(crate) fn number<const WIDTH: usize>(&mut self, number: u64) -> &mut Self {
         if number >= const { 10_u64.pow(WIDTH as u32) } {
             return self.long_number(number);
         }
-        for digit in self.bytes[self.length..self.length + WIDTH].iter_mut().rev() {
-            *digit = b'0' + (number % 10) as u8;
-            number /= 10;
-        }
+        fill(&mut self.bytes[self.length..self.length + WIDTH], number);
         self.length += WIDTH;
         self
     }
 
-    fn long_number(&mut self, mut number: u64) -> &mut Self {
+    fn long_number(&mut self, number: u64) -> &mut Self {
         let end = self.length + number.ilog10() as usize + 1;
-        for digit in self.bytes[self.length..end].iter_mut().rev() {
-            *digit = b'0' + (number % 10) as u8;
-            number /= 10;
-        }
+        fill(&mut self.bytes[self.length..end], number);
         self.length = end;
         self
     }

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::digits::Digits;
+use crate::base::digits::{self, Digits};
 
 /// Milliseconds since 1970-01-01T00:00:00Z as stamped by the leader into the log. Never goes back
 /// inside one state.
@@ -95,13 +95,10 @@ impl BusinessDay {
 }
 
 /// Appends the last `width` digits of a number, with leading zeros.
-pub(crate) fn push_digits(out: &mut Vec<u8>, mut number: u64, width: usize) {
+pub(crate) fn push_digits(out: &mut Vec<u8>, number: u64, width: usize) {
     let begin = out.len();
     out.resize(begin + width, b'0');
-    for digit in out[begin..].iter_mut().rev() {
-        *digit += (number % 10) as u8;
-        number /= 10;
-    }
+    digits::fill(&mut out[begin..], number);
 }
 
 /// Year, month, day, hour, minute, second, millisecond in UTC.

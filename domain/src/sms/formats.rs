@@ -24,7 +24,14 @@ pub(crate) const fn kind_en(kind: AccountKind) -> &'static str {
 
 /// A title in quotation marks. Its own ones become inner ones, so that no title ends them and goes on as if the platform spoke.
 pub(crate) fn title_zh(title: &str) -> String {
-    format!("“{}”", title.replace(['“', '"', '＂', '〝', '„', '‟'], "‘").replace(['”', '〞', '〟'], "’"))
+    let inner = title.chars().map(|letter| match letter {
+        '“' | '"' | '＂' | '〝' | '„' | '‟' => '‘',
+        '”' | '〞' | '〟' => '’',
+        other => other,
+    });
+    let mut quoted = String::with_capacity(title.len() + "“”".len());
+    quoted.extend(['“'].into_iter().chain(inner).chain(['”']));
+    quoted
 }
 
 /// As [`title_zh`], in English.
