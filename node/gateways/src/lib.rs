@@ -33,6 +33,9 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// Connections kept open to one address while nothing is sent.
 const IDLE_CONNECTIONS_MAX: usize = 8;
 
+/// The same for SPs, of which hundreds may be behind one aggregator's address, and are told at the same moment.
+const IDLE_SP_CONNECTIONS_MAX: usize = 256;
+
 /// There is no usable answer: what was sent may have arrived or not. It is sent again with the same
 /// ids.
 #[derive(Debug, thiserror::Error)]
@@ -61,9 +64,10 @@ pub fn client(deadline: Duration) -> Result<reqwest::Client, reqwest::Error> {
 
 /// A client for SPs, whose `https` URLs are verified by the machine's CA certificates.
 fn sp_client(deadline: Duration) -> Result<reqwest::Client, reqwest::Error> {
-    builder(deadline).build().or_else(|error| {
+    let builder = || builder(deadline).pool_max_idle_per_host(IDLE_SP_CONNECTIONS_MAX);
+    builder().build().or_else(|error| {
         tracing::warn!(?error, "this machine has no CA certificates: SPs with https URLs cannot be reached");
-        client(deadline)
+        builder().tls_certs_only([]).build()
     })
 }
 

@@ -10,6 +10,7 @@ use mpss_domain::{Effect, EffectId, EffectRow, SpId, State};
 use mpss_gateways::sp::SpGateway;
 use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, SupervisionEvent};
 
+use super::notice_pace::Flow;
 use super::sp_notice_sender::{SpMessage, SpNotice, SpNoticeArguments};
 use crate::actors::keyed_queues::KeyedQueues;
 use crate::actors::leadership::LeadershipTerm;
@@ -55,6 +56,7 @@ pub(crate) struct Desk {
     actors: BTreeMap<SpId, ActorRef<SpMessage>>,
     /// Number of SPs being notified, for their rate limits.
     told: Arc<AtomicU32>,
+    flow: Flow,
     /// SPs whose actor failed, and when it is started again.
     resting: BTreeMap<SpId, Duration>,
     alarm: Alarm,
@@ -81,6 +83,7 @@ impl Actor for SpNoticeDispatcher {
             lines: KeyedQueues::new(),
             actors: BTreeMap::new(),
             told: Arc::new(AtomicU32::new(0)),
+            flow: Flow::default(),
             resting: BTreeMap::new(),
             alarm: Alarm::default(),
             more: false,
@@ -164,8 +167,9 @@ impl Desk {
             let ids = self.lines.hand_out(sp, room);
             if !ids.is_empty() {
                 let actor = self.actor(myself, sp).await?;
+                let is_peak = self.flow.is_peak_with(ids.len(), self.context.seams.clock.monotonic());
                 // One that has just died is noticed, and its line is read again.
-                let _ = actor.send_message(SpMessage::Notices(ids));
+                let _ = actor.send_message(SpMessage::Notices { ids, is_peak });
             }
             let Some(behind) = self.lines.behind(sp).filter(|_| room > 0) else { return Ok(()) };
             let lines = &mut self.lines;

@@ -24,6 +24,7 @@ use crate::actors::backoff::Backoff;
 use crate::actors::leadership::{LeadershipTerm, NotRecorded};
 use crate::actors::tasks::{Alarm, Report, Task};
 use crate::context::Context;
+use crate::outbox::notice_pace::{pace, patience, peak_percent, stretched};
 use crate::outbox::sp_notice_dispatcher::DeskMessage;
 
 /// Requests to one SP at the same time.
@@ -31,13 +32,6 @@ pub(super) const REQUESTS_MAX: usize = 4;
 
 /// How long a batch that is not full waits for more while another request is under way.
 const LINGER: Duration = Duration::from_millis(5);
-
-/// Requests a second to all SPs together while their batches are not full: a request costs more than
-/// the notices in it, so many busy SPs are told a little later and more at once.
-const REQUESTS_PER_SECOND_MAX: u32 = 500;
-
-/// The longest that is waited for that.
-const PACE_MAX: Duration = Duration::from_millis(200);
 
 /// An actor without work ends after this time.
 const IDLE: Duration = Duration::from_secs(60);
@@ -59,7 +53,7 @@ pub(super) struct SpNoticeArguments {
 /// Message to an SP's actor.
 pub(crate) enum SpMessage {
     /// More to tell.
-    Notices(Vec<EffectId>),
+    Notices { ids: Vec<EffectId>, is_peak: bool },
     /// A request came back.
     CameBack(u64, Told),
     /// A moment that was waited for has come.
@@ -85,6 +79,10 @@ pub(super) struct Telling {
     desk: ActorRef<DeskMessage>,
     /// To be told now.
     pending: VecDeque<EffectId>,
+    /// At a peak, those that are to be told now may wait for others until then.
+    patient_until: Duration,
+    /// How far the pace is stretched for them at most.
+    stretch_percent: u32,
     /// To be told again at a later moment.
     later: VecDeque<(Duration, EffectId)>,
     requests: BTreeMap<u64, Task>,
@@ -121,6 +119,8 @@ impl Actor for SpNotice {
             leadership,
             desk,
             pending: VecDeque::new(),
+            patient_until: Duration::ZERO,
+            stretch_percent: 100,
             later: VecDeque::new(),
             requests: BTreeMap::new(),
             next_request: 0,
@@ -142,7 +142,7 @@ impl Actor for SpNotice {
         telling: &mut Telling,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            SpMessage::Notices(ids) => telling.pending.extend(ids),
+            SpMessage::Notices { ids, is_peak } => telling.take(ids, is_peak),
             SpMessage::CameBack(request, told) => telling.came_back(request, told),
             SpMessage::Alarm => telling.alarm.rang(),
         }
@@ -152,6 +152,19 @@ impl Actor for SpNotice {
 }
 
 impl Telling {
+    fn take(&mut self, ids: Vec<EffectId>, is_peak: bool) {
+        let mut until = Duration::ZERO;
+        if is_peak {
+            let left_ms = self.context.replica.read(|state| least_left_ms(state, &ids));
+            until = self.context.seams.clock.monotonic() + patience(left_ms);
+            if self.pending.is_empty() {
+                self.stretch_percent = peak_percent(&*self.context.seams.random);
+            }
+        }
+        self.patient_until = if self.pending.is_empty() { until } else { until.min(self.patient_until) };
+        self.pending.extend(ids);
+    }
+
     fn came_back(&mut self, request: u64, Told { gone, open, answered }: Told) {
         self.requests.remove(&request);
         let now = self.context.seams.clock.monotonic();
@@ -181,6 +194,7 @@ impl Telling {
         let now = self.context.seams.clock.monotonic();
         while self.later.front().is_some_and(|(at, _)| *at <= now) {
             self.pending.extend(self.later.pop_front().map(|(_, id)| id));
+            self.patient_until = Duration::ZERO;
         }
         let full = self.context.settings.outbox.notice_batch_max.max(1);
         while self.may_send(now, full) {
@@ -205,7 +219,8 @@ impl Telling {
     fn send_at(&self) -> Duration {
         let Some(sent_at) = self.sent_at else { return Duration::ZERO };
         let linger = if self.requests.is_empty() { Duration::ZERO } else { LINGER };
-        sent_at + pace(self.told.load(Ordering::Relaxed)).max(linger)
+        let pace = pace(self.told.load(Ordering::Relaxed));
+        sent_at + stretched(pace, self.stretch_percent, self.patient_until.saturating_sub(sent_at)).max(linger)
     }
 
     fn set_alarm(&mut self, myself: &ActorRef<SpMessage>, now: Duration) {
@@ -239,9 +254,13 @@ impl Telling {
     }
 }
 
-/// Time between two requests to one of so many SPs.
-fn pace(told: u32) -> Duration {
-    (Duration::from_secs(1) * told / REQUESTS_PER_SECOND_MAX).min(PACE_MAX)
+/// Time that the SP has left for the most pressing of these notices, in ms; none for what is no delivery notice.
+fn least_left_ms(state: &State, ids: &[EffectId]) -> u64 {
+    let left_ms = |id: &EffectId| match state.effect(*id)?.effect {
+        Effect::DeliveryNotice { order, .. } => Some(state.order(order)?.deliver_by.ms_since(state.now())),
+        _ => None,
+    };
+    ids.iter().map(|id| left_ms(id).unwrap_or(0)).min().unwrap_or(0)
 }
 
 /// Notices of one request, as the state has them now.
@@ -395,13 +414,6 @@ mod tests {
     fn order(serial: u16) -> OrderId {
         use mpss_domain::base::ids::IssuedId;
         OrderId::issue(LogTime(1_795_437_296_789), ProvinceId::new(44).expect("Guangdong"), serial)
-    }
-
-    #[test]
-    fn many_sps_are_told_less_often_each_but_never_late() {
-        assert_eq!(pace(1), Duration::from_millis(2));
-        assert_eq!(pace(50), Duration::from_millis(100));
-        assert_eq!(pace(10_000), PACE_MAX);
     }
 
     #[test]
