@@ -19,7 +19,11 @@ use super::{Bench, OPEN_LOOP_CONNECTIONS, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 const FEW_ACCOUNTS: u64 = 10_000;
-const ROUNDS: u64 = 3;
+/// Each figure is the median of so many comparisons: a machine that stalls once must not decide it.
+const ROUNDS: u64 = 7;
+const SNAPSHOTS: u64 = 3;
+/// More request ids than are used beside one snapshot.
+const KEYS_PER_SNAPSHOT: u64 = 1_000_000_000;
 /// The time before the snapshot that it is compared with.
 const BEFORE: Duration = Duration::from_secs(10);
 
@@ -43,8 +47,9 @@ pub(super) async fn measure(
     let [many, few] = [province, &small].map(|province| Bench { arguments, province, visitors: None });
     let buyers = [many.buyers(accounts), few.load_only(FEW_ACCOUNTS, printer).await?];
     let shops = [shop::open(province, arguments.sps).await?, shop::open(&small, arguments.sps).await?];
-    let (mut key, mut proof, mut sums, mut peak) = (1, Acknowledged::default(), [[0; 2]; 2], u64::MAX);
+    let (mut key, mut proof, mut rounds, mut rates) = (1, Acknowledged::default(), Vec::new(), Vec::new());
     for round in 0..ROUNDS {
+        let mut costs = [[0; 2]; 2];
         // Each goes first in turn, so that a machine that gets slower favours neither.
         for side in [round % 2, 1 - round % 2].map(|side| side as usize) {
             let (bench, shop, buyers) = ([&many, &few][side], &shops[side], &buyers[side]);
@@ -56,18 +61,29 @@ pub(super) async fn measure(
             printer.line(format!(
                 "  {accounts} accounts: {at_door} µs of the leader at the door, {at_proposer} at the proposer"
             ));
-            (sums[0][side], sums[1][side]) = (sums[0][side] + door.leader_ns, sums[1][side] + proposer.leader_ns);
-            peak = peak.min(door.sustained_per_second);
+            (costs[0][side], costs[1][side]) = (door.leader_ns, proposer.leader_ns);
+            rates.push(door.sustained_per_second);
         }
+        rounds.push(costs.map(|[many, few]| many * 100 / few.max(1)));
     }
-    let cost_percent = sums.map(|[many, few]| many * 100 / few.max(1));
+    let cost_percent = [0, 1].map(|place| median(&mut rounds, |round| round[place])[place]);
     let [door, proposer] = cost_percent;
     printer
         .line(format!("  with many a purchase takes {door} % of the time at the door, {proposer} % at the proposer"));
     drop(small);
     let many = Bench { arguments, province, visitors: None };
-    let latency = beside_a_snapshot(&many, &shops[0], &buyers[0], (peak / 2, key), printer).await?;
+    let (rate, mut latencies) = (median(&mut rates, |rate| *rate) / 2, Vec::new());
+    for first_key in (0..SNAPSHOTS).map(|number| key + number * KEYS_PER_SNAPSHOT) {
+        many.rest().await?;
+        latencies.push(beside_a_snapshot(&many, &shops[0], &buyers[0], (rate, first_key), printer).await?);
+    }
+    let latency = median(&mut latencies, |[before, beside]| beside.p99_us * 100 / before.p99_us.max(1));
+    printer.line(format!("  a snapshot moves p99 by {} ×", ratio(latency[1].p99_us, latency[0].p99_us)));
     Ok(ManyAccounts { cost_percent, latency })
+}
+
+fn median<T: Copy>(all: &mut [T], key: impl Fn(&T) -> u64) -> T {
+    *all.select_nth_unstable_by_key(all.len() / 2, key).1
 }
 
 /// Buys at a fixed `rate` from request id `first_key` on, until the leader has written a snapshot.

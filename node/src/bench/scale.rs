@@ -14,9 +14,7 @@ use super::proposer::{Done, Load, Purchases, Rows, millis};
 use super::{ask_leader, read, rows, shop};
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
-/// One open order for so many accounts.
-const ACCOUNTS_PER_ORDER: u64 = 10;
-/// Open orders at most: one SP has to take them within their deadline afterwards.
+/// Open orders at most: they have to stay open, within their deadline, until a replica has started again.
 const ORDERS_MAX: u64 = 100_000;
 /// Opening balance of each account, in fen.
 const BALANCE: i64 = 10_000;
@@ -35,13 +33,11 @@ pub(super) struct Scale {
     open_orders: u64,
     empty_resident_bytes: u64,
     with_accounts_resident_bytes: u64,
-    with_orders_resident_bytes: u64,
     bytes_per_account: u64,
     bytes_per_open_order: u64,
     /// From the start of the process until it took requests.
     empty_start_ms: u64,
     with_accounts_start_ms: u64,
-    with_orders_start_ms: u64,
     snapshot_ms: u64,
     #[serde(flatten)]
     many: ManyAccounts,
@@ -55,47 +51,56 @@ pub(super) async fn measure(
 ) -> Result<Scale, Failure> {
     let accounts = u64::from(arguments.scale_accounts);
     printer.heading(format!("{} accounts; replicas: {}", figure(accounts), arguments.replicas));
+    let (open_orders, bytes_per_open_order) = open_orders(&folder.join("orders"), accounts.min(ORDERS_MAX)).await?;
+    printer.line(format!("  {} open orders: {} bytes each", figure(open_orders), figure(bytes_per_open_order)));
     let mut province = Province::start_of(folder, arguments.replicas).await?;
     let follower = follower(&province).await?;
-    let mut scale = Scale { accounts, ..Scale::default() };
+    let mut scale = Scale { accounts, open_orders, bytes_per_open_order, ..Scale::default() };
     let (_, resident, start) = fresh_start(&mut province, follower).await?;
     (scale.empty_resident_bytes, scale.empty_start_ms) = (resident, start);
 
     let begun = Instant::now();
-    let load = Load { accounts, balance: BALANCE, in_flight: IN_FLIGHT };
-    let done: Done = ask_leader(&province, "/bench/load", &load).await?;
-    if done.acknowledged != accounts {
-        return Err(Failure::check(format!(
-            "{} of {accounts} accounts were opened: {:?}",
-            done.acknowledged, done.errors
-        )));
-    }
+    load(&province, accounts).await?;
     printer.line(format!("  opened and filled in {} s", begun.elapsed().as_secs()));
     texts_sent(&province).await?;
     printer.line(format!("  all texts sent after {} s", begun.elapsed().as_secs()));
     let (snapshot, resident, start) = fresh_start(&mut province, follower).await?;
     (scale.snapshot_ms, scale.with_accounts_resident_bytes, scale.with_accounts_start_ms) = (snapshot, resident, start);
 
-    let orders = (accounts / ACCOUNTS_PER_ORDER).min(ORDERS_MAX);
-    let shop = shop::open(&province, 1).await?;
-    let silent = json!({ "mode": "silent" });
-    province.caller.put(&province.map.sp_url(), "/simulator/sps/bench-1-0", &silent).await?;
-    let ask = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, accounts, orders) };
-    let done: Done = ask_leader(&province, "/bench/purchases", &ask).await?;
-    scale.open_orders = done.acknowledged;
-    notices_only(&province, orders).await?;
-    let (_, resident, start) = fresh_start(&mut province, follower).await?;
-    (scale.with_orders_resident_bytes, scale.with_orders_start_ms) = (resident, start);
-
-    let grown = |after: u64, before: u64, count: u64| after.saturating_sub(before) / count.max(1);
-    scale.bytes_per_account = grown(scale.with_accounts_resident_bytes, scale.empty_resident_bytes, accounts);
-    scale.bytes_per_open_order =
-        grown(scale.with_orders_resident_bytes, scale.with_accounts_resident_bytes, scale.open_orders);
+    scale.bytes_per_account = resident.saturating_sub(scale.empty_resident_bytes) / accounts;
     print(&scale, printer);
 
-    province.caller.put(&province.map.sp_url(), "/simulator/sps/bench-1-0", &json!({ "mode": "accepts" })).await?;
     scale.many = many_accounts::measure(arguments, (&province, accounts), &folder.join("few"), printer).await?;
     Ok(scale)
+}
+
+async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
+    let load = Load { accounts, balance: BALANCE, in_flight: IN_FLIGHT };
+    let done: Done = ask_leader(province, "/bench/load", &load).await?;
+    if done.acknowledged != accounts {
+        return Err(Failure::check(format!(
+            "{} of {accounts} accounts were opened: {:?}",
+            done.acknowledged, done.errors
+        )));
+    }
+    Ok(())
+}
+
+/// Open orders, and the bytes of memory for each, with its payment, its notice and its answer. In a small province: beside gigabytes
+/// of accounts they would be lost in what the allocator keeps.
+async fn open_orders(folder: &Path, orders: u64) -> Result<(u64, u64), Failure> {
+    let mut province = Province::start_of(folder, 1).await?;
+    let number = follower(&province).await?;
+    load(&province, orders).await?;
+    let shop = shop::open(&province, 1).await?;
+    texts_sent(&province).await?;
+    let (_, without, _) = fresh_start(&mut province, number).await?;
+    province.caller.put(&province.map.sp_url(), "/simulator/sps/bench-1-0", &json!({ "mode": "silent" })).await?;
+    let ask = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, orders, orders) };
+    let open = ask_leader::<Done>(&province, "/bench/purchases", &ask).await?.acknowledged;
+    notices_only(&province, open).await?;
+    let (_, with, _) = fresh_start(&mut province, number).await?;
+    Ok((open, with.saturating_sub(without) / open.max(1)))
 }
 
 fn print(scale: &Scale, printer: &mut Printer) {
@@ -108,8 +113,6 @@ fn print(scale: &Scale, printer: &mut Printer) {
     row("empty".into(), scale.empty_resident_bytes, 0, scale.empty_start_ms);
     let name = format!("{} accounts", figure(scale.accounts));
     row(name, scale.with_accounts_resident_bytes, scale.bytes_per_account, scale.with_accounts_start_ms);
-    let name = format!("and {} open orders", figure(scale.open_orders));
-    row(name, scale.with_orders_resident_bytes, scale.bytes_per_open_order, scale.with_orders_start_ms);
     printer.table(&table);
     printer.line(format!("  taking the snapshot of all accounts: {} ms", figure(scale.snapshot_ms)));
 }
