@@ -84,16 +84,23 @@ async fn a_large_snapshot_is_synced_in_steps_wherever_it_is_written() {
 }
 
 #[tokio::test]
-async fn a_large_snapshot_is_written_over_the_one_before_the_last_unless_that_is_being_read() {
+async fn a_snapshot_that_is_being_sent_is_not_written_over() {
+    // Real files: only they stay readable without a name.
+    let folder = tempfile::tempdir().unwrap();
+    let disk: Arc<dyn Disk> = Arc::new(FileDisk::open(folder.path()).unwrap());
+    let (store, _) = SnapshotStore::open(disk.clone(), ProvinceId::NATIONAL, Executes::everything()).await.unwrap();
+    let (being_sent, later) = (store.build(&state(4_500), head(1)).await.unwrap(), state(5_000));
+    store.build(&later, head(2)).await.unwrap();
+    store.build(&later, head(3)).await.unwrap();
+    file::verify(&disk, &being_sent).await.expect("it is as it was");
+}
+
+#[tokio::test]
+async fn a_large_snapshot_is_written_over_the_one_before_the_last() {
     let (device, large) = (Device::default(), state(5_000));
     let (store, _) = open(&device).await.unwrap();
-    let being_sent = store.build(&large, head(1)).await.unwrap();
     store.build(&large, head(2)).await.unwrap();
     store.build(&large, head(3)).await.unwrap();
-    let mut sealed = vec![0; 4_096];
-    being_sent.file.read_at(0, &mut sealed).await.unwrap();
-    assert_eq!(sealed, [super::head::seal(&being_sent.head), vec![0; 4_096]].concat()[..4_096]);
-    drop(being_sent);
 
     device.set_capacity(Some(device.used() + (1 << 20)));
     let smaller = state(4_500);
