@@ -160,9 +160,10 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let number = whole_number("number", call.param("number"))?;
     newest(&api).await?;
-    let cdr_files::RenderedFile { file, bytes, .. } =
+    let cdr_files::RenderedFile { file, bytes, digest } =
         cdr_files::rendered(&api.context, number).await.map_err(|error| Problem::from(error).of_path())?;
-    let sha256 = hex::encode(cdr_files::digest(&api.context, number).await?.sha256);
+    let recorded = api.context.replica.read(|state| state.cdr_file(number)?.rendered);
+    let sha256 = hex::encode(recorded.unwrap_or(digest).sha256);
     let headers = [
         (CONTENT_TYPE, "text/plain".to_owned()),
         (ETAG, format!("\"{sha256}\"")),
