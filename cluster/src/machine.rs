@@ -264,7 +264,7 @@ pub(crate) fn as_raft(snapshot: SnapshotFile) -> Snapshot<RaftLeader, u64, crate
 /// The state at one position, to be written.
 pub(crate) struct Builder {
     /// Handed to the thread that writes it, and dropped there: by then it is the last owner of all that has changed meanwhile, up to
-    /// gigabytes, and freeing that would keep a thread from its requests for seconds.
+    /// gigabytes, and freeing that would keep a thread from its requests.
     state: Option<State>,
     last_log_id: Option<RaftLogId>,
     membership: StoredMembership,
