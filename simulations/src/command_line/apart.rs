@@ -2,8 +2,8 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc;
+
+use parking_lot::Mutex;
 
 use super::seeds::Seeds;
 use crate::record::Record;
@@ -37,33 +37,57 @@ pub(super) fn at_once(jobs: Option<usize>) -> usize {
     jobs.or_else(|| std::thread::available_parallelism().map(std::num::NonZero::get).ok()).unwrap_or(1).max(1)
 }
 
-/// Runs seeds, `jobs` at once, and hands over what came of each as it comes, until `go_on` says no.
+/// Runs seeds, `jobs` at once, and hands over what came of each as it comes. Once `go_on` has said no, no seed is begun;
+/// those that are under way are still handed over.
 pub(super) fn run_all(
     seeds: &Seeds,
     jobs: Option<usize>,
     work: impl Fn(u64) -> Result<Box<Record>, String> + Sync,
-    mut go_on: impl FnMut(Outcome) -> bool,
+    go_on: impl FnMut(Outcome) -> bool + Send,
 ) {
-    let jobs = at_once(jobs);
-    let (next, ended) = (AtomicU64::new(seeds.first), AtomicBool::new(false));
-    let (outcomes, coming) = mpsc::sync_channel(jobs);
+    let shared = Mutex::new((Some(seeds.first..=seeds.last), go_on));
+    let next = || shared.lock().0.as_mut()?.next();
     std::thread::scope(|scope| {
-        for _ in 0..jobs {
-            let (outcomes, next, ended, work) = (outcomes.clone(), &next, &ended, &work);
-            scope.spawn(move || {
-                while !ended.load(Ordering::Relaxed) {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed > seeds.last || outcomes.send(Outcome { seed, record: work(seed) }).is_err() {
-                        return;
+        for _ in 0..at_once(jobs) {
+            scope.spawn(|| {
+                while let Some(seed) = next() {
+                    let outcome = Outcome { seed, record: work(seed) };
+                    let (waiting, go_on) = &mut *shared.lock();
+                    if !go_on(outcome) {
+                        *waiting = None;
                     }
                 }
             });
         }
-        drop(outcomes);
-        for outcome in coming {
-            if !ended.load(Ordering::Relaxed) && !go_on(outcome) {
-                ended.store(true, Ordering::Relaxed);
-            }
-        }
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+
+    use super::*;
+
+    #[test]
+    fn after_a_no_nothing_is_begun_and_nothing_that_was_begun_is_lost() {
+        for jobs in [1, 3] {
+            let (begun, all_are_busy, mut told) = (Mutex::new(Vec::new()), Barrier::new(jobs), Vec::new());
+            let first: Vec<u64> = (1..).take(jobs).collect();
+            let work = |seed| {
+                begun.lock().push(seed);
+                if first.contains(&seed) {
+                    all_are_busy.wait();
+                }
+                Err(String::new())
+            };
+            run_all(&Seeds { first: 1, last: 9 }, Some(jobs), work, |outcome| {
+                told.push(outcome.seed);
+                false
+            });
+            let mut begun = begun.into_inner();
+            begun.sort_unstable();
+            told.sort_unstable();
+            assert_eq!((&begun, &told), (&first, &first));
+        }
+    }
 }

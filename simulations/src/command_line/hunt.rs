@@ -58,6 +58,9 @@ fn look_for(mutant: &str, asked: &Hunt, jobs: usize) -> (String, bool) {
             Some(jobs),
             |seed| apart::run(None, seed, &arguments),
             |Outcome { seed, record }| {
+                if found.is_some() {
+                    return false;
+                }
                 tried += 1;
                 match record {
                     Ok(record) if record.verdict == Verdict::Passed => {}

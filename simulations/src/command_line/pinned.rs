@@ -55,7 +55,7 @@ pub(super) fn run(asked: &Pinned) -> Result<u8, String> {
     let mut failed = None;
     apart::run_all(&seeds, asked.jobs, work, |Outcome { seed: number, record }| {
         progress.one_more("");
-        if !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
+        if failed.is_none() && !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
             failed = Some((number, record));
         }
         failed.is_none()

@@ -42,7 +42,7 @@ pub(super) fn run(asked: &Sweep) -> Result<u8, String> {
             Ok(record) => summary.add(record),
             Err(what) => summary.add_lost(seed, &format!("mpss-sim run {} --seed={seed}", arguments.join(" ")), what),
         }
-        if !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
+        if failed.is_none() && !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
             failed = Some((seed, record));
         }
         progress.one_more("");

@@ -26,7 +26,7 @@ pub(super) fn run(asked: &Twice) -> Result<u8, String> {
         progress.one_more("");
         match record {
             Ok(_) => equal += 1,
-            Err(what) => wrong = Some(what),
+            Err(what) => wrong = wrong.take().or(Some(what)),
         }
         wrong.is_none()
     });
