@@ -126,7 +126,7 @@ impl Machine {
             );
             return Err(io::Error::other(self.refuse(what)));
         }
-        debug_assert_eq!(applied.replies.len(), batch.commands.len());
+        assert_eq!(applied.replies.len(), batch.commands.len(), "each command has its reply");
         if let Some(observer) = &self.observer {
             observer.applied(&AppliedEntry {
                 index,

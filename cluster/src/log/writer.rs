@@ -250,7 +250,7 @@ impl Writer {
                 last_entry = last_entry.max(Some(id.index));
             }
         }
-        debug_assert_eq!(buffer.len(), bytes);
+        assert_eq!(buffer.len(), bytes, "a write is as long as the room that was made for it");
         buffer.extend_from_slice(&TERMINATOR);
         self.active.file.write_at(self.active.offset, &buffer).await?;
         self.active.file.sync().await?;

@@ -145,7 +145,7 @@ impl Peer {
         }
         let (queue, calls) = mpsc::channel(QUEUE_CALLS_MAX);
         let sent = queue.try_send(call);
-        debug_assert!(sent.is_ok(), "a fresh queue has room");
+        assert!(sent.is_ok(), "a fresh queue has room");
         link.queue = Some(queue);
         let peer = self.clone();
         link.task = Some(self.runtime.spawn(async move { peer.run(calls).await }).abort_handle());

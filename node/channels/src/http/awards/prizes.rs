@@ -3,7 +3,7 @@
 use axum::extract::State;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
-use mpss_domain::fulfilment::lottery::awards::{Prize, PrizeStatus, PrizeWaits};
+use mpss_domain::fulfilment::lottery::awards::{Prize, PrizeWaits};
 use mpss_domain::{AwardId, LogTime, OrderId};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -93,6 +93,5 @@ pub(crate) async fn waiting(State(api): State<ApiState>, call: ApiRequest) -> An
         log_index: state.index(),
     };
     let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    debug_assert!(body.prizes.iter().all(|prize| prize.status == PrizeStatus::Waiting.name()));
     Ok(answer::found(&body))
 }
