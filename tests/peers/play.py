@@ -123,7 +123,8 @@ def with_libraries(requirements):
     try:
         venv.create(home, with_pip=True)
         python = os.path.join(home, "bin", "python")
-        subprocess.run([python, "-m", "pip", "install", "--quiet", *requirements.values()], check=True)
+        # Used once: most of what pip would compile is never imported.
+        subprocess.run([python, "-m", "pip", "install", "--quiet", "--no-compile", *requirements.values()], check=True)
         code = subprocess.run([python, *sys.argv], env={**os.environ, HOME: home}).returncode
     finally:
         shutil.rmtree(home, ignore_errors=True)
