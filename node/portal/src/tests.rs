@@ -67,11 +67,6 @@ impl Site {
         }
     }
 
-    /// Everything that could have moved.
-    fn digest(&self) -> u128 {
-        self.trial.context.replica.read(State::digest)
-    }
-
     fn orders(&self) -> usize {
         self.trial.context.replica.read(|state| state.orders().count())
     }

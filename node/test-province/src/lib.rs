@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use mpss_cluster::Role;
+use mpss_cluster::{AppliedEntry, ApplyObserver, Role};
 use mpss_config::Settings;
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::context::context;
@@ -102,6 +102,24 @@ impl Clock for MovedClock {
     }
 }
 
+/// Counts the commands in the log, but for those that a leader proposes by itself whenever it sees fit.
+#[derive(Default)]
+struct CommandCount(AtomicU64);
+
+impl ApplyObserver for CommandCount {
+    fn applied(&self, entry: &AppliedEntry<'_>) {
+        let asked = entry.batch.commands.iter().filter(|command| {
+            !matches!(
+                command.verb,
+                Verb::Tick | Verb::RaiseVersion(_) | Verb::SetColdPolicy(_) | Verb::CompareDigest(_)
+            )
+        });
+        self.0.fetch_add(asked.count() as u64, Relaxed);
+    }
+
+    fn installed(&self, _: &State) {}
+}
+
 /// A province of one replica.
 pub struct Trial {
     pub context: Context,
@@ -114,6 +132,7 @@ pub struct Trial {
     spawner: Arc<TokioSpawner>,
     next_key: Mutex<u128>,
     clock: Arc<MovedClock>,
+    commands: Arc<CommandCount>,
 }
 
 impl Trial {
@@ -134,16 +153,25 @@ impl Trial {
         seams.clock = clock.clone();
         let (peers, smsc, sps) =
             (Arc::new(FakeHome::default()), Arc::new(FakeSmsc::default()), Arc::new(FakeSps::default()));
-        let outside = outside(&peers, &smsc, &sps);
+        let commands = Arc::new(CommandCount::default());
+        let outside = Outside { observer: Some(commands.clone()), ..outside(&peers, &smsc, &sps) };
         let fatal = Arc::new(|why: String| panic!("the replica must not go on: {why}"));
         let context = context(settings, seams, &outside, fatal).await.unwrap();
         let mut status = context.replica.watch();
         tokio::time::timeout(PATIENCE, status.wait_for(|status| status.role == Role::Leader)).await.unwrap().unwrap();
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
-        let trial = Self { context, home, serving, peers, smsc, sps, folder, spawner, next_key: Mutex::new(1), clock };
+        let next_key = Mutex::new(1);
+        let trial = Self { context, home, serving, peers, smsc, sps, folder, spawner, next_key, clock, commands };
         trial.install_plan(1, vec![range(1_890_000, 44), range(1_330_000, 51)]).await;
         trial
+    }
+
+    /// How many commands have reached the log, refused ones too: while it stays, no request has moved anything.
+    ///
+    /// The state's index and digest do not tell that. The leader's own ticks and settings change them at any time.
+    pub fn commands(&self) -> u64 {
+        self.commands.0.load(Relaxed)
     }
 
     /// Lets time go by in the log, in ms.

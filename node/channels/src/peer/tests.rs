@@ -308,10 +308,10 @@ async fn a_code_that_nobody_has_is_refused_and_counted() {
     border.code(5).await;
     let random = &*border.trial.context.seams.random;
     let guess = CodeDigits::draw(ProvinceId::new(44).unwrap(), false, random);
-    let before = border.trial.context.replica.read(mpss_domain::State::index);
+    let before = border.trial.commands();
     let unknown = json!({"kind": "refused", "number": Refusal::PaymentCodeUnknown.number()});
     assert_eq!(border.whose(guess.reveal()).await, unknown);
-    assert!(border.trial.context.replica.read(mpss_domain::State::index) > before, "it is counted in the log");
+    assert!(border.trial.commands() > before, "it is counted in the log");
     assert_eq!(border.post(PAYMENTS, &border.payment_by(guess.reveal(), 100)).await.1["result"], unknown);
     // What is no code of this province, and what says two things.
     let far = CodeDigits::draw(sichuan(), false, random);
@@ -383,11 +383,11 @@ async fn a_subscriber_of_ours_is_asked_once_however_often_the_other_province_ask
     let payment = border.to_confirm(300, false);
     let waits = json!({"kind": "fate", "fate": "unknown"});
     assert_eq!(border.post(PAYMENTS, &payment).await.1["result"], waits);
-    let before = border.trial.context.replica.read(mpss_domain::State::index);
+    let before = border.trial.commands();
     for _ in 0..3 {
         assert_eq!(border.post(PAYMENTS, &payment).await.1["result"], waits);
     }
-    assert_eq!(border.trial.context.replica.read(mpss_domain::State::index), before, "nothing is proposed for that");
+    assert_eq!(border.trial.commands(), before, "nothing is proposed for that");
     border.says(true).await;
     for _ in 0..2 {
         done(&border.post(PAYMENTS, &payment).await);

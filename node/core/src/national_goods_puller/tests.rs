@@ -130,9 +130,9 @@ async fn a_province_shows_what_it_knew_and_catches_up() {
     assert_eq!(shown(&context), ["flight 1", "train 1"]);
 
     // Nothing new costs no place in the log.
-    let before = context.replica.read(State::index);
+    let before = trial.commands();
     catch_up(&context, &leadership).await;
-    assert_eq!(context.replica.read(State::index), before);
+    assert_eq!(trial.commands(), before);
 
     national.cut_off.store(true, Ordering::Relaxed);
     national.does(Verb::WithdrawProduct(command::WithdrawProduct { product: train }));

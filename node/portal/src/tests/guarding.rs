@@ -15,7 +15,7 @@ async fn a_form_that_is_not_ours_moves_nothing() {
     let foreign = other.get("/accounts").await.field("form_token");
     let path = format!("/goods/{product}/buy");
     let rest = [("request_id", id.as_str()), ("how", "password"), ("payment_password", RIGHT)];
-    let before = site.digest();
+    let before = site.trial.commands();
     for wrong in ["", &foreign, &token[1..]] {
         let form: Vec<_> = rest.into_iter().chain([("form_token", wrong)]).collect();
         browser.post(&path, &form).await.says(403, "form_not_ours");
@@ -25,7 +25,7 @@ async fn a_form_that_is_not_ours_moves_nothing() {
         browser.origin = Some(origin.to_owned());
         browser.post(&path, &form).await.says(403, "form_not_ours");
     }
-    assert_eq!(site.digest(), before, "nothing moved");
+    assert_eq!(site.trial.commands(), before, "nothing moved");
     // Phones that say nothing of where a form comes from have its token.
     browser.origin = None;
     assert_eq!(browser.post(&path, &form).await.status, StatusCode::SEE_OTHER);

@@ -95,13 +95,13 @@ async fn a_person_of_an_sp_sees_its_own_goods_and_orders_only() {
     assert!(!browser.get("/sp/orders?status=refunded").await.text.contains(&id(&first)));
     assert!(!browser.get("/sp/orders?day=2020-01-01").await.text.contains(&id(&first)));
     browser.get(&format!("/sp/goods/{others}")).await.says(404, "not_found");
-    let before = site.digest();
+    let before = site.trial.commands();
     let form = [("title", "mine now"), ("application", "lottery"), ("scope", "local"), ("price", "1.00")];
     browser.fills("/sp", &format!("/sp/goods/{others}"), &form).await.says(404, "not_found");
     browser.fills("/sp", &format!("/sp/goods/{others}/withdraw"), &[]).await.says(404, "not_found");
     browser.get("/desk").await.says(404, "not_found");
     browser.fills("/sp", &format!("/desk/goods/{own}/withdraw"), &[]).await.says(404, "not_found");
-    assert_eq!(site.digest(), before, "nothing moved");
+    assert_eq!(site.trial.commands(), before, "nothing moved");
     for path in ["/sp/settlement", "/sp/keys"] {
         assert_eq!(browser.get(path).await.status, StatusCode::OK, "{path}");
     }

@@ -80,12 +80,12 @@ async fn what_is_anothers_is_not_found() {
         site.browser().get(path).await;
     }
     assert_eq!(site.browser().get(&order).await.status, StatusCode::NOT_FOUND);
-    let before = site.digest();
+    let before = site.trial.commands();
     for path in [format!("{order}/cards"), format!("{order}/confirm"), format!("{statement}/freeze")] {
         let seen = other.fills("/accounts", &path, &[("payment_password", RIGHT), ("code", "123456")]).await;
         seen.says(404, "not_found");
     }
-    assert_eq!(site.digest(), before, "nothing moved");
+    assert_eq!(site.trial.commands(), before, "nothing moved");
 }
 
 #[tokio::test]

@@ -84,14 +84,14 @@ async fn a_transfer_is_a_question_first() {
     let mut browser = site.signed_in(1).await;
     site.trial.open(local(2), Money::yuan(1)).await;
     let payee = local(2).to_string();
-    let before = site.digest();
+    let before = site.trial.commands();
     for (number, amount, code) in [("110", "1", "invalid_msisdn"), (&payee, "much", "invalid_amount")] {
         browser.get(&format!("/transfer?payee_msisdn={number}&amount={amount}")).await.says(422, code);
     }
     let page = format!("/transfer?payee_msisdn={payee}&amount=20");
     let asked = browser.get(&page).await.text;
     assert!(asked.contains(&payee) && asked.contains("Guangdong") && asked.contains("¥20.00"), "{asked}");
-    assert_eq!(site.digest(), before, "nothing moved");
+    assert_eq!(site.trial.commands(), before, "nothing moved");
     let form = |password| [("payee_msisdn", payee.as_str()), ("amount", "20"), ("payment_password", password)];
     browser.fills(&page, "/transfer", &form("000001")).await.says(422, "wrong_password");
     let made = browser.fills(&page, "/transfer", &form(RIGHT)).await;

@@ -240,7 +240,7 @@ async fn the_password_is_counted_and_locks() {
 async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
     let here = Banking::open().await;
     let alice = here.shop.account(1, 0).await;
-    let before = here.shop.digest();
+    let before = here.shop.trial.commands();
     let with = |field: &str, value: Value| {
         let mut body = by_bank("1.00");
         body[field] = value;
@@ -264,7 +264,7 @@ async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
     let cash = json!({"method": "cash", "amount": "1.00", "agent_id": "a", "payment_password": RIGHT});
     let told = here.ask(&alice, "key", cash).await;
     assert_eq!(told.problem(400, "conflicting_fields").as_deref(), Some("payment_password"));
-    assert_eq!(here.shop.digest(), before, "something moved");
+    assert_eq!(here.shop.trial.commands(), before, "something moved");
     // A subscriber without a card, an account that is no virtual one, and one that does not exist.
     here.ask(&alice, "key-1", by_bank("1.00")).await.problem(422, "no_bank_account");
     let card = bound(&here.shop, 1, false).await;

@@ -230,7 +230,7 @@ async fn states_that_are_forged_foreign_or_too_old_are_refused() {
     shop.account(1, 50).await;
     let mut call = shop.rings("c-1", local(1));
     shop.plays(&mut call, &["1", "2"]).await;
-    let digest = shop.digest();
+    let before = shop.trial.commands();
     let refused = async |caller: &Caller, with: &[u8]| {
         let told = shop.ask(shop.signed_step(&caller.path(), &caller.body(Some(RIGHT)), with)).await;
         assert_eq!(told.problem(400, "invalid_call_state").as_deref(), Some("state"), "{caller:?}");
@@ -259,7 +259,7 @@ async fn states_that_are_forged_foreign_or_too_old_are_refused() {
     assert_eq!(told.problem(422, "call_expired").as_deref(), Some("started_at"));
     let told = shop.steps(&Caller { started_at: early, ..call.clone() }, Some(RIGHT)).await;
     assert_eq!(told.problem(400, "invalid_time").as_deref(), Some("started_at"));
-    assert_eq!(shop.digest(), digest, "nothing moved");
+    assert_eq!(shop.trial.commands(), before, "nothing moved");
     assert_eq!(shop.account_is(1), AccountStatus::Active);
     assert_eq!(shop.plays(&mut call, &[RIGHT]).await.0[0], "account_frozen", "the right one still does");
 }

@@ -219,11 +219,6 @@ impl Shop {
     async fn product(&self, scope: Scope) -> String {
         self.trial.product(scope).await.to_string()
     }
-
-    /// Everything that could have moved.
-    fn digest(&self) -> u128 {
-        self.trial.context.replica.read(mpss_domain::State::digest)
-    }
 }
 
 /// The body of a purchase.

@@ -192,7 +192,7 @@ async fn what_is_no_top_up_by_card_is_refused_by_its_field() {
     let here = Recharging::open().await;
     let alice = here.shop.account(1, 0).await;
     let path = format!("/v1/accounts/{alice}/top-ups");
-    let before = here.shop.digest();
+    let before = here.shop.trial.commands();
     for (body, status, code, field) in [
         (json!({"method": "recharge_card"}), 400, "missing_field", "card_pin"),
         (by_card("1234567"), 400, "invalid_value", "card_pin"),
@@ -212,7 +212,7 @@ async fn what_is_no_top_up_by_card_is_refused_by_its_field() {
         assert_eq!(told.problem(status, code).as_deref(), Some(field));
         assert!(!String::from_utf8_lossy(&told.bytes).contains("730955"), "a PIN is never repeated");
     }
-    assert_eq!(here.shop.digest(), before, "something moved");
+    assert_eq!(here.shop.trial.commands(), before, "something moved");
     let closed = here.shop.beside(|context| context.pins = None);
     ask(&closed, Asking::post(&path, "key", &by_card(PIN))).await.problem(422, "vault_closed");
     let without = here.shop.beside(|context| context.rails.recharge = None);

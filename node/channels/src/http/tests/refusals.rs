@@ -11,7 +11,7 @@ const PRODUCT: &str = "/v1/products/G20260101120000000-44-00001";
 #[tokio::test(flavor = "multi_thread")]
 async fn each_field_of_each_request_is_checked_by_name() {
     let shop = Shop::open().await;
-    let before = shop.digest();
+    let before = shop.trial.commands();
     let open = json!({"msisdn": "18900000001", "kind": "virtual", "payment_password": RIGHT});
     let change = json!({"payment_password": RIGHT, "daily_limit": "5.00"});
     let top_up = json!({"method": "cash", "amount": "5.00", "agent_id": "a"});
@@ -214,7 +214,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
         let told = shop.post(&format!("{ACCOUNT}/top-ups"), "key", body).await;
         assert_eq!(told.problem(422, "top_up_method_unsupported").as_deref(), Some("method"));
     }
-    assert_eq!(shop.digest(), before, "something moved");
+    assert_eq!(shop.trial.commands(), before, "something moved");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -256,7 +256,7 @@ async fn whatever_is_wrong_with_a_signature_is_named_and_nothing_happens() {
         shop.sign(&signer, reversal())
     };
     let good = || shop.sign(&partner.signer, reversal());
-    let digest = shop.digest();
+    let before = shop.trial.commands();
     let (own, unknown, theirs) =
         (format!("{}/k1", partner.sp), format!("{}/k2", partner.sp), format!("{}/k1", other.sp));
     let input = good().headers.iter().find(|(name, _)| *name == "signature-input").unwrap().1.clone();
@@ -287,7 +287,7 @@ async fn whatever_is_wrong_with_a_signature_is_named_and_nothing_happens() {
         let told = shop.ask(asking).await;
         assert_eq!(told.problem(status, code).as_deref(), Some(field), "{code}");
     }
-    assert_eq!(shop.digest(), digest, "nothing happened");
+    assert_eq!(shop.trial.commands(), before, "nothing happened");
 
     // A signature is good once; the same request is good again under a new one.
     let signed = good();

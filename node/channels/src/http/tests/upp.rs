@@ -262,7 +262,7 @@ async fn only_what_the_upp_has_signed_is_heard() {
         mpss_secrets::shared_key_signature::signed(key, at, "POST", target, body)
     };
     let asking = |signature: String| Asking::post(target, "k", &body).header("mpss-signature", signature);
-    let before = here.shop.digest();
+    let before = here.shop.trial.commands();
     for signature in [
         String::new(),
         "t=1".into(),
@@ -283,7 +283,7 @@ async fn only_what_the_upp_has_signed_is_heard() {
     for verb in ["reversal", "refunds", "confirmation"] {
         here.shop.post(&format!("{target}/N1/{verb}"), "k", json!({})).await.problem(401, "bad_signature");
     }
-    assert_eq!(here.shop.digest(), before, "something moved");
+    assert_eq!(here.shop.trial.commands(), before, "something moved");
     let without = here.shop.beside(|context| context.rails.upp_door_key = None);
     ask(&without, asking(sign(&KEY, now, target, &bytes))).await.problem(401, "bad_signature");
     here.shop.ask(asking(sign(&KEY, now, target, &bytes))).await.is(201);
