@@ -1,220 +1,522 @@
-"""Strangers, owners, and every operation against every kind of caller. Used by `access_peer.py`."""
+"""Authentication, permissions, maker-checker approval and the audit log, against `mpss demo --secure`.
+
+The clients are Python's TLS, OpenSSL, pyotp, Chromium and oidc-provider-mock. hashlib and pyca/cryptography verify the
+audit log. The audit tests come last: they export what the earlier tests have logged, and then stop the nodes.
+"""
 
 import base64
+import collections
 import hashlib
 import hmac
+import itertools
 import json
+import os
+import random
 import re
 import ssl
 import time
 import tomllib
+import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
-from datetime import date, timedelta
 from pathlib import Path
 
-from access_client import PASSWORD, SOON, Door, Pages, answers_in_the_clear, code_of, mpss
-from play import expect, until
-from tls_nation import command
+import pytest
 
+from support.browser import Browser
+from support.checks import TIMEOUT, expect, until
+from support.oidc_provider import Company
+from support.processes import run
+from support.secure_demo import PASSWORD, Demo, Door, Pages, answers_in_the_clear, cli, code_of, one_time_code
+
+SETTINGS = {
+    "audit.checkpoint_ms": 1_000,
+    "door.channel_certificate": "optional",
+    "door.person_requests_per_second": 1_000,
+    "door.token_requests_per_second": 1_000,
+    "operator.oidc.client_id": "mpss",
+    "operator.oidc.client_secret": "secret",
+}
+YES = {"approved": True}
 NEEDED, FORBIDDEN, NO_ROUTE = (401, "credential_needed"), (403, "not_permitted"), (404, "unknown_route")
 LETTERS = {"accounts": "A", "orders": "O", "products": "G", "sps": "S", "awards": "W", "acts": "M", "sp-applications": "L"}
 
 
-class Rights:
+@pytest.fixture(scope="module")
+def company():
+    return Company()
+
+
+@pytest.fixture(scope="module")
+def demo(mpss, workdir, company):
+    with Demo(mpss, workdir, SETTINGS | {"operator.oidc.issuer": company.url}) as demo:
+        yield demo
+
+
+# --- Permissions --------------------------------------------------------------------------------------------
+
+
+class Sale:
+    """A card that one subscriber has bought, and a second subscriber."""
+
     def __init__(self, demo):
         self.demo, self.owner, self.other = demo, demo.subscriber(1), demo.subscriber(2)
         self.product = demo.product("card_sale")
-        cards = [{"number": f"8000000{number}", "pin": f"12345678901{number}", "expires": str(date.today() + timedelta(30))} for number in (1, 2)]
+        cards = [{"number": f"8000000{number}", "pin": f"12345678901{number}", "expires": "2027-12-31"} for number in (1, 2)]
         demo.by("zhu", f"POST /v1/products/{self.product}/cards", {"batch_id": "b", "cards": cards})
         self.order = demo.buy(self.owner, self.product)
 
-    def strangers(self):
-        demo, (number, account, _) = self.demo, self.owner
-        urls = [demo.door(name).url for name in ("public", "sp", "operator", "peer")] + demo.ready["portals"]["44"]
-        expect("doors that answer plain HTTP", list(filter(answers_in_the_clear, urls)), [])
-        cash = {"method": "cash", "amount": "1000.00", "agent_id": "nobody"}
-        attacks = {
-            f"POST /v1/accounts/{account}/top-ups": cash,
-            f"POST /v1/accounts/{account}/close": {"payment_password": PASSWORD, "pay_out_agent": "nobody"},
-            "POST /v1/accounts": {"msisdn": "18922009999", "kind": "virtual", "payment_password": PASSWORD},
-            f"GET /v1/subscribers/{number}": None,
-            f"GET /v1/accounts/{account}/statement": None,
-            f"GET /v1/orders/{self.order}": None,
-            f"POST /v1/orders/{self.order}/cards": {"msisdn": number},
-            f"POST /v1/sps/{demo.people['zhu']['sp_id']}/keys": {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32},
-            "PUT /v1/policy": demo.by("cai", "GET /v1/policy"),
-            "POST /v1/cluster/members": {"change": "transfer_leadership", "node": 2},
-        }
-        doors = [demo.door(name) for name in ("public", "sp", "operator", "metrics")] + [demo.door("public", "11")]
-        thief = demo.door("peer", certificate=demo.stolen_certificate("51"))
-        for line, body in attacks.items():
-            expect(line, {code_of(door.ask(line, None, body)) for door in doors}, {NEEDED, NO_ROUTE})
-            claims = {"mpss-forwarded": "51", "mpss-forwarded-request": line, "mpss-forwarded-for": number}
-            expect(f"{line} from 51", thief.ask("POST /peer/v1/forwarded", None, body, claims).status in (401, 403, 404), True)
-        as_home = {"mpss-forwarded": "44", "mpss-forwarded-request": f"GET /v1/subscribers/{number}", "mpss-forwarded-for": number}
-        expect("51 as 44", code_of(thief.ask("POST /peer/v1/forwarded", None, None, as_home)), (403, "not_your_province"))
-        expect("headers of nodes", demo.public.ask(f"GET /v1/subscribers/{number}", None, None, as_home).status, 400)
-        expect("HEAD", demo.public.ask(f"HEAD /v1/subscribers/{number}").status, 401)
-        top_up = lambda channel, **more: code_of(demo.public.ask(next(iter(attacks)), demo.tokens[channel], cash | more))
-        expect("cash of a channel", top_up("app", agent_id="app"), FORBIDDEN)
-        expect("cash in another name", top_up("counter"), (400, "conflicting_fields"))
-        expect("too much cash", top_up("counter", agent_id="counter", amount="5000.00"), (422, "agent_ceiling_exceeded"))
-        code = lambda password: (f"POST /v1/accounts/{account}/payment-codes", None, {"amount": "1.00", "payment_password": password})
-        replays = [demo.public.ask(*code(password), {"idempotency-key": "1"}).status for password in (PASSWORD, "918273", PASSWORD)]
-        expect("a payment code, and its request id without the password", replays, [201, 422, 201])
-        retired = demo.door("operator", certificate=demo.stolen_certificate("44"))
-        retired.tls.set_alpn_protocols(["mpss-node"])
-        expect("a recovery as another node", code_of(retired.ask("POST /v1/people/an/recovery")), FORBIDDEN)
-        expect("the balance", demo.public.must(f"GET /v1/accounts/{account}", self.owner[2])["balance"], "440.00")
-        return f"{len(attacks)} attacks at {len(doors)} doors and with the certificate of 51: all refused"
 
-    def owners(self):
-        demo, (number, account, session) = self.demo, self.owner
-        roaming = demo.buy(self.owner, demo.product("pay_per_use", "roaming", "11"), "11")
-        own = [f"GET /v1/subscribers/{number}", f"GET /v1/accounts/{account}/statement", f"GET /v1/orders/{roaming}", f"POST /v1/orders/{self.order}/cards"]
-        for door in [demo.door("public", province) for province in ("44", "11", "51")]:
-            for line in own:
-                body = {"msisdn": number} if line.startswith("POST") else None
-                door.must(line, session, body)
-                nobodys = re.sub(r"\d{4}(?=/|$)", "9876", line)
-                theirs, none = (door.ask(asked, self.other[2], body)[:2] for asked in (line, nobodys))
-                expect(line, (theirs[0], theirs), (404, none))
-        demo.public.must(own[0], demo.tokens["app"], headers={"mpss-session": session})
-        opening = {"msisdn": "18922009999", "kind": "virtual", "payment_password": PASSWORD}
-        expect("an account for another number", code_of(demo.public.ask("POST /v1/accounts", session, opening)), FORBIDDEN)
-        expect("the number as staff see it", demo.by("mei", own[0])["msisdn"], "189****0001")
-        expect("staff in another province", code_of(demo.operator.ask(own[2], demo.session("mei"))), (403, "not_your_province"))
-        pages = Pages(Door(demo.ready["portals"]["44"][0], "44", demo.ca))
-        pages.go("/sign-in"), pages.go("/sign-in", msisdn=number, payment_password=PASSWORD)
-        paths = ["/accounts", "/orders", f"/orders/{roaming}", f"/orders/{self.order}", "/people/sign-in"]
-        expect("the subscriber's pages", [pages.go(path).status for path in paths], [200, 200, 200, 200, 404])
-        _, account, session = demo.subscriber(3)
-        demo.public.must(f"PATCH /v1/accounts/{account}", None, {"payment_password": PASSWORD, "new_payment_password": "918273"})
-        expect("a session after a new password", demo.door("public", node=2).ask("GET /v1/sessions/current", session).status, 401)
-        return "own rows in three provinces and on the pages; somebody else's are answered as rows that do not exist"
+@pytest.fixture(scope="module")
+def sale(demo):
+    return Sale(demo)
 
-    def partners(self):
-        demo, door, sp = self.demo, self.demo.door("sp"), self.demo.people["zhu"]["sp_id"]
-        demo.by("zhu", f"POST /v1/sps/{sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32}, "an")
-        path = f"/v1/sp/orders/{self.order}"
-        terms = f'("@method" "@target-uri");created={int(time.time())};keyid="{sp}/k";alg="hmac-sha256";nonce="{time.time_ns()}"'
-        base = f'"@method": GET\n"@target-uri": {door.url}{path}\n"@signature-params": {terms}'
-        signature = base64.b64encode(hmac.digest(b"\xab" * 32, base.encode(), "sha256")).decode()
-        door.must(f"GET {path}", headers={"signature-input": f"s={terms}", "signature": f"s=:{signature}:"})
-        wsdl = "GET /isag/services/AmountCharging?wsdl"
-        expect("the ISAG's description", (f"{door.url}/isag" in door.must(wsdl), demo.public.ask(wsdl).status), (True, 404))
-        key, now = bytes.fromhex(tomllib.loads((demo.folder / "00-1.toml").read_text())["upp"]["door_key"]), time.time_ns() // 10**6
-        payer = {"msisdn": self.other[0], "account_kind": "virtual", "payment_password": PASSWORD}
-        body = json.dumps(payer | {"order_number": "U1", "amount_fen": 100, "title": "tea"})
-        signature = hmac.digest(key, f"{now}\nPOST\n/v1/upp/payments\n{body}".encode(), "sha256").hex()
-        demo.door("sp", "00").must("POST /v1/upp/payments", None, body, {"mpss-signature": f"t={now},v1={signature}"})
-        return "an SP signs its https URL, the ISAG is told one, and the UPP pays in 44 by way of 00"
 
-    def signed_debits(self):
-        demo, (number, _, session) = self.demo, self.other
-        order = demo.buy(self.other, demo.product("pay_per_use", "roaming", "51"), "51")
-        payment = demo.public.must(f"GET /v1/orders/{order}", session)["payment_id"]
-        line = f"GET /v1/payments/{payment}/signature"
-        until("the history has it", SOON, lambda: demo.operator.ask(line, demo.session("shen")).status == 200)
-        kept = demo.by("shen", line)
-        for name, der in zip(("pay.pem", "ca.pem"), kept["certificates"], strict=True):
-            Path(name).write_text(ssl.DER_cert_to_PEM_cert(base64.b64decode(der)))
-        Path("base").write_text(kept["signature_base"]), Path("signature").write_bytes(bytes.fromhex(kept["signature"]))
-        openssl = lambda words: command("openssl", *words.split())
-        openssl(f"verify -CAfile {demo.ca} -untrusted ca.pem -verify_hostname pay.51.mpss.internal pay.pem")
-        said = openssl("pkeyutl -verify -certin -inkey pay.pem -rawin -in base -sigfile signature").strip()
-        expect("its terms", f'"mpss-order": {payment} {order} {number} 6000\n' in kept["signature_base"], True)
+def test_unauthenticated_requests_are_refused_at_every_listener(sale):
+    demo, (number, account, _) = sale.demo, sale.owner
+    balance = demo.public.must(f"GET /v1/accounts/{account}", sale.owner[2])["balance"]
+    urls = [demo.door(name).url for name in ("public", "sp", "operator", "peer")] + demo.ready["portals"]["44"]
+    expect("doors that answer plain HTTP", list(filter(answers_in_the_clear, urls)), [])
+    cash = {"method": "cash", "amount": "1000.00", "agent_id": "nobody"}
+    attacks = {
+        f"POST /v1/accounts/{account}/top-ups": cash,
+        f"POST /v1/accounts/{account}/close": {"payment_password": PASSWORD, "pay_out_agent": "nobody"},
+        "POST /v1/accounts": {"msisdn": "18922009999", "kind": "virtual", "payment_password": PASSWORD},
+        f"GET /v1/subscribers/{number}": None,
+        f"GET /v1/accounts/{account}/statement": None,
+        f"GET /v1/orders/{sale.order}": None,
+        f"POST /v1/orders/{sale.order}/cards": {"msisdn": number},
+        f"POST /v1/sps/{demo.people['zhu']['sp_id']}/keys": {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32},
+        "PUT /v1/policy": demo.by("cai", "GET /v1/policy"),
+        "POST /v1/cluster/members": {"change": "transfer_leadership", "node": 2},
+    }
+    doors = [demo.door(name) for name in ("public", "sp", "operator", "metrics")] + [demo.door("public", "11")]
+    thief = demo.door("peer", certificate=demo.stolen_certificate("51"))
+    for line, body in attacks.items():
+        expect(line, {code_of(door.ask(line, None, body)) for door in doors}, {NEEDED, NO_ROUTE})
+        claims = {"mpss-forwarded": "51", "mpss-forwarded-request": line, "mpss-forwarded-for": number}
+        expect(f"{line} from 51", thief.ask("POST /peer/v1/forwarded", None, body, claims).status in (401, 403, 404), True)
+    as_home = {"mpss-forwarded": "44", "mpss-forwarded-request": f"GET /v1/subscribers/{number}", "mpss-forwarded-for": number}
+    expect("51 as 44", code_of(thief.ask("POST /peer/v1/forwarded", None, None, as_home)), (403, "not_your_province"))
+    expect("headers of nodes", demo.public.ask(f"GET /v1/subscribers/{number}", None, None, as_home).status, 400)
+    expect("HEAD", demo.public.ask(f"HEAD /v1/subscribers/{number}").status, 401)
+    top_up = lambda channel, **more: code_of(demo.public.ask(next(iter(attacks)), demo.tokens[channel], cash | more))
+    expect("cash of a channel", top_up("app", agent_id="app"), FORBIDDEN)
+    expect("cash in another name", top_up("counter"), (400, "conflicting_fields"))
+    expect("too much cash", top_up("counter", agent_id="counter", amount="5000.00"), (422, "agent_ceiling_exceeded"))
+    code = lambda password: (f"POST /v1/accounts/{account}/payment-codes", None, {"amount": "1.00", "payment_password": password})
+    replays = [demo.public.ask(*code(password), {"idempotency-key": "1"}).status for password in (PASSWORD, "918273", PASSWORD)]
+    expect("a payment code, and its request id without the password", replays, [201, 422, 201])
+    retired = demo.door("operator", certificate=demo.stolen_certificate("44"))
+    retired.tls.set_alpn_protocols(["mpss-node"])
+    expect("a recovery as another node", code_of(retired.ask("POST /v1/people/an/recovery")), FORBIDDEN)
+    expect("the balance", demo.public.must(f"GET /v1/accounts/{account}", sale.owner[2])["balance"], balance)
 
-        path, door = f"/peer/v1/payments/{payment}/capture", demo.door("peer", certificate=demo.stolen_certificate("51"))
-        def capture(signer="pay.51", to="44", tail=""):
-            body, file = '{"serving":"51"}', demo.stolen_certificate(signer[-2:], signer[:-3], "ed25519")
-            blocks = re.findall("BEGIN CERTIFICATE-----(.*?)-----", Path(file).read_text().replace("\n", ""))
-            key = base64.b64decode(openssl(f"pkey -in {file} -pubout").splitlines()[1])[-32:].hex()
-            terms = f'("@method" "@path" "content-digest" "mpss-to");created={int(time.time())};keyid="{key}";alg="ed25519"'
-            digest = base64.b64encode(hashlib.sha256(body.encode()).digest()).decode()
-            Path("base").write_text(f'"@method": POST\n"@path": {path}\n"content-digest": sha-256=:{digest}:\n"mpss-to": {to}\n"@signature-params": {terms}')
-            openssl(f"pkeyutl -sign -inkey {file} -rawin -in base -out signature")
-            signature = base64.b64encode(Path("signature").read_bytes()).decode()
-            headers = {"signature-input": f"s={terms}", "signature": f"s=:{signature}:", "mpss-certificates": ",".join(blocks[:2])}
-            return door.ask(f"POST {path}", None, body + tail, headers).status
 
-        wrong = [door.ask(f"POST {path}", None, {"serving": "51"}).status, capture("pay.11"), capture("n1.51"), capture(to="11"), capture(tail=" ")]
-        expect("signed by openssl; wrongly signed", (capture(), wrong), (200, [401] * 5))
-        return f"openssl, by the root alone: {said}; unsigned, another signer, home or body: refused"
+def test_subscriber_reads_own_records_and_foreign_ones_return_404(sale):
+    demo, (number, account, session) = sale.demo, sale.owner
+    roaming = demo.buy(sale.owner, demo.product("pay_per_use", "roaming", "11"), "11")
+    own = [f"GET /v1/subscribers/{number}", f"GET /v1/accounts/{account}/statement", f"GET /v1/orders/{roaming}", f"POST /v1/orders/{sale.order}/cards"]
+    for door in [demo.door("public", province) for province in ("44", "11", "51")]:
+        for line in own:
+            body = {"msisdn": number} if line.startswith("POST") else None
+            door.must(line, session, body)
+            nobodys = re.sub(r"\d{4}(?=/|$)", "9876", line)
+            theirs, none = (door.ask(asked, sale.other[2], body)[:2] for asked in (line, nobodys))
+            expect(line, (theirs[0], theirs), (404, none))
+    demo.public.must(own[0], demo.tokens["app"], headers={"mpss-session": session})
+    opening = {"msisdn": "18922009999", "kind": "virtual", "payment_password": PASSWORD}
+    expect("an account for another number", code_of(demo.public.ask("POST /v1/accounts", session, opening)), FORBIDDEN)
+    expect("the number as staff see it", demo.by("mei", own[0])["msisdn"], "189****0001")
+    expect("staff in another province", code_of(demo.operator.ask(own[2], demo.session("mei"))), (403, "not_your_province"))
+    pages = Pages(Door(demo.ready["portals"]["44"][0], "44", demo.ca))
+    pages.go("/sign-in"), pages.go("/sign-in", msisdn=number, payment_password=PASSWORD)
+    paths = ["/accounts", "/orders", f"/orders/{roaming}", f"/orders/{sale.order}", "/people/sign-in"]
+    expect("the subscriber's pages", [pages.go(path).status for path in paths], [200, 200, 200, 200, 404])
+    _, account, session = demo.subscriber(3)
+    demo.public.must(f"PATCH /v1/accounts/{account}", None, {"payment_password": PASSWORD, "new_payment_password": "918273"})
+    expect("a session after a new password", demo.door("public", node=2).ask("GET /v1/sessions/current", session).status, 401)
 
-    def channel_certificate(self):
-        demo, opening = self.demo, {"msisdn": "18922009998", "kind": "virtual", "payment_password": PASSWORD}
 
-        def door(kind):
-            Path("wap.pem").unlink(missing_ok=True)
-            command(demo.program, "ca", kind, "wap", "--config", f"{demo.folder}/44-1.toml")
-            return demo.door("public", certificate="wap.pem")
+def test_partners_authenticate_over_tls(sale):
+    demo, door, sp = sale.demo, sale.demo.door("sp"), sale.demo.people["zhu"]["sp_id"]
+    demo.by("zhu", f"POST /v1/sps/{sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32}, "an")
+    path = f"/v1/sp/orders/{sale.order}"
+    terms = f'("@method" "@target-uri");created={int(time.time())};keyid="{sp}/k";alg="hmac-sha256";nonce="{time.time_ns()}"'
+    base = f'"@method": GET\n"@target-uri": {door.url}{path}\n"@signature-params": {terms}'
+    signature = base64.b64encode(hmac.digest(b"\xab" * 32, base.encode(), "sha256")).decode()
+    door.must(f"GET {path}", headers={"signature-input": f"s={terms}", "signature": f"s=:{signature}:"})
+    wsdl = "GET /isag/services/AmountCharging?wsdl"
+    expect("the ISAG's description", (f"{door.url}/isag" in door.must(wsdl), demo.public.ask(wsdl).status), (True, 404))
+    key, now = bytes.fromhex(tomllib.loads((demo.data / "00-1.toml").read_text())["upp"]["door_key"]), time.time_ns() // 10**6
+    payer = {"msisdn": sale.other[0], "account_kind": "virtual", "payment_password": PASSWORD}
+    body = json.dumps(payer | {"order_number": "U1", "amount_fen": 100, "title": "tea"})
+    signature = hmac.digest(key, f"{now}\nPOST\n/v1/upp/payments\n{body}".encode(), "sha256").hex()
+    demo.door("sp", "00").must("POST /v1/upp/payments", None, body, {"mpss-signature": f"t={now},v1={signature}"})
 
-        demo.by("wei", "PUT /v1/channels/wap", {"days": 1}, "an")
-        doors = door("person"), door("channel")
-        expect("a person's of that name; its own", [door.ask("POST /v1/accounts", None, opening).status for door in doors], [401, 201])
-        demo.by("wei", "POST /v1/tokens/wap/end")
-        expect("ended", doors[1].ask("POST /v1/accounts", None, opening).status, 401)
-        return "counts as its token, and ends with it"
 
-    def matrix(self):
-        """Changes are sent with a body that is no JSON, so a door that lets them pass is told from one that does not, and
-        nothing is done either way."""
+def test_debits_between_provinces_need_a_signature_that_openssl_verifies(sale):
+    demo, (number, _, session) = sale.demo, sale.other
+    order = demo.buy(sale.other, demo.product("pay_per_use", "roaming", "51"), "51")
+    payment = demo.public.must(f"GET /v1/orders/{order}", session)["payment_id"]
+    line = f"GET /v1/payments/{payment}/signature"
+    until("the history has it", TIMEOUT, lambda: demo.operator.ask(line, demo.session("shen")).status == 200)
+    kept = demo.by("shen", line)
+    for name, der in zip(("pay.pem", "ca.pem"), kept["certificates"], strict=True):
+        Path(name).write_text(ssl.DER_cert_to_PEM_cert(base64.b64decode(der)))
+    Path("base").write_text(kept["signature_base"]), Path("signature").write_bytes(bytes.fromhex(kept["signature"]))
+    openssl = lambda words: run("openssl", *words.split())
+    openssl(f"verify -CAfile {demo.ca} -untrusted ca.pem -verify_hostname pay.51.mpss.internal pay.pem")
+    openssl("pkeyutl -verify -certin -inkey pay.pem -rawin -in base -sigfile signature")
+    expect("its terms", f'"mpss-order": {payment} {order} {number} 6000\n' in kept["signature_base"], True)
+
+    path, door = f"/peer/v1/payments/{payment}/capture", demo.door("peer", certificate=demo.stolen_certificate("51"))
+    def capture(signer="pay.51", to="44", tail=""):
+        body, file = '{"serving":"51"}', demo.stolen_certificate(signer[-2:], signer[:-3], "ed25519")
+        blocks = re.findall("BEGIN CERTIFICATE-----(.*?)-----", Path(file).read_text().replace("\n", ""))
+        key = base64.b64decode(openssl(f"pkey -in {file} -pubout").splitlines()[1])[-32:].hex()
+        terms = f'("@method" "@path" "content-digest" "mpss-to");created={int(time.time())};keyid="{key}";alg="ed25519"'
+        digest = base64.b64encode(hashlib.sha256(body.encode()).digest()).decode()
+        Path("base").write_text(f'"@method": POST\n"@path": {path}\n"content-digest": sha-256=:{digest}:\n"mpss-to": {to}\n"@signature-params": {terms}')
+        openssl(f"pkeyutl -sign -inkey {file} -rawin -in base -out signature")
+        signature = base64.b64encode(Path("signature").read_bytes()).decode()
+        headers = {"signature-input": f"s={terms}", "signature": f"s=:{signature}:", "mpss-certificates": ",".join(blocks[:2])}
+        return door.ask(f"POST {path}", None, body + tail, headers).status
+
+    wrong = [door.ask(f"POST {path}", None, {"serving": "51"}).status, capture("pay.11"), capture("n1.51"), capture(to="11"), capture(tail=" ")]
+    expect("signed by openssl; wrongly signed", (capture(), wrong), (200, [401] * 5))
+
+
+def test_channel_certificate_counts_as_its_token_until_revoked(sale):
+    demo, opening = sale.demo, {"msisdn": "18922009998", "kind": "virtual", "payment_password": PASSWORD}
+
+    def door(kind):
+        Path("wap.pem").unlink(missing_ok=True)
+        run(demo.program, "ca", kind, "wap", "--config", f"{demo.data}/44-1.toml")
+        return demo.door("public", certificate="wap.pem")
+
+    demo.by("wei", "PUT /v1/channels/wap", {"days": 1}, "an")
+    doors = door("person"), door("channel")
+    expect("a person's of that name; its own", [door.ask("POST /v1/accounts", None, opening).status for door in doors], [401, 201])
+    demo.by("wei", "POST /v1/tokens/wap/end")
+    expect("ended", doors[1].ask("POST /v1/accounts", None, opening).status, 401)
+
+
+# --- Staff sign-in and maker-checker approval ---------------------------------------------------------------
+
+
+class Staff:
+    """Staff sessions in the portal, and refunds that need approval."""
+
+    def __init__(self, demo, company, shots):
+        self.demo, self.company, self.shots = demo, company, shots
+        self.buyer, self.product = demo.subscriber(4), demo.product("pay_per_use")
+
+    def refund(self):
+        order = self.demo.buy(self.buyer, self.product)
+        return order, self.demo.by("mei", f"POST /v1/orders/{order}/refunds", {"amount": "60.00", "reason": "重复扣款"})["act_id"]
+
+    def refunded(self, order):
+        return self.demo.public.must(f"GET /v1/orders/{order}", self.buyer[2])["refunded"]
+
+    def pages_of(self, name):
+        pages, person = Pages(self.demo.operator), self.demo.people[name]
+        pages.go("/operator/sign-in")
+        pages.go("/operator/sign-in", name=name, password=person["password"], one_time_code=one_time_code(person["totp"]))
+        return pages
+
+
+@pytest.fixture(scope="module")
+def staff(demo, company, screenshots):
+    return Staff(demo, company, screenshots)
+
+
+def test_refund_needs_a_second_user_and_is_paid_once(staff):
+    demo, (order, act) = staff.demo, staff.refund()
+    decision, by_company = f"POST /v1/acts/{act}/decision", Pages(demo.operator)
+    staff.company.sign_in(by_company, "mei@example.com")
+    for pages in (staff.pages_of("mei"), by_company):
+        answer = pages.go(f"/operator/waiting/{act}", decision="approve")
+        expect("mei's own approval", (answer.status, 'role="alert" data-code="decided_by_maker"' in answer.body), (422, True))
+    token = demo.by("mei", "PUT /v1/tokens/mine", {"roles": ["service_1"], "days": 1})["secret"]
+    expect("by her token", code_of(demo.operator.ask(decision, token, YES)), (422, "decided_by_maker"))
+    postings = demo.by("chen", f"GET /v1/acts/{act}")["postings"]
+    expect("postings", sorted(posting["amount"] for posting in postings), ["-60.00", "60.00"])
+    give = lambda role: demo.by("an", "PUT /v1/people/chen", {"roles": [role], "company_account": "chen@example.com"}, "bao")
+    give("reviewer")
+    expect("chen without the role", code_of(demo.operator.ask(decision, demo.session("chen"), YES)), (403, "not_permitted"))
+    give("service_2")
+    expect("refunded so far", staff.refunded(order), "0.00")
+    with ThreadPoolExecutor(100) as threads:
+        approve = lambda turn: code_of(demo.door("operator", node=turn % 3).ask(decision, demo.session("chen"), YES))
+        expect("100 approvals", collections.Counter(threads.map(approve, range(100))), {(200, None): 1, (422, "act_decided"): 99})
+    expect("refunded", staff.refunded(order), "60.00")
+    lines = map(json.loads, demo.by("shen", f"GET /v1/audit?msisdn={staff.buyer[0]}")["lines"])
+    found = [(line["outcome"], line["who"], line["second"]) for line in lines if line["act"] == "order.refund"]
+    expect("audit lines", found, [("asked", "mei", None), ("done", "mei", "chen")])
+    approvals = demo.by("mei", f"GET /v1/orders/{order}")["approvals"]
+    expect("names in the order", [(one["who"], one["second"]) for one in approvals], [("mei", "chen")])
+    centre = Door(tomllib.loads((demo.data / "44-1.toml").read_text())["outbox"]["sms_url"], "", None)
+    until("names in a text", TIMEOUT, lambda: f"{order}的退款已由客服mei受理，并经chen复核" in str(centre.must(f"GET /simulator/sms/{staff.buyer[0]}")))
+    stricter = {"version": 1, "finance_from": "900.00", "asked_lapses": 3_600_000}
+    demo.by("wei", "PUT /v1/act-policy", stricter, "cai")
+    expect("the policy", demo.by("cai", "GET /v1/act-policy"), stricter)
+
+
+def test_roles_see_their_own_pages_and_changes_await_approval(staff):
+    demo, order = staff.demo, staff.demo.buy(staff.buyer, staff.product)
+    seller, reviewer = staff.pages_of("zhu"), staff.pages_of("hua")
+    paths = ["/desk", "/desk/applications", "/sp", f"/sp/orders/{order}", "/sp/keys"]
+    expect("the reviewer's pages", [reviewer.go(path).status for path in paths], [200, 200, 404, 404, 404])
+    expect("the SP's pages", [seller.go(path).status for path in paths], [404, 404, 200, 200, 200])
+    key = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
+    expect("a new key", "awaits_approval" in seller.go("/sp/keys", key_id="a", algorithm="ed25519", public_key=key).body, True)
+    demo.by("hua", "POST /v1/sps", {"name": "another", "notice_url": "http://127.0.0.1:1/"}, "lin")
+    other = demo.by("hua", "GET /v1/sps")["sps"][-1]["sp_id"]
+    expect("another SP's keys", demo.operator.ask(f"GET /v1/sps/{other}/keys", demo.session("zhu")).status, 404)
+    funds = {"amount": "1.00", "direction": "in", "by": "jin"}
+    expect("another's name", code_of(demo.operator.ask(f"POST /v1/sps/{other}/prize-pool", demo.session("cai"), funds))[1], "conflicting_fields")
+    change = ("POST /v1/cluster/members", demo.session("wei"), {"change": "change_voters", "voters": [1, 2, 3]}, {"idempotency-key": "v"})
+    act = demo.operator.must(*change)["act_id"]
+    expect("a change of the group, asked again", demo.operator.ask(*change).status, 202)
+    demo.by("yun", f"POST /v1/acts/{act}/decision", YES)
+    expect("after its approval", [demo.door("operator", node=node).ask(*change).status for node in range(3)], [200] * 3)
+
+
+@pytest.mark.parametrize(("width", "language"), [(240, "zh-CN"), pytest.param(1440, "en", marks=pytest.mark.full)])
+def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, language):
+    demo, name, password, (order, act) = staff.demo, f"new-{width}", "correct horse battery", staff.refund()
+    added = demo.by("an", f"POST /v1/people/{name}", {"roles": ["service_2"]}, "bao")
+    makers, approvers = (demo.by(officer, f"GET /v1/acts/{added['act_id']}")["approver_code"] for officer in ("an", "bao"))
+    link, maker = added["secret"], Pages(demo.operator)
+    maker.go(link)
+    alone = maker.go("/operator/enrol", name=name, password=password, password_again=password, code=one_time_code(maker.hidden["totp"], 1))
+    expect("the maker with the link alone", (makers, alone.status), (None, 422))
+    browser = Browser(os.getcwd(), width, 700, language, staff.shots)
+    request.addfinalizer(browser.end)
+    browser.open(demo.operator.url + link)
+    browser.shot("enrol")
+    secret = urllib.parse.parse_qs(urllib.parse.urlsplit(browser.scanned()[0]).query)["secret"][0]
+    browser.fill("main", approver_code=approvers, password=password, password_again=password, code=one_time_code(secret, 1))
+    browser.press("main button")
+    browser.shot("recovery-codes")
+    expect("recovery codes, and the link again", (len(browser.find("ol code")), demo.operator.ask(f"GET {link}").status), (10, 422))
+    browser.open(demo.operator.url)
+    browser.shot("sign-in")
+    code = one_time_code(secret, 1)
+    browser.fill("main", name=name, password=password, one_time_code=code)
+    browser.press("main button")
+    browser.shot("waiting")
+    again = demo.door("operator", node=1).ask("POST /v1/staff-sessions", None, {"name": name, "password": password, "code": code})
+    expect("the same code at another node", code_of(again), (422, "sign_in_refused"))
+    browser.press(f"#{act} button[value=approve]")
+    browser.shot("approved")
+    expect("refunded", staff.refunded(order), "60.00")
+    copied = {"cookie": "; ".join(f"{cookie['name']}={cookie['value']}" for cookie in browser.driver.get_cookies())}
+    at_nodes = lambda: [demo.door("operator", node=node).ask("GET /operator/waiting", headers=copied).status for node in range(3)]
+    expect("the copied cookie", at_nodes(), [200] * 3)
+    browser.press("header button")
+    expect("after signing out", at_nodes(), [401] * 3)
+
+
+def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):
+    company, pages = staff.company, lambda: Pages(staff.demo.operator)
+    status = lambda *how: company.sign_in(pages(), "chen@example.com", *how)
+    expect("an account that is entered, also under a new key", [status(), status(({}, company.listed))], [200, 200])
+    expect("one that is not", company.sign_in(pages(), "eve@example.com"), 422)
+    for claim, value in {"nonce": "x", "aud": "x", "iss": "https://x", "exp": 1}.items():
+        expect(f"another {claim}", status(({claim: value}, company.listed)), 422)
+    expect("another signature, another browser", [status(({}, company.unlisted)), status(None, pages())], [422, 422])
+
+
+# --- The permission table and tokens ------------------------------------------------------------------------
+
+
+def test_every_operation_follows_the_permission_table_for_every_caller(sale):
+    """Changes are sent with a body that is not JSON, so a permitted request is recognizable and still has no effect."""
+    demo = sale.demo
+    acts = {act["act"]: act for act in json.loads(cli(demo.program, "acts --json")[1])}
+    paths = demo.public.must("GET /openapi.json")["paths"]
+    operations = [(method.upper(), path, operation) for path, item in paths.items() for method, operation in item.items()]
+    homes = {person["roles"][0]: (name, province) for province in ("00", "44") for name, person in demo.ready["people"][province].items()}
+    # Its kinds in the table, its credential, the door of that, its province.
+    callers = [({role}, demo.session(*home), "operator", home[1]) for role, home in homes.items()]
+    callers += [({"auditor", "token"}, demo.tokens["nightly"], "operator", "44"), (set(), None, None, "44")]
+    callers += [({"subscriber"}, subscriber[2], "public", "44") for subscriber in (sale.owner, sale.other)]
+    callers += [({"channel"}, demo.tokens["app"], "public", "44"), ({"channel", "agent"}, demo.tokens["counter"], "public", "44")]
+
+    def wanted(kinds, is_proved, rules):
+        if any("nobody" in rule["others"] for rule in rules):
+            return {"taken"} if is_proved or not kinds else {"taken", 401}
+        if not is_proved:
+            return {401}
+        # A token's decision is refused behind the door, by the state machine.
+        rules = [rule for rule in rules if "token" not in kinds or not rule["needs_person"] or rule["act"] == "act.decide"]
+        return {"taken"} if any(kinds & {*rule["begins"], *rule["others"]} for rule in rules) else {403}
+
+    def cells(caller):
+        kinds, token, own_door, province = caller
+        doors = {name: demo.door(name, province, callers.index(caller) % 3) for name in ("public", "sp", "operator")}
+        for door in doors.values():
+            door.keep_alive = True
+        for method, path, operation in operations:
+            row = LETTERS.get((path + "/").split("/")[2], "x") + f"20260101120000000-{province}-00001"
+            line = f"{method} " + re.sub(r"\{\w+\}", row, path.replace("{msisdn}", sale.owner[0]))
+            line += f"?msisdn={sale.owner[0]}" if path == "/v1/texts" else ""
+            for name, door in doors.items():
+                status, code = code_of(door.ask(line, token, None if method == "GET" else "?"))
+                # A browser at the first page is sent to sign in.
+                got = "no route" if code == "unknown_route" else {401: 401, 303: 401, 403: 403, 500: 500}.get(status, "taken")
+                rules = [acts[act] for act in operation["x-mpss-act"]]
+                is_right = got in (wanted(kinds, name == own_door, rules) if name in operation["x-mpss-door"] else {"no route"})
+                yield None if is_right else f"{kinds} {line} at {name}: {status} {code}"
+
+    with ThreadPoolExecutor(len(callers)) as threads:
+        found = sum(threads.map(lambda caller: list(cells(caller)), callers), [])
+    expect("cells that differ from the table", [cell for cell in found if cell][:20], [])
+
+
+def test_tokens_are_restricted_revoked_and_rate_limited(sale):
+    """Suspends a user, so it follows the test that needs a session of every role."""
+    demo, line = sale.demo, "GET /v1/trial-balance"
+    make = lambda network: demo.by("cai", "PUT /v1/tokens/books", {"roles": ["finance"], "days": 1, "from": [network]})["secret"]
+    at_nodes = lambda token: [demo.door("operator", node=node).ask(line, token).status for node in range(3)]
+    expect("from another network", at_nodes(make("10.44.9.0/24")), [401] * 3)
+    token = make("127.0.0.0/8")
+    expect("from its own", at_nodes(token), [200] * 3)
+    demo.by("wei", "POST /v1/tokens/books/end")
+    expect("ended", at_nodes(token), [401] * 3)
+    session = demo.session("jin")
+    demo.by("wei", "POST /v1/people/jin/suspend")
+    expect("a suspended person", at_nodes(session), [401] * 3)
+    with ThreadPoolExecutor(20) as threads:
+        headers = {"content-type": "application/json", "idempotency-key": "k"}
+        guess = lambda _: demo.operator.once("POST", "/v1/staff-sessions", {"name": "x", "password": "x", "code": "x"}, headers)
+        slowed = [answer for answer in threads.map(guess, range(20)) if answer.status == 429 and answer.headers["retry-after"]]
+    expect("guesses that are slowed down", bool(slowed), True)
+
+
+def test_clearing_command_finds_the_provinces_in_agreement(demo):
+    others = ("00", "11", "51")
+    tokens = ",".join(demo.ready["tokens"][province]["nightly"] for province in ("44", *others))
+    line = f"clearing --url {demo.operator.url} " + " ".join(f"--other {code}={demo.door('operator', code).url}" for code in others)
+    code, *said = cli(demo.program, line, MPSS_TOKEN=tokens, MPSS_CA=demo.ca)
+    expect(f"mpss clearing: {said}", code, 0)
+
+
+# --- The audit log ------------------------------------------------------------------------------------------
+
+
+def root_of(lines):
+    """RFC 6962, section 2.1."""
+    if len(lines) == 1:
+        return hashlib.sha256(b"\0" + lines[0]).digest()
+    half = 1 << (len(lines) - 1).bit_length() - 1
+    return hashlib.sha256(b"\1" + root_of(lines[:half]) + root_of(lines[half:])).digest()
+
+
+def head_of(lines):
+    return f"44.mpss.internal/audit\n{len(lines)}\n{base64.b64encode(root_of(lines)).decode()}\n"
+
+
+class Audit:
+    """An export of the audit log of province 44: its `folder` and its `lines`."""
+
+    def __init__(self, demo):
+        self.demo = demo
+        keys = [self.mpss(f"audit key --config {demo.data}/{province}-1.toml")[1] for province in ("00", "11", "51")]
+        self.witnesses = " ".join(f"--witness {key}" for key in keys)
+
+    def mpss(self, line):
         demo = self.demo
-        acts = {act["act"]: act for act in json.loads(mpss(demo.program, "acts --json")[1])}
-        paths = demo.public.must("GET /openapi.json")["paths"]
-        operations = [(method.upper(), path, operation) for path, item in paths.items() for method, operation in item.items()]
-        homes = {person["roles"][0]: (name, province) for province in ("00", "44") for name, person in demo.ready["people"][province].items()}
-        # Its kinds in the table, its credential, the door of that, its province.
-        callers = [({role}, demo.session(*home), "operator", home[1]) for role, home in homes.items()]
-        callers += [({"auditor", "token"}, demo.tokens["nightly"], "operator", "44"), (set(), None, None, "44")]
-        callers += [({"subscriber"}, subscriber[2], "public", "44") for subscriber in (self.owner, self.other)]
-        callers += [({"channel"}, demo.tokens["app"], "public", "44"), ({"channel", "agent"}, demo.tokens["counter"], "public", "44")]
+        return cli(demo.program, line, MPSS_URL=demo.operator.url, MPSS_TOKEN=demo.tokens["nightly"], MPSS_CA=demo.ca)
 
-        def wanted(kinds, is_proved, rules):
-            if any("nobody" in rule["others"] for rule in rules):
-                return {"taken"} if is_proved or not kinds else {"taken", 401}
-            if not is_proved:
-                return {401}
-            # A token's decision is refused behind the door, by the state machine.
-            rules = [rule for rule in rules if "token" not in kinds or not rule["needs_person"] or rule["act"] == "act.decide"]
-            return {"taken"} if any(kinds & {*rule["begins"], *rule["others"]} for rule in rules) else {403}
+    def verify(self):
+        return self.mpss(f"audit verify {self.folder} {self.witnesses}")
 
-        def cells(caller):
-            kinds, token, own_door, province = caller
-            doors = {name: demo.door(name, province, callers.index(caller) % 3) for name in ("public", "sp", "operator")}
-            for method, path, operation in operations:
-                row = LETTERS.get((path + "/").split("/")[2], "x") + f"20260101120000000-{province}-00001"
-                line = f"{method} " + re.sub(r"\{\w+\}", row, path.replace("{msisdn}", self.owner[0]))
-                line += f"?msisdn={self.owner[0]}" if path == "/v1/texts" else ""
-                for name, door in doors.items():
-                    status, code = code_of(door.ask(line, token, None if method == "GET" else "?"))
-                    # A browser at the first page is sent to sign in.
-                    got = "no route" if code == "unknown_route" else {401: 401, 303: 401, 403: 403, 500: 500}.get(status, "taken")
-                    rules = [acts[act] for act in operation["x-mpss-act"]]
-                    is_right = got in (wanted(kinds, name == own_door, rules) if name in operation["x-mpss-door"] else {"no route"})
-                    yield None if is_right else f"{kinds} {line} at {name}: {status} {code}"
+    def export(self):
+        tries = itertools.count()
 
-        with ThreadPoolExecutor(len(callers)) as threads:
-            found = sum(threads.map(lambda caller: list(cells(caller)), callers), [])
-        expect("cells that differ from the table", [cell for cell in found if cell][:20], [])
-        return f"{len(operations)} operations × {len(callers)} callers × 3 doors = {len(found)} cells, all as the table of {len(acts)} acts says"
+        def cosigned():
+            self.folder = Path(f"export-{next(tries)}")
+            expect("mpss audit export", self.mpss(f"audit export {self.folder}")[::2], (0, ""))
+            return self.verify()[0] == 0
 
-    def tokens(self):
-        demo, line = self.demo, "GET /v1/trial-balance"
-        make = lambda network: demo.by("cai", "PUT /v1/tokens/books", {"roles": ["finance"], "days": 1, "from": [network]})["secret"]
-        at_nodes = lambda token: [demo.door("operator", node=node).ask(line, token).status for node in range(3)]
-        expect("from another network", at_nodes(make("10.44.9.0/24")), [401] * 3)
-        token = make("127.0.0.0/8")
-        expect("from its own", at_nodes(token), [200] * 3)
-        demo.by("wei", "POST /v1/tokens/books/end")
-        expect("ended", at_nodes(token), [401] * 3)
-        session = demo.session("jin")
-        demo.by("wei", "POST /v1/people/jin/suspend")
-        expect("a suspended person", at_nodes(session), [401] * 3)
-        with ThreadPoolExecutor(20) as threads:
-            headers = {"content-type": "application/json", "idempotency-key": "k"}
-            guess = lambda _: demo.operator.once("POST", "/v1/staff-sessions", {"name": "x", "password": "x", "code": "x"}, headers)
-            slowed = [answer for answer in threads.map(guess, range(20)) if answer.status == 429 and answer.headers["retry-after"]]
-        expect("guesses that are slowed down", bool(slowed), True)
-        return f"bound to a network, ended at all nodes at once; {len(slowed)} of 20 guesses at once are answered 429"
+        until("a checkpoint that all witnesses have cosigned", TIMEOUT, cosigned)
+        self.lines = (self.folder / "lines.jsonl").read_bytes().splitlines()
+
+
+@pytest.fixture(scope="module")
+def audit(demo, sale):
+    """Adds an audit record of each kind that the tests look for, and exports the log."""
+    for _ in range(50):
+        demo.by("mei", f"GET /v1/subscribers/{sale.owner[0]}")
+    demo.operator.ask("PUT /v1/policy", demo.session("mei"), demo.by("cai", "GET /v1/policy"))
+    demo.operator.ask("POST /v1/staff-sessions", None, {"name": "lin", "password": "wrong", "code": "000000"})
+    demo.by("an", "PUT /v1/people/chen", {"roles": ["service_2"], "company_account": "chen@example.com"}, "bao")
+    audit = Audit(demo)
+    audit.export()
+    return audit
+
+
+def test_audit_export_is_canonical_masked_and_complete(audit):
+    read = [json.loads(line) for line in audit.lines]
+    canonical = [json.dumps(line, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode() for line in read]
+    expect("canonical lines", canonical == audit.lines, True)
+    expect("lines with a whole number", [line for line in audit.lines if b'"1892200' in line], [])
+    seen = {(line["act"], line["outcome"]) for line in read}
+    wanted = {("subscriber.look", "looked"), ("policy.set", "refused"), ("person.sign_in", "refused"), ("person.role", "done")}
+    expect("kinds of lines that are missing", wanted - seen, set())
+    code, said, _ = audit.mpss(f"audit export part --from {read[40]['at']} --to {read[50]['at']}")
+    expect(f"a part: {said}", (code, "(n 1 to" in said), (0, False))
+
+
+def test_witness_refuses_a_diverging_audit_log(audit):
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+    demo = audit.demo
+    key = Ed25519PrivateKey.from_private_bytes(bytes.fromhex(tomllib.loads((demo.data / "44-1.toml").read_text())["audit"]["key"]))
+    key_id = bytes.fromhex((audit.folder / "keys.pem").read_text().split("+")[1])
+    witness = demo.door("peer", "00", certificate=demo.stolen_certificate("44"))
+
+    def show(lines, after):
+        signature = base64.b64encode(key_id + key.sign(head_of(lines).encode())).decode()
+        note, leaves = f"{head_of(lines)}\n— 44.mpss.internal/audit {signature}\n", [root_of([line]).hex() for line in lines[after:]]
+        return witness.ask("POST /peer/v1/audit-checkpoints", None, {"checkpoint": note, "after": after, "leaves": leaves})
+
+    other = [b"{}"] + audit.lines[1:]
+    expect("one line changed", code_of(show(other, len(other))), (422, "another_history"))
+    longer = other + [b"{}"] * 200
+    # The true log grows meanwhile, so the witness is asked how far it is.
+    until("a longer history is refused", TIMEOUT, lambda: show(longer, show(longer, len(longer)).body["size"]).status == 422)
+    demo.by("an", "POST /v1/witnessed/44/restart", None, "bao", "11")
+    metrics = demo.door("metrics", "00").must("GET /metrics").splitlines()
+    assert any(line.startswith("mpss_audit_histories_refused_total{") for line in metrics)
+
+
+def test_audit_export_verifies_with_the_nodes_stopped(audit):
+    from cryptography.hazmat.primitives.serialization import load_pem_public_key
+
+    audit.demo.terminate()
+    head, signatures = (audit.folder / "checkpoints").read_text().split("\n\n")
+    expect("the head by hashlib", head_of(audit.lines), head + "\n")
+    blocks = (audit.folder / "keys.pem").read_text().split("mpss.internal")[1:]
+    for signature, block in zip(signatures.splitlines(), blocks, strict=True):
+        load_pem_public_key(block.encode()).verify(base64.b64decode(signature.split()[2])[4:], f"{head}\n".encode())
+    expect("exit code", audit.verify()[0], 0)
+
+
+def test_tampering_with_the_audit_export_is_found_with_its_line(audit):
+    """Removed, exchanged, added and truncated lines, and 100 flipped bits. This damages the export."""
+    lines, dice = audit.lines, random.Random(1)
+    cases = [(lines[:7] + lines[8:], 7), (lines[:7] + [lines[8], lines[7]] + lines[9:], 7), (lines[:7] + [b"{}"] + lines[7:], 7)]
+    cases += [(lines + [b"{}"], len(lines)), (lines[:-10], len(lines) - 10)]
+    for place in dice.choices(range(len(lines)), k=100):
+        line = bytearray(lines[place])
+        line[dice.randrange(len(line))] ^= 1 << dice.randrange(8)
+        cases.append((lines[:place] + [line] + lines[place + 1 :], place))
+    for changed, place in cases:
+        (audit.folder / "lines.jsonl").write_bytes(b"\n".join(changed) + b"\n")
+        code, _, said = audit.verify()
+        expect(said, (code, f"line {place + 1} (" in said), (1, True))
+    (audit.folder / "proof").write_text("\n".join(["0", *(root_of([line]).hex() for line in changed)]))
+    expect("with a proof to match", "do not give the signed root" in audit.verify()[2], True)

@@ -1,47 +1,39 @@
-"""A nation set up by docs/TLS.md, whose provinces know each other by the directory alone. Used by `access_peer.py`."""
+"""A new nation, set up by the commands of docs/TLS.md, whose provinces find each other through the directory."""
 
-import contextlib
-import os
 import re
 import shutil
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from access_client import SOON, Door, code_of, mpss
-from play import expect, until
-from tls_nation import AT_ROOT, DOOR, SETTINGS, Node, free_ports
+from support.checks import TIMEOUT, expect, until
+from support.processes import FIRST_PORT, reserve_network
+from support.secure_demo import Door, cli, code_of
+from support.tls_nation import AT_ROOT, DOOR, SETTINGS, Node
 
 CODES = ["00", "11", "44", "51"]
 
 
-def nation(program):
-    os.mkdir("nation")
-    with contextlib.chdir("nation"), contextlib.ExitStack() as ending:
-        return set_up(program, ending)
-
-
-def set_up(program, ending):
-    port, begun, typed = free_ports(8), time.monotonic(), []
-    hosts = {code: [f"127.{int(code)}.1.{number}" for number in (1, 2, 3)] for code in CODES}
-    nodes = {code: [Node(code, number, port) for number in (1, 2, 3)] for code in CODES}
+def test_documented_commands_set_up_and_change_a_nation(request, mpss):
+    """After the setup, 44 rotates its CA, 11 replaces a node, 51 moves and is revoked, and 44 restarts without 00."""
+    port, network = FIRST_PORT, reserve_network()
+    hosts = {code: [f"{network}.{10 * index + number}" for number in (1, 2, 3)] for index, code in enumerate(CODES)}
+    nodes = {code: [Node(code, number, host) for number, host in enumerate(hosts[code], 1)] for code in CODES}
 
     def run(line):
-        typed.append(line)
-        code, *said = mpss(program, line, "y\n" * len(CODES))
+        code, *said = cli(mpss, line, "y\n" * len(CODES))
         expect(f"mpss {line}: {said}", code, 0)
         return said[0]
 
     def start(node, **more):
-        node.start(program, {"MPSS__NATION__DIRECTORY_MS": "500", "MPSS__DOOR__CHANNEL_CERTIFICATE": "optional"} | more)
-        ending.callback(node.process.wait), ending.callback(node.process.kill)
+        node.start(mpss, {"MPSS__NATION__DIRECTORY_MS": "500", "MPSS__DOOR__CHANNEL_CERTIFICATE": "optional"} | more)
+        request.addfinalizer(node.kill)
 
     def stop(*codes):
         for node in sum((nodes[code] for code in codes), []):
-            node.process.kill(), node.process.wait()
+            node.kill()
 
     def check_says(words):
-        until(f"mpss check nation: {words}", SOON, lambda: words in " ".join(mpss(program, "check nation --config 44/node-1.toml")[1:]))
+        until(f"mpss check nation: {words}", TIMEOUT, lambda: words in " ".join(cli(mpss, "check nation --config 44/node-1.toml")[1:]))
 
     Path("passphrase").write_text("correct horse battery staple\n")
     run(f"ca init --nation 中国电信 {AT_ROOT}")
@@ -57,10 +49,9 @@ def set_up(program, ending):
             start(node)
     for code in CODES:
         for host in hosts[code]:
-            until(f"{host} is ready", SOON, Door(f"https://{host}:{port}", code, f"{code}/tls/{code}.pem").is_ready)
+            until(f"{host} is ready", TIMEOUT, Door(f"https://{host}:{port}", code, f"{code}/tls/{code}.pem").is_ready)
         expect("joined on one machine", "3 of 3 nodes" in run(f"join nation {code}.answer --root {root} --config {nodes[code][0].config}"), True)
     check_says("12 of 12 ways work")
-    said = f"{len(typed)} commands, 12 starts, {time.monotonic() - begun:.0f} s until 12 of 12 ways work"
 
     at_11 = Door(f"https://{hosts['11'][0]}:{port}", "11", "root/root.pem")
     passed_on = at_11.ask("POST /v1/accounts/A20260101120000000-51-00001/freeze", None, {"payment_password": "739164"})
@@ -72,20 +63,20 @@ def set_up(program, ending):
     run(f"ca sign {files}/44.request {AT_ROOT}")
     run(re.search("mpss (ca revoke .*)", run(rotate))[1] + f" {AT_ROOT}")
     shutil.copy("root/revoked.crl", files)
-    until("a channel of the old CA, while both are good", SOON, channel.is_ready)
+    until("a channel of the old CA, while both are good", TIMEOUT, channel.is_ready)
     run(rotate)
     expect("afterwards", channel.is_ready(), False)
     expect("the CA of another machine", fingerprint in run(f"ca show --node https://{hosts['44'][2]}:{port + 5} --config 44/node-1.toml"), True)
 
-    new, join = Node("11", 4, port), "join group --like 11/node-1.toml --host 127.11.1.4 --replace 3 --data-dir new --config 11/node-4.toml"
+    new = Node("11", 4, f"{network}.100")
+    join = f"join group --like 11/node-1.toml --host {new.host} --replace 3 --data-dir new --config 11/node-4.toml"
     nodes["11"][2].process.kill()
     with ThreadPoolExecutor(1) as beside:
         joining = beside.submit(run, join)
-        until("its settings", SOON, lambda: Path(new.config).exists() or joining.done())
+        until("its settings", TIMEOUT, lambda: Path(new.config).exists() or joining.done())
         start(new)
-        joined = joining.result().splitlines()[-1]
+        joining.result()
     expect("asked again", run(join).splitlines()[-1][:16], "replica 4 votes;")
-    said += f"; 44 rotates its CA; in 11 {joined}"
     stop("51")
     for node, host in zip(nodes["51"], hosts["51"]):
         start(node, MPSS__LISTEN__PEER=f"{host}:{port + 7}")
@@ -98,4 +89,3 @@ def set_up(program, ending):
     for node in nodes["44"]:
         start(node)
     check_says("10 of 12 ways fail")
-    return said + "; 51 moves, and is revoked at 00 alone; 44 starts without 00 and still knows both"

@@ -1,28 +1,31 @@
-"""A province set up by the commands of docs/ACCESS.md, moving from trusted to proved callers. Used by `access_peer.py`."""
+"""A new province, set up by the commands of docs/ACCESS.md."""
 
 import re
 import shlex
 from pathlib import Path
 
-from access_client import SOON, Door, Pages, answers_in_the_clear, mpss, one_time_code
-from play import expect, until
-from tls_nation import DOOR, SETTINGS, Node, command, free_ports
+from support import processes
+from support.checks import TIMEOUT, expect, until
+from support.secure_demo import Door, Pages, answers_in_the_clear, cli, one_time_code
+from support.tls_nation import DOOR, SETTINGS, Node
 
 CA, PASSWORD = "44/tls/44.pem", "correct horse battery"
 
 
-def founding(program, ending):
-    port, hosts = free_ports(7), ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
-    nodes = [Node("44", number, port) for number in (1, 2, 3)]
+def test_documented_commands_set_up_users_and_authentication(request, mpss):
+    """Covers the first users, tokens, migration from trusted callers, account recovery, and a certificate as second factor."""
+    port, network = processes.FIRST_PORT, processes.reserve_network()
+    hosts = [f"{network}.{number}" for number in (1, 2, 3)]
+    nodes = [Node("44", number, host) for number, host in enumerate(hosts, 1)]
 
     def run(line, signed_in=None, typed="", code=0):
-        ended, *said = mpss(program, line, typed, MPSS_CA=CA, **signed_in or {})
+        ended, *said = cli(mpss, line, typed, MPSS_CA=CA, **signed_in or {})
         expect(f"mpss {line}: {said}", ended, code)
         return said
 
     def start(node, callers, certificate="optional"):
-        node.start(program, {"MPSS__DOOR__CALLERS": callers, "MPSS__OPERATOR__CLIENT_CERTIFICATE": certificate})
-        ending.callback(node.process.wait), ending.callback(node.process.kill)
+        node.start(mpss, {"MPSS__DOOR__CALLERS": callers, "MPSS__OPERATOR__CLIENT_CERTIFICATE": certificate})
+        request.addfinalizer(node.kill)
 
     def enrol(name, link, approver_code=""):
         pages = Pages(doors[0])
@@ -40,7 +43,7 @@ def founding(program, ending):
 
     run(f"init 44 --province 44 --port {port} --nodes {','.join(hosts)}")
     own = "req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.crt -subj /CN=pay -addext subjectAltName=DNS:pay.example.com"
-    command("openssl", *own.split())
+    processes.run("openssl", *own.split())
     Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())
     doors = [Door(f"https://{host}:{port + 5}", "44", CA) for host in hosts]
     hashed = re.search(r"\$argon2id[^\s\"]+", run("portal-password", typed=f"{PASSWORD}\n")[0])[0]
@@ -49,9 +52,9 @@ def founding(program, ending):
         config = Path(node.config)
         config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + DOOR + rita)
         start(node, "trusted")
-    until("three nodes", SOON, lambda: all(door.is_ready() for door in doors))
+    until("three nodes", TIMEOUT, lambda: all(door.is_ready() for door in doors))
     as_before = Door(f"http://{hosts[0]}:{port}", "44", CA)
-    until("the newest rules", SOON, lambda: as_before.must("GET /v1/cluster")["state_version"] >= 7)
+    until("the newest rules", TIMEOUT, lambda: as_before.must("GET /v1/cluster")["state_version"] >= 7)
 
     an, bao = (enrol(name, run(f"person first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
     run(f"person first eve --config {nodes[0].config}", code=1)
@@ -59,9 +62,9 @@ def founding(program, ending):
     channel, monitor = approved("token channel app", wei)[0], run("token make prometheus --role operator", wei)[0]
     expect("trusted: nobody, a channel", [as_before.ask("GET /v1/texts", token).status for token in (None, channel)], [200, 403])
     for node, door in zip(nodes, doors):
-        node.process.terminate(), node.process.wait()
+        node.process.terminate()
         start(node, "proved")
-        until("the node is back", SOON, door.is_ready)
+        until("the node is back", TIMEOUT, door.is_ready)
 
     expect("plain HTTP", answers_in_the_clear(as_before.url), False)
     public, metrics = Door(f"https://{hosts[0]}:{port}", "", "server.crt"), Door(f"http://{hosts[0]}:{port + 6}", "44", CA)
@@ -81,15 +84,14 @@ def founding(program, ending):
     enrol("rita", f"/operator/enrol?name=rita&invitation={pages.hidden['invitation']}")
     expect("the old password alone, afterwards", by_old_password(PASSWORD), 422)
 
-    command("openssl", *"req -newkey rsa:2048 -nodes -keyout card.key -out card.csr -subj /CN=bao".split())
+    processes.run("openssl", *"req -newkey rsa:2048 -nodes -keyout card.key -out card.csr -subj /CN=bao".split())
     run(f"ca person wei --request card.csr --config {nodes[0].config}")
     Path("card.pem").write_text(Path("wei.pem").read_text() + Path("card.key").read_text())
-    nodes[2].process.terminate(), nodes[2].process.wait()
+    nodes[2].process.terminate()
     start(nodes[2], "proved", "required")
-    until("the node is back", SOON, Door(doors[2].url, "44", CA, "card.pem").is_ready)
+    until("the node is back", TIMEOUT, Door(doors[2].url, "44", CA, "card.pem").is_ready)
     expect("without a certificate", doors[2].is_ready(), False)
     for name, password, code in (("wei", PASSWORD, 0), ("wei", "a wrong one", 1), ("bao", PASSWORD, 1)):
         run(f"login {doors[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
     auditor = enrol("shen", *approved("person add shen --role auditor", recovered))["MPSS_TOKEN"]
     expect("starts in the audit log", any('"act":"node.start"' in line for line in doors[0].must("GET /v1/audit", auditor)["lines"]), True)
-    return "people, a channel, a token; proved node by node; a recovery from two nodes; a reviewer taken over; a certificate as second factor"

@@ -1,35 +1,23 @@
-#!/usr/bin/env python3
-"""Has an SP that nobody here wrote judged by `mpss sp-conformance`, and judges the judgement.
+"""`mpss sp-conformance` against an SP whose signatures are made and verified by http-message-signatures.
 
-usage: sp_conformance_peer.py MPSS [--only good|flawed]
-
-MPSS is the built program. Its sandbox is started, and an SP in this process, whose signatures are made and checked by
-http-message-signatures, is connected to it. A good SP has to pass every case; one with a flaw has to fail the cases
-that are about its flaw, and no other. The libraries are installed into a virtual environment of their own; nothing is
-left behind.
-
-Exit codes: 0 all as it must be, 1 something is not, 2 the command line cannot be used.
+A correct SP must pass every case. An SP with a flaw must fail the cases about that flaw, and no others.
 """
 
-import argparse
-import contextlib
 import datetime
 import http.client
-import itertools
 import json
 import os
 import secrets
 import subprocess
-import sys
-import textwrap
 import threading
 import typing
 
-# The tree stays as it was.
-sys.dont_write_bytecode = True
+import pytest
 
-from play import Report, Wrong, dies_with_its_parent, expect, json_door, play, until
-from sp_signature_peer import COVERED, LIBRARIES, Message, OneKey, algorithms
+from support.checks import TIMEOUT, CheckFailed, expect, json_server
+from support.conformance import EVERY_CASE, FORGED, RUN, SHOULD, cases
+from support.processes import Sandbox
+from support.signatures import COVERED, Message, OneKey, algorithms
 
 NOTICES, DRIVER = "/notices", "/driver"
 # What the platform has to cover, and to say, in each signature; and how old one may be.
@@ -44,23 +32,9 @@ KNOWN_MEMBERS = set(
 ASK_AGAIN = (429, 503, 504)
 # The pause before that, when the platform names none, and the longest that it may name; in s.
 PAUSE, PAUSE_MAX = 0.3, 5
-# How long one answer is waited for, how long the sandbox may take to start, and a run of the cases at most; in s.
-ANSWER, START, RUN = 20, 120, 1_200
+# Timeout of one response, in seconds.
+ANSWER = 20
 EVENTS_IN_A_PAGE = 2
-
-TOLD = "accepted again answer-lost several cancel unknown-members next-key"
-FORGED = "unsigned body key unknown-key old target digest-not-covered no-digest replayed"
-ASKED = "charge answer-lost not-now over-a-crash refund reversal events signed nonces request-ids"
-
-
-def cases(group, names):
-    return [f"{group}-{name}" for name in names.split()]
-
-
-EVERY_CASE = cases("told", TOLD) + cases("forged", FORGED) + cases("asked", ASKED)
-# The only one whose failure alone is not the SP's failure.
-SHOULD = {"forged-replayed"}
-
 
 # --- The SP -------------------------------------------------------------------------------------------------
 
@@ -116,7 +90,7 @@ class Sp:
         expect("parameters that lack", PARAMETERS - signature.parameters.keys(), set())
         self.compare(signature, body)
         if signature.nonce in self.nonces:
-            raise Wrong(f"the nonce {signature.nonce} has come before")
+            raise CheckFailed(f"the nonce {signature.nonce} has come before")
         self.nonces.add(signature.nonce)
 
     def trusted(self):
@@ -132,7 +106,7 @@ class Sp:
         from http_message_signatures import HTTPMessageVerifier
 
         if not HTTPMessageVerifier.content_digest_class.verify_components(signature.covered_components, body):
-            raise Wrong("no digest of the body was signed")
+            raise CheckFailed("no digest of the body was signed")
 
     def taken(self, notice):
         """Does what a notice says, once; the answer."""
@@ -194,11 +168,11 @@ class Sp:
             if answer:
                 break
             if self.ended.wait(pause):
-                raise Wrong(f"{method} {path} has no answer in the end")
+                raise CheckFailed(f"{method} {path} has no answer in the end")
             asked = self.again(asked)
         status, told = answer
         if not 200 <= status < 300:
-            raise Wrong(f"{method} {path}: {status} {told}")
+            raise CheckFailed(f"{method} {path}: {status} {told}")
         return told
 
     def again(self, asked):
@@ -311,7 +285,7 @@ class Door:
 
     def __init__(self):
         self.sp = None
-        self.url = json_door(self.answer)
+        self.url = json_server(self.answer)
 
     def answer(self, url, headers, body):
         if self.sp is None:
@@ -324,46 +298,7 @@ class Door:
 # --- The program under test ---------------------------------------------------------------------------------
 
 
-class Sandbox:
-    """The sandbox of the program under test, as a child."""
-
-    def __init__(self, program, folder, notice_url):
-        self.ready_file, self.log_file = (os.path.join(folder, name) for name in ("ready.json", "sandbox.log"))
-        with open(self.log_file, "wb") as log:
-            self.process = subprocess.Popen(
-                [program, "sandbox", "--notice-url", notice_url, "--ready-file", self.ready_file],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                preexec_fn=dies_with_its_parent,
-            )
-        try:
-            self.ready = until("the sandbox is ready", START, self.look)
-        except BaseException:
-            self.end()
-            raise
-
-    def look(self):
-        if self.process.poll() is not None:
-            raise Wrong(f"the sandbox has ended with {self.process.returncode}\n{self.log()}")
-        # A file that is being written is as good as none.
-        with contextlib.suppress(FileNotFoundError, ValueError), open(self.ready_file) as file:
-            return json.load(file)
-
-    def log(self):
-        with open(self.log_file, errors="replace") as log:
-            return "--- the sandbox, last lines:\n" + "".join(log.readlines()[-40:])
-
-    def end(self):
-        self.process.terminate()
-        try:
-            self.process.wait(30)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-
-
-class Play(typing.NamedTuple):
+class Expectation(typing.NamedTuple):
     """An SP that is judged, the cases it is judged by, and those that it must not pass."""
 
     sp: type[Sp]
@@ -376,11 +311,11 @@ class Play(typing.NamedTuple):
     verdict: str | None = None
 
 
-GOOD = Play(Sp, 30, EVERY_CASE)
+GOOD = Expectation(Sp, TIMEOUT, EVERY_CASE)
 
 
-def flawed(sp, not_passed, others, **how):
-    return Play(sp, 10, [*others.split(), *not_passed, *how.get("either", ())], set(not_passed), **how)
+def flawed(sp, not_passed, others, patience=60, **how):
+    return Expectation(sp, patience, [*others.split(), *not_passed, *how.get("either", ())], set(not_passed), **how)
 
 
 FLAWED = [
@@ -394,7 +329,8 @@ FLAWED = [
     flawed(Lazy, ["asked-nonces"], "told-accepted asked-charge", either={"asked-answer-lost", "asked-not-now"}),
     flawed(Unprepared, ["told-next-key"], "told-accepted told-again asked-charge"),
     flawed(Stubborn, ["told-unknown-members"], "told-accepted told-several told-cancel"),
-    flawed(Deaf, ["asked-events"], "told-accepted asked-charge", verdict="not_shown"),
+    # The suite waits for this flaw until its timeout.
+    flawed(Deaf, ["asked-events"], "told-accepted asked-charge", patience=15, verdict="not_shown"),
 ]
 
 
@@ -406,18 +342,16 @@ class Judgement(typing.NamedTuple):
     text: str
 
 
-def conform(program, sandbox, door, played, folder):
+def conform(program, sandbox, door, expected, folder):
     """Has the SP behind the door judged."""
-    told, shown = (os.path.join(folder, f"{played.sp.__name__}.{kind}") for kind in ("json", "html"))
+    told, shown = (os.path.join(folder, f"{expected.sp.__name__}.{kind}") for kind in ("json", "html"))
     command = [program, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", door.url + DRIVER]
-    command += ["--json", told, "--html", shown, "--patience-s", str(played.patience)]
-    if played is not GOOD:
-        command += ["--only", ",".join(played.only)]
-    done = subprocess.run(
-        command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=RUN, preexec_fn=dies_with_its_parent
-    )
+    command += ["--json", told, "--html", shown, "--patience-s", str(expected.patience)]
+    if expected is not GOOD:
+        command += ["--only", ",".join(expected.only)]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=RUN)
     if not os.path.exists(told):
-        raise Wrong(f"no report, exit code {done.returncode}\n{done.stdout}{done.stderr}")
+        raise CheckFailed(f"no report, exit code {done.returncode}\n{done.stdout}{done.stderr}")
     with open(told) as file:
         judged = {case["id"]: case for case in json.load(file)["cases"]}
     with open(shown) as file:
@@ -425,75 +359,59 @@ def conform(program, sandbox, door, played, folder):
     return Judgement(done.returncode, judged, done.stdout)
 
 
-def judge(played, judgement):
-    """Raises unless the judgement is the one that this SP deserves; the cases it did not pass."""
-    lacking = set(played.only) - judgement.cases.keys()
+def judge(expected, judgement):
+    """Raises unless the judgement is the one that this SP deserves."""
+    lacking = set(expected.only) - judgement.cases.keys()
     expect("cases that are not in the report", lacking, set())
-    levels = {name: judgement.cases[name]["level"] for name in played.only}
-    expect("levels", levels, {name: "should" if name in SHOULD else "must" for name in played.only})
-    not_passed = {name for name in played.only if judgement.cases[name]["verdict"] != "passed"}
-    if otherwise := (not_passed ^ played.not_passed) - played.either:
+    levels = {name: judgement.cases[name]["level"] for name in expected.only}
+    expect("levels", levels, {name: "should" if name in SHOULD else "must" for name in expected.only})
+    not_passed = {name for name in expected.only if judgement.cases[name]["verdict"] != "passed"}
+    if otherwise := (not_passed ^ expected.not_passed) - expected.either:
         seen = "".join(
             f"\n  {name}: {case['verdict']}, {case['seen']}"
             for name, case in judgement.cases.items()
             if name in otherwise
         )
-        raise Wrong(f"judged otherwise (exit code {judgement.code}):{seen}")
-    if played.verdict:
-        verdicts = {name: judgement.cases[name]["verdict"] for name in played.not_passed}
-        expect("why they are not passed", verdicts, dict.fromkeys(played.not_passed, played.verdict))
+        raise CheckFailed(f"judged otherwise (exit code {judgement.code}):{seen}")
+    if expected.verdict:
+        verdicts = {name: judgement.cases[name]["verdict"] for name in expected.not_passed}
+        expect("why they are not passed", verdicts, dict.fromkeys(expected.not_passed, expected.verdict))
     expect("the exit code", judgement.code, 1 if not_passed - SHOULD else 0)
-    return [name for name in played.only if name in not_passed]
 
 
-def run(arguments, folder):
-    report = Report()
-    with contextlib.ExitStack() as ending:
-        door = Door()
-        sandbox = Sandbox(arguments.mpss, folder, door.url + NOTICES)
-        ending.callback(sandbox.end)
-
-        def judged(played):
-            door.sp = played.sp(sandbox.ready)
-            try:
-                judgement = conform(arguments.mpss, sandbox, door, played, folder)
-            finally:
-                door.sp.end()
-            if played is GOOD:
-                print(textwrap.indent(judgement.text, "    "), flush=True)
-                expect("cases in the report", sorted(judgement.cases), sorted(EVERY_CASE))
-            return judge(played, judgement)
-
-        def good():
-            judged(GOOD)
-            return f"{len(EVERY_CASE)} cases passed"
-
-        def with_a_flaw(played):
-            return f"not passed: {', '.join(judged(played))}"
-
-        lines = []
-        if arguments.only != "flawed":
-            lines.append(("a good SP", good))
-        if arguments.only != "good":
-            lines += [(f"one that {played.sp.__doc__}", lambda played=played: with_a_flaw(played)) for played in FLAWED]
-        for title, line in lines:
-            failed = report.failed
-            report.line(title, line)
-            if report.failed > failed and door.sp:
-                for fault in itertools.chain(door.sp.refused[-20:], door.sp.faults[-20:]):
-                    print(f"  the SP: {fault}", file=sys.stderr)
-        if report.failed:
-            print(sandbox.log(), file=sys.stderr)
-    return report.end()
+@pytest.fixture(scope="module")
+def door():
+    return Door()
 
 
-def main():
-    parser = argparse.ArgumentParser()
-    parser.add_argument("mpss")
-    parser.add_argument("--only", choices=["good", "flawed"])
-    arguments = parser.parse_args()
-    play(parser, arguments, LIBRARIES, run)
+@pytest.fixture(scope="module")
+def sandbox(mpss, workdir, door):
+    with Sandbox(mpss, workdir, door.url + NOTICES) as sandbox:
+        yield sandbox
 
 
-if __name__ == "__main__":
-    main()
+@pytest.fixture
+def run_suite(mpss, workdir, sandbox, door):
+    """A function that connects an SP to the sandbox and returns the conformance report."""
+
+    def run(expected):
+        door.sp = expected.sp(sandbox.ready)
+        try:
+            return conform(mpss, sandbox, door, expected, workdir)
+        finally:
+            door.sp.end()
+            # pytest shows this if the test fails.
+            print(*door.sp.refused[-20:], *door.sp.faults[-20:], sep="\n")
+
+    return run
+
+
+def test_correct_sp_passes_every_case(run_suite):
+    report = run_suite(GOOD)
+    assert sorted(report.cases) == sorted(EVERY_CASE)
+    judge(GOOD, report)
+
+
+@pytest.mark.parametrize("expected", FLAWED, ids=lambda expected: expected.sp.__name__)
+def test_flawed_sp_fails_only_the_cases_of_its_flaw(run_suite, expected):
+    judge(expected, run_suite(expected))

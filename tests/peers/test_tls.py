@@ -1,15 +1,10 @@
-#!/usr/bin/env python3
-"""Attacks the doors for replicas and provinces with OpenSSL and curl, and exchanges certificates under load.
+"""The TLS listeners for replicas and provinces against OpenSSL and curl, and rotation of certificates and keys.
 
-usage: tls_peer.py MPSS [--provinces 44,51] [--rate 10]
-
-MPSS is the built program. Certificates are made by `openssl ca` and presented by Python's OpenSSL; the nation is set up as
-`docs/TLS.md` says. Nothing is left behind.
-
-Exit codes: 0 all as it must be, 1 something is not, 2 the command line cannot be used.
+The nation is set up as docs/TLS.md describes. Test certificates are made by `openssl ca` and presented by Python's ssl.
+The last test revokes province 51.
 """
 
-import argparse
+import hmac
 import itertools
 import json
 import os
@@ -18,19 +13,22 @@ import shutil
 import socket
 import ssl
 import struct
-import sys
 import threading
 import time
+import tomllib
 from concurrent.futures import ThreadPoolExecutor
+from datetime import date, timedelta
 from pathlib import Path
 
-# The tree stays as it was.
-sys.dont_write_bytecode = True
+import pytest
 
-from play import Report, Wrong, expect, json_door, play, until
-from tls_keys import rotate_keys
-from tls_nation import AT_ROOT, SOON, Nation, command
+from support.checks import TIMEOUT, CheckFailed, expect, json_server, until
+from support.processes import run
+from support.secure_demo import Door, Pages, code_of
+from support.tls_nation import AT_ROOT, Nation
 
+# Purchases per second while certificates are rotated.
+RATE = 10
 CA_44, CA_51 = "44/tls/44", "51/tls/51"
 OPENSSL_CA = """
 [ca]
@@ -48,10 +46,11 @@ commonName = supplied
 """
 NUMBERS = itertools.count()
 PASSWORD = "482913"
+NAMES, OLD_UPP, NEW = ("VAULT", "TICKETS", "PORTAL", "UPP"), "a1" * 32, "b2" * 32
 
 
 def openssl(line, **more):
-    return command("openssl", *line.split(), **more)
+    return run("openssl", *line.split(), **more)
 
 
 def certificate(name, ca=None, days=(-1, 1), alias=None):
@@ -84,7 +83,7 @@ def connect(node, door, presented, name="n1.44"):
     context = ssl.create_default_context(cafile="root/root.pem")
     context.verify_flags |= ssl.VERIFY_X509_STRICT
     context.load_cert_chain(presented)
-    plain = socket.create_connection(("127.0.0.1", node.ports[door]), SOON)
+    plain = socket.create_connection((node.host, node.ports[door]), TIMEOUT)
     return context.wrap_socket(plain, server_hostname=f"{name}.mpss.internal")
 
 
@@ -104,14 +103,12 @@ class Trial:
         self.harmless = {"raft": frame(2), "peer": b"GET /peer/v1/seal-key HTTP/1.1\r\nhost: x\r\n\r\n"}
 
     def set_up(self):
-        begun = time.monotonic()
         # The shop speaks HTTPS, by a certificate that the nodes' machine trusts.
         shop = certificate("shop", alias="IP:127.0.0.1")
         self.environment = {"SSL_CERT_FILE": shop}
         self.nation.start(self.environment)
         self.nation.join()
-        took = time.monotonic() - begun
-        sp = self.node.must("/v1/sps", {"name": "Tea", "notice_url": json_door(self.deliver, shop) + "/notices"})["sp_id"]
+        sp = self.node.must("/v1/sps", {"name": "Tea", "notice_url": json_server(self.deliver, shop) + "/notices"})["sp_id"]
         self.sp = sp
         for code, scope in (("44", "local"), ("51", "roaming")):
             goods = {"sp_id": sp, "title": scope, "application": "pay_per_use", "scope": scope, "price": "0.01", "uploaded_by": "a"}
@@ -125,39 +122,17 @@ class Trial:
         transfer = {"transfer_id": time.strftime("T%Y%m%d%H%M%S000-11-00001"), "payer": "13300106243", "epoch": 1}
         transfer |= {"payee": self.buyers["44"][0], "amount_fen": 12_340}
         self.attack = {"raft": frame(2, to_disk=7), "peer": post("/peer/v1/transfers", transfer)}
-        return f"{len(self.nation.all())} nodes, {self.nation.commands} commands besides `serve`; started and joined in {took:.0f} s"
 
     def deliver(self, _url, _headers, body):
         notices = json.loads(body)["notices"]
         self.delivered.update(notice["order_id"] for notice in notices)
         return 200, {"answers": [{"order_id": notice["order_id"], "result": "accepted"} for notice in notices]}
 
-    def files(self):
-        openssl("pkey -in root/root.key -passin file:passphrase -noout")
-        openssl("pkey -in root/root.key -passin pass:wrong -noout", codes=(1,))
-        openssl(f"verify -x509_strict -CAfile root/root.pem -CRLfile root/revoked.crl -crl_check {CA_44}.answer")
-        said = openssl(f"verify -CAfile root/root.pem -untrusted {CA_44}.answer {certificate('n1.51', CA_44)}", codes=(2,))
-        return "root.key needs its passphrase; 51's name by 44's CA: " + re.search("permitted subtree violation", said)[0]
-
-    def without_a_certificate(self):
-        for door, port in self.node.ports.items():
-            for version, alert in (("-tls1_3", "alert number 116"), ("-tls1_2", "alert number 70")):
-                said = openssl(f"s_client -connect 127.0.0.1:{port} {version} -quiet", codes=(1,))
-                if alert not in said:
-                    raise Wrong(f"{door}, {version}: no {alert} in {said}")
-            with socket.create_connection(("127.0.0.1", port), SOON) as clear:
-                expect(f"more than an alert at {door}", answer_to(clear, self.attack[door])[7:], b"")
-        # The alert may come before, while or after the request is sent.
-        url = f"https://127.0.0.1:{self.node.ports['peer']}/peer/v1/seal-key"
-        curl = command("curl", "-ksS", "--noproxy", "*", url, codes=(35, 55, 56))
-        return f"alert 116 at both doors, 70 for TLS 1.2, no answer in the clear; {curl[:10]}"
-
-    def right_ones(self):
+    def check_valid_certificates(self):
         for door, presented in (("raft", certificate("n2.44", CA_44)), ("peer", certificate("n1.51", CA_51))):
             with connect(self.node, door, presented) as connection:
                 if not answer_to(connection, self.harmless[door]):
-                    raise Wrong(f"no answer at {door}")
-        return "answered at both doors"
+                    raise CheckFailed(f"no answer at {door}")
 
     def refused(self, door, presented, reason, request=None):
         def count():
@@ -167,66 +142,7 @@ class Trial:
         with connect(self.node, door, presented) as connection:
             answer = answer_to(connection, request or self.attack[door])
         expect(f"{reason} at {door}", answer[:12], b"HTTP/1.1 403" if reason == "not_your_province" else b"")
-        until(f"{reason} is counted at {door}", SOON, lambda: count() > before)
-
-    def wrong_ones(self):
-        elsewhere = AT_ROOT.replace("root", "other-root")
-        self.nation.mpss(f"ca init --nation Other {elsewhere}")
-        foreign, stolen = self.nation.new_ca("foreign", elsewhere), self.nation.new_ca("stolen")
-        self.nation.revoke(stolen)
-        at_both = [
-            (certificate("n2.44", CA_44, days=(-2, -1)), "expired"),
-            (certificate("n2.44", CA_44, days=(1, 2)), "not_yet_valid"),
-            (certificate("n2.44", foreign), "unknown_issuer"),
-            (certificate("n2.44"), "unknown_issuer"),
-            (certificate("n2.51", CA_44), "name_constraint"),
-            (certificate("n2.44", CA_51), "name_constraint"),
-            (certificate("*.44", CA_44), "not_a_node"),
-            (certificate("app.channel.44", CA_44), "not_a_node"),
-            (certificate("n2.44", stolen), "revoked"),
-        ]
-        sichuan, code = certificate("n2.51", CA_51), {"serving": "11", "payment_code": "514400000000000000"}
-        cases = [(door, *case) for door in self.node.ports for case in at_both] + [
-            ("raft", certificate("n2.44", CA_44), "other_replica", frame(1, to_disk=7)),
-            ("raft", sichuan, "other_province"),
-            ("peer", sichuan, "not_your_province"),
-            ("peer", sichuan, "not_your_province", post("/peer/v1/payment-codes", code)),
-        ]
-        for case in cases:
-            self.refused(*case)
-        with connect(self.node, "raft", certificate("n9.44", CA_44)) as outsider:
-            # It may ask for versions, and not append.
-            answer_to(outsider, frame(9, to_disk=7)), answer_to(outsider, frame(9, to_disk=7, kind=1))
-        expect("a number outside the group", self.node.metric("mpss_tls_refused_total", reason="not_in_group"), 1)
-        expect("health", self.node.ask("/healthz")[0], 200)
-        expect("the payee's balance", self.balance("44"), 10_000)
-        return f"{len(cases)} of {len(cases)} refused, each counted by its reason; the replica goes on, nothing was credited"
-
-    def mistakes(self):
-        Path("guess").write_text("a passphrase that is wrong\n")
-        here = f"--config {self.node.config}"
-        cases = [
-            (f"ca init --nation Again {AT_ROOT}", 2, "a root is never overwritten"),
-            ("ca sign post/44.request --yes --dir root --passphrase-file guess", 2, "root.key: the passphrase is wrong"),
-            (f"ca sign post/44.request {AT_ROOT}", 1, "0 of 1 signed"),
-            (f"ca sign post/44.request --yes --days 9999 {AT_ROOT}", 2, "would outlive the root"),
-            (f"ca sign stolen/44.request --yes {AT_ROOT}", 2, "its key was revoked"),
-            (f"ca show {certificate('n1.44', CA_44, days=(0, 13))}", 1, "is good only until"),
-            (f"ca crl import other-root/revoked.crl {here}", 2, "is not signed by 中国电信"),
-            (f"join nation post/51.answer {here}", 2, "and this is province 44"),
-            (f"join nation post/44.answer --root {'0' * 32} {here}", 2, "not that of --root"),
-            (f"join nation foreign/44.answer --key foreign/44.key {here}", 2, "its root is another"),
-            (f"join nation stolen/44.answer --key stolen/44.key {here}", 2, "its CA is revoked"),
-        ]
-        for line, code, why in cases:
-            said = self.nation.mpss(line, codes=(code,))
-            if why not in said:
-                raise Wrong(f"mpss {line}: no {why!r} in {said}")
-        os.chmod(f"{CA_44}.key", 0o644)
-        self.node.reload("44.key: it must be open to its owner alone")
-        expect("the gauge", self.node.metric("mpss_tls_files_unusable"), 1)
-        os.chmod(f"{CA_44}.key", 0o600)
-        return f"{len(cases) + 1} named"
+        until(f"{reason} is counted at {door}", TIMEOUT, lambda: count() > before)
 
     def balance(self, code):
         """In fen."""
@@ -235,16 +151,16 @@ class Trial:
 
     def buy(self, number):
         """Every third buyer is a visitor; each node sells to both."""
-        code, tries = "44" if number % 3 else "51", []
+        code = "44" if number % 3 else "51"
         node = self.nation.nodes["44"][number // 3 % 3]
-        return node.must("/v1/orders", self.order(code), tries)["order_id"], len(tries)
+        return node.must("/v1/orders", self.order(code))["order_id"]
 
     def order(self, code):
         goods = {"product_id": self.products[code], "quantity": 1, "channel": "app", "location": "44"}
         return goods | {"msisdn": self.buyers[code][0], "payment_password": PASSWORD}
 
     def serials(self):
-        shown = [openssl(f"s_client -connect 127.0.0.1:{node.ports['peer']}", codes=(0, 1)) for node in self.nation.all()]
+        shown = [openssl(f"s_client -connect {node.host}:{node.ports['peer']}", codes=(0, 1)) for node in self.nation.all()]
         return {openssl("x509 -noout -serial", typed=text) for text in shown}
 
     def renew(self):
@@ -276,75 +192,223 @@ class Trial:
             with connect(node, "peer", old, "51") as connection:
                 expect("the old CA at 51", answer_to(connection, self.harmless["peer"]), b"")
 
-    def exchange(self, rate):
-        def terms():
-            return sum(nodes[0].must("/v1/cluster")["term"] for nodes in self.nation.nodes.values())
 
-        def load():
-            while not enough.wait(begun + len(purchases) / rate - time.monotonic()):
-                purchases.append(pool.submit(self.buy, len(purchases)))
-
-        purchases, enough, before, begun = [], threading.Event(), terms(), time.monotonic()
-        with ThreadPoolExecutor(32) as pool:
-            loading = pool.submit(load)
-            try:
-                for step in (lambda: None, self.renew, self.replace_ca, self.end_old_ca):
-                    step()
-                    awaited = len(purchases) + 2 * rate
-                    until("more purchases", SOON, lambda: len(purchases) > awaited and purchases[awaited].done())
-            finally:
-                enough.set()
-                loading.result()
-        took, orders = time.monotonic() - begun, dict(purchase.result() for purchase in purchases)
-        until("the shop has heard of every order, by HTTPS", SOON, lambda: self.delivered >= orders.keys())
-        expect("fen debited", 20_000 - self.balance("44") - self.balance("51"), len(orders))
-        # These depend on the machine, so they are told and not judged.
-        figures = f"{len(orders) / took:.0f} a second, {sum(orders.values()) - len(orders)} repetitions, {terms() - before} elections"
-        return f"{len(orders)} purchases, a third roaming, each debited once ({figures}); the old CA is refused"
-
-    def cut_off(self):
-        self.nation.mpss(f"ca revoke 51 --since 2024-01-01T00:00:00Z --yes {AT_ROOT}")
-        self.nation.mpss(f"ca crl import root/revoked.crl --config {self.node.config}")
-        caller = self.nation.nodes["44"][1]
-        caller.reload()
-        before = self.balance("51")
-        threading.Thread(target=caller.ask, args=("/v1/orders", self.order("51"), "cut-off"), daemon=True).start()
-        until("the caller counts it", SOON, lambda: caller.metric("mpss_tls_refused_total", door="peer", reason="revoked"))
-        expect("the visitor's balance", self.balance("51"), before)
-        return "a node that has the list refuses it as a server, and says why"
-
-
-def run(arguments, folder):
-    os.chdir(folder)
+@pytest.fixture(scope="module")
+def trial(mpss, workdir):
     Path("ca.cnf").write_text(OPENSSL_CA)
     Path("index").touch()
-    report, nation = Report(), Nation(arguments.mpss, arguments.provinces.split(","))
-    trial = Trial(nation)
+    trial = Trial(Nation(mpss, ["44", "51"]))
     try:
-        if report.line("a nation by the document", trial.set_up):
-            report.line("OpenSSL reads the files", trial.files)
-            report.line("nobody without a certificate", trial.without_a_certificate)
-            report.line("right ones, before", trial.right_ones)
-            report.line("wrong ones", trial.wrong_ones)
-            report.line("mistakes of operators", trial.mistakes)
-            report.line("certificates and CA exchanged under load", lambda: trial.exchange(arguments.rate))
-            report.line("right ones, after", trial.right_ones)
-            report.line("keys rotated", lambda: rotate_keys(trial))
-            report.line("a revoked province", trial.cut_off)
+        trial.set_up()
+        yield trial
     finally:
-        nation.end()
-    if report.failed:
-        print(Path(trial.node.log).read_text()[-3_000:])
-    return report.end()
+        for node in trial.nation.all():
+            node.kill()
 
 
-def main():
-    parser = argparse.ArgumentParser()
-    parser.add_argument("mpss")
-    parser.add_argument("--provinces", default="44,51", help="codes; 44 and 51 among them")
-    parser.add_argument("--rate", type=int, default=10, help="purchases a second during the exchange")
-    play(parser, parser.parse_args(), {}, run)
+@pytest.fixture(scope="module")
+def bad_cas(trial):
+    """Two more CAs of province 44: one signed by another root, and one revoked."""
+    elsewhere = AT_ROOT.replace("root", "other-root")
+    trial.nation.mpss(f"ca init --nation Other {elsewhere}")
+    foreign, stolen = trial.nation.new_ca("foreign", elsewhere), trial.nation.new_ca("stolen")
+    trial.nation.revoke(stolen)
+    return foreign, stolen
 
 
-if __name__ == "__main__":
-    main()
+def test_documented_commands_set_up_a_nation(trial):
+    assert [trial.balance(code) for code in ("44", "51")] == [10_000, 10_000]
+
+
+def test_openssl_reads_the_ca_files_and_enforces_name_constraints(trial):
+    openssl("pkey -in root/root.key -passin file:passphrase -noout")
+    openssl("pkey -in root/root.key -passin pass:wrong -noout", codes=(1,))
+    openssl(f"verify -x509_strict -CAfile root/root.pem -CRLfile root/revoked.crl -crl_check {CA_44}.answer")
+    said = openssl(f"verify -CAfile root/root.pem -untrusted {CA_44}.answer {certificate('n1.51', CA_44)}", codes=(2,))
+    assert "permitted subtree violation" in said
+
+
+def test_client_without_certificate_is_refused(trial):
+    for door, port in trial.node.ports.items():
+        for version, alert in (("-tls1_3", "alert number 116"), ("-tls1_2", "alert number 70")):
+            said = openssl(f"s_client -connect {trial.node.host}:{port} {version} -quiet", codes=(1,))
+            if alert not in said:
+                raise CheckFailed(f"{door}, {version}: no {alert} in {said}")
+        with socket.create_connection((trial.node.host, port), TIMEOUT) as clear:
+            expect(f"more than an alert at {door}", answer_to(clear, trial.attack[door])[7:], b"")
+    # The alert may come before, while or after the request is sent.
+    url = f"https://{trial.node.host}:{trial.node.ports['peer']}/peer/v1/seal-key"
+    run("curl", "-ksS", "--noproxy", "*", url, codes=(35, 55, 56))
+
+
+def test_valid_certificate_is_accepted(trial):
+    trial.check_valid_certificates()
+
+
+def test_invalid_certificates_are_refused_and_counted_by_reason(trial, bad_cas):
+    (foreign, stolen), balance = bad_cas, trial.balance("44")
+    at_both = [
+        (certificate("n2.44", CA_44, days=(-2, -1)), "expired"),
+        (certificate("n2.44", CA_44, days=(1, 2)), "not_yet_valid"),
+        (certificate("n2.44", foreign), "unknown_issuer"),
+        (certificate("n2.44"), "unknown_issuer"),
+        (certificate("n2.51", CA_44), "name_constraint"),
+        (certificate("n2.44", CA_51), "name_constraint"),
+        (certificate("*.44", CA_44), "not_a_node"),
+        (certificate("app.channel.44", CA_44), "not_a_node"),
+        (certificate("n2.44", stolen), "revoked"),
+    ]
+    sichuan, code = certificate("n2.51", CA_51), {"serving": "11", "payment_code": "514400000000000000"}
+    cases = [(door, *case) for door in trial.node.ports for case in at_both] + [
+        ("raft", certificate("n2.44", CA_44), "other_replica", frame(1, to_disk=7)),
+        ("raft", sichuan, "other_province"),
+        ("peer", sichuan, "not_your_province"),
+        ("peer", sichuan, "not_your_province", post("/peer/v1/payment-codes", code)),
+    ]
+    for case in cases:
+        trial.refused(*case)
+    with connect(trial.node, "raft", certificate("n9.44", CA_44)) as outsider:
+        # It may ask for versions, and not append.
+        answer_to(outsider, frame(9, to_disk=7)), answer_to(outsider, frame(9, to_disk=7, kind=1))
+    refusals = until("the refusal is counted", TIMEOUT, lambda: trial.node.metric("mpss_tls_refused_total", reason="not_in_group"))
+    expect("a number outside the group", refusals, 1)
+    expect("health", trial.node.ask("/healthz")[0], 200)
+    expect("the payee's balance", trial.balance("44"), balance)
+
+
+@pytest.mark.usefixtures("bad_cas")
+def test_operator_mistakes_are_refused_with_a_reason(request, trial):
+    Path("guess").write_text("a passphrase that is wrong\n")
+    here = f"--config {trial.node.config}"
+    cases = [
+        (f"ca init --nation Again {AT_ROOT}", 2, "a root is never overwritten"),
+        ("ca sign post/44.request --yes --dir root --passphrase-file guess", 2, "root.key: the passphrase is wrong"),
+        (f"ca sign post/44.request {AT_ROOT}", 1, "0 of 1 signed"),
+        (f"ca sign post/44.request --yes --days 9999 {AT_ROOT}", 2, "would outlive the root"),
+        (f"ca sign stolen/44.request --yes {AT_ROOT}", 2, "its key was revoked"),
+        (f"ca show {certificate('n1.44', CA_44, days=(0, 13))}", 1, "is good only until"),
+        (f"ca crl import other-root/revoked.crl {here}", 2, "is not signed by 中国电信"),
+        (f"join nation post/51.answer {here}", 2, "and this is province 44"),
+        (f"join nation post/44.answer --root {'0' * 32} {here}", 2, "not that of --root"),
+        (f"join nation foreign/44.answer --key foreign/44.key {here}", 2, "its root is another"),
+        (f"join nation stolen/44.answer --key stolen/44.key {here}", 2, "its CA is revoked"),
+    ]
+    for line, code, why in cases:
+        said = trial.nation.mpss(line, codes=(code,))
+        if why not in said:
+            raise CheckFailed(f"mpss {line}: no {why!r} in {said}")
+    os.chmod(f"{CA_44}.key", 0o644)
+    request.addfinalizer(lambda: os.chmod(f"{CA_44}.key", 0o600))
+    trial.node.reload("44.key: it must be open to its owner alone")
+    until("the gauge is 1", TIMEOUT, lambda: trial.node.metric("mpss_tls_files_unusable") == 1)
+
+
+@pytest.fixture(scope="module")
+def rotation_under_load(trial):
+    """Renews every certificate and replaces the CA of 44, with purchases running."""
+    def load():
+        while not enough.wait(begun + len(purchases) / RATE - time.monotonic()):
+            purchases.append(pool.submit(trial.buy, len(purchases)))
+
+    before = trial.balance("44") + trial.balance("51")
+    purchases, enough, begun = [], threading.Event(), time.monotonic()
+    with ThreadPoolExecutor(32) as pool:
+        loading = pool.submit(load)
+        try:
+            for step in (lambda: None, trial.renew, trial.replace_ca, trial.end_old_ca):
+                step()
+                awaited = len(purchases) + 2 * RATE
+                until("more purchases", TIMEOUT, lambda: len(purchases) > awaited and purchases[awaited].done())
+        finally:
+            enough.set()
+            loading.result()
+    orders = {purchase.result() for purchase in purchases}
+    return orders, before
+
+
+def test_rotation_under_load_debits_each_purchase_once(trial, rotation_under_load):
+    orders, before = rotation_under_load
+    until("the shop has heard of every order, by HTTPS", TIMEOUT, lambda: trial.delivered >= orders)
+    expect("fen debited", before - trial.balance("44") - trial.balance("51"), len(orders))
+
+
+@pytest.mark.usefixtures("rotation_under_load")
+def test_certificate_of_the_new_ca_is_accepted(trial):
+    trial.check_valid_certificates()
+
+
+def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(trial):
+    """Follows docs/KEYS.md."""
+    nation, node, buyer = trial.nation, trial.node, trial.buyers["44"][0]
+    first, nodes, door = tomllib.loads(Path(node.config).read_text()), nation.nodes["44"], Door(node.url, "", None)
+
+    def on_sale(application):
+        terms = {"sp_id": trial.sp, "title": "x", "application": application, "scope": "local", "price": "0.01", "uploaded_by": "a"}
+        product = node.must("/v1/products", terms)["product_id"]
+        node.must(f"/v1/products/{product}/review", {"decision": "approve", "reviewed_by": "b"})
+        node.must(f"/v1/products/{product}/publish", {})
+        return product
+
+    def bought(product, quantity):
+        order = node.must("/v1/orders", trial.order("44") | {"product_id": product, "quantity": quantity})["order_id"]
+        until("it is delivered", TIMEOUT, lambda: node.must(f"/v1/orders/{order}")["status"] == "delivered")
+        return order
+
+    def restart(some, settings):
+        for one in some:
+            one.process.terminate()
+            one.start(nation.program, trial.environment | {f"MPSS__{name}": value for name, value in settings.items()})
+            until("the node is back", TIMEOUT, lambda: one.ask("/readyz")[0] == 200)
+
+    def says(words, code=0, line="rotate vault"):
+        said = nation.mpss(f"keys {line} --config {node.config}", codes=(code,))
+        if words not in said:
+            raise CheckFailed(f"mpss keys {line}: no {words!r} in {said}")
+
+    def upp_is_known(key):
+        now = time.time_ns() // 10**6
+        signature = hmac.digest(bytes.fromhex(key), f"{now}\nPOST\n/v1/upp/payments\n{{}}".encode(), "sha256").hex()
+        return code_of(door.ask("POST /v1/upp/payments", None, "{}", {"mpss-signature": f"t={now},v1={signature}"}))[1] != "bad_signature"
+
+    def old_ones():
+        """Is a ticket, a cookie, a partner's signature of version 1 taken?"""
+        ticket = door.ask("POST /v1/tickets/check", None, {"code": tickets.pop()["code"]})
+        return [ticket.status == 200, pages.door.ask("GET /accounts", headers=cookie).status == 200, upp_is_known(OLD_UPP)]
+
+    cards = on_sale("card_sale")
+    batch = {"batch_id": "b", "cards": [{"number": "80000001", "pin": "123456789012", "expires": str(date.today() + timedelta(30))}]}
+    node.must(f"/v1/products/{cards}/cards", batch)
+    node.must(f"/v1/sps/{trial.sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32})
+    tickets = node.must(f"/v1/orders/{bought(on_sale('ticketing'), 2)}/tickets?msisdn={buyer}")["tickets"]
+    pages = Pages(Door(f"http://{first['portal']['listen']}", "", None))
+    pages.go("/sign-in"), pages.go("/sign-in", msisdn=buyer, payment_password=trial.order("44")["payment_password"])
+    cookie = {"cookie": "; ".join(map("=".join, pages.cookies.items()))}
+
+    says("set vault.keys.2")
+    both = {f"{name}__KEYS__2": NEW for name in NAMES} | {"UPP__DOOR_KEY": OLD_UPP}
+    held = both | {f"{name}__GIVE_OUT": "1" for name in NAMES}
+    restart(nodes[:1], held)
+    says("missing or another at node 2, 3", 1)
+    restart(nodes[1:], held)
+    says("set vault.give_out = 0 at node 1, 2, 3", 1)
+    restart(nodes, both)
+    expect("version 1 beside version 2", old_ones(), [True] * 3)
+    says("2 values, 2 sealed anew")
+    says("1, 2, 3", line="list")
+    digests = {"VAULT__DIGEST_KEY": first["vault"]["key"], "PORTAL__DIGEST_KEY": first["portal"]["session_key"]}
+    restart(nodes, both | digests | dict.fromkeys(["VAULT__KEY", "TICKETS__KEY", "PORTAL__SESSION_KEY", "UPP__DOOR_KEY"], ""))
+    says("version 2 of vault alone")
+    expect("version 1 removed", old_ones() + [upp_is_known(NEW)], [False] * 3 + [True])
+    node.must(f"/v1/products/{cards}/cards", batch)
+    expect("the PIN", node.must(f"/v1/orders/{bought(cards, 1)}/cards", {"msisdn": buyer})["cards"][0]["pin"], "123456789012")
+
+
+def test_revoked_province_is_refused_as_a_server(trial):
+    trial.nation.mpss(f"ca revoke 51 --since 2024-01-01T00:00:00Z --yes {AT_ROOT}")
+    trial.nation.mpss(f"ca crl import root/revoked.crl --config {trial.node.config}")
+    caller = trial.nation.nodes["44"][1]
+    caller.reload()
+    before = trial.balance("51")
+    threading.Thread(target=caller.ask, args=("/v1/orders", trial.order("51"), "cut-off"), daemon=True).start()
+    until("the caller counts it", TIMEOUT, lambda: caller.metric("mpss_tls_refused_total", door="peer", reason="revoked"))
+    expect("the visitor's balance", trial.balance("51"), before)

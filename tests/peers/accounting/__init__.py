@@ -1,1 +1,1 @@
-"""The points of accounting 9, played from outside. Used by `accounting_peer.py`."""
+"""Accounting tests through the HTTP API and the files (docs/ACCOUNTING.md, section 9), and their helpers."""

@@ -5,8 +5,7 @@ import decimal
 
 import read_cdr
 from accounting.door import Door, settles
-from bank_peer import fen, yuan
-from play import expect
+from support.checks import TIMEOUT, expect, fen, yuan
 
 PASSWORD = "482913"
 # Numbers of each province begin so.
@@ -107,7 +106,7 @@ class Province(Door):
     def payout_account(self, sp, number, name="广州茶业有限公司"):
         self.change(f"/v1/sps/{sp}/payout-account", {"name": name, "bank": "102100099996", "number": number})
 
-    def checked(self, day, seconds=90):
+    def checked(self, day, seconds=TIMEOUT):
         """The day, once K1 to K9 hold."""
         seen = self.status_of(f"/v1/accounting/days/{day}", "checked", "netted", "certified", seconds=seconds)
         expect(f"the checks of {day} in {self.code}", {(check["id"], check["ok"]) for check in seen["checks"]}, {(f"K{n}", True) for n in range(1, 10)})

@@ -6,10 +6,8 @@ import json
 import urllib.parse
 import uuid
 
-from play import Wrong, expect, until
+from support.checks import TIMEOUT, CheckFailed, expect, until
 
-# An upper bound for everything that is waited for, in s.
-SOON = 90
 Answer = collections.namedtuple("Answer", "status body headers")
 
 
@@ -19,7 +17,7 @@ class Door:
 
     def once(self, url, line, body=None, headers=None):
         """A body of bytes goes as it is, any other as JSON. What comes back is bytes unless it is JSON."""
-        connection = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=SOON)
+        connection = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=TIMEOUT)
         try:
             connection.request(*line.split(), body if body is None or isinstance(body, bytes) else json.dumps(body), headers or {})
             answer = connection.getresponse()
@@ -46,20 +44,20 @@ class Door:
                 last[:] = answer[:2]
 
         try:
-            return until(f"an answer to {line}", SOON, known)
-        except Wrong as wrong:
-            raise Wrong(f"{wrong}; the last was {last}") from None
+            return until(f"an answer to {line}", TIMEOUT, known)
+        except CheckFailed as wrong:
+            raise CheckFailed(f"{wrong}; the last was {last}") from None
 
     def must(self, line, body=None, **headers):
         answer = self.ask(line, body, **headers)
         if answer.status >= 300:
-            raise Wrong(f"{line}: {answer.status} {answer.body}")
+            raise CheckFailed(f"{line}: {answer.status} {answer.body}")
         return answer.body
 
     def refuses(self, code, line, body=None, **headers):
         answer = self.ask(line, body, **headers)
         if not (400 <= answer.status < 500 and isinstance(answer.body, dict) and answer.body.get("code") == code):
-            raise Wrong(f"{line}: {answer.status} {answer.body}, and must be refused with {code}")
+            raise CheckFailed(f"{line}: {answer.status} {answer.body}, and must be refused with {code}")
         return answer.body
 
     def change(self, path, body):
@@ -68,12 +66,12 @@ class Door:
         expect(f"PUT {path} ({asked.body})", (asked.status, asked.body.get("status")), (202, "awaiting_approval"))
         self.must(f"POST {path}/approval", {"decision": "approve", "by": "lin"})
 
-    def status_of(self, path, *wanted, seconds=SOON):
+    def status_of(self, path, *wanted, seconds=TIMEOUT):
         """The thing at this path, once it has one of these states."""
         return settles(f"{path} is {' or '.join(wanted)}", lambda: self.ask(f"GET {path}").body, lambda seen: seen.get("status") in wanted, seconds)
 
 
-def settles(what, look, good, seconds=SOON):
+def settles(what, look, good, seconds=TIMEOUT):
     """What `look` sees once it is good; else the last that it saw is told."""
     seen = []
 
@@ -83,8 +81,8 @@ def settles(what, look, good, seconds=SOON):
 
     try:
         until(what, seconds, looked)
-    except Wrong as wrong:
-        raise Wrong(f"{wrong}; the last seen: {str(seen)[:1500]}") from None
+    except CheckFailed as wrong:
+        raise CheckFailed(f"{wrong}; the last seen: {str(seen)[:1500]}") from None
     return seen[0]
 
 

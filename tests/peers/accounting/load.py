@@ -12,8 +12,8 @@ import urllib.parse
 import uuid
 
 from accounting.business import purchase
-from accounting.door import SOON, settles
-from play import Wrong, told_to_end
+from accounting.door import settles
+from support.checks import TIMEOUT, CheckFailed
 
 LENGTH = re.compile(rb"content-length: (\d+)", re.IGNORECASE)
 
@@ -37,7 +37,7 @@ class Load:
         self.requests, self.keep, self.kept, self.ending = enumerate(requests), re.compile(b'"%s":"([^"]+)"' % keep.encode()), [], False
         self.asked, self.put_off = {}, collections.Counter()
         url = urllib.parse.urlsplit(leader_url(province))
-        sockets = [socket.create_connection((url.hostname, url.port), SOON) for _ in range(connections)]
+        sockets = [socket.create_connection((url.hostname, url.port), TIMEOUT) for _ in range(connections)]
         pool = concurrent.futures.ThreadPoolExecutor(1)
         self.work = pool.submit(self.run, sockets)
         pool.shutdown(wait=False)
@@ -50,9 +50,9 @@ class Load:
                     waiting.register(one, selectors.EVENT_READ, bytearray())
                     self.ask_next(waiting, one)
                 while waiting.get_map():
-                    ready = waiting.select(SOON)
+                    ready = waiting.select(TIMEOUT)
                     if not ready:
-                        raise Wrong(f"no answer within {SOON} s")
+                        raise CheckFailed(f"no answer within {TIMEOUT} s")
                     for key, _ in ready:
                         if self.answered(key.fileobj, key.data):
                             self.ask_next(waiting, key.fileobj)
@@ -62,7 +62,7 @@ class Load:
         self.seconds = time.monotonic() - begun
 
     def ask_next(self, waiting, one):
-        number, asked = (0, None) if self.ending or told_to_end.is_set() else next(self.requests, (0, None))
+        number, asked = (0, None) if self.ending else next(self.requests, (0, None))
         if asked:
             self.asked[one] = asked % number
             one.sendall(self.asked[one])
@@ -72,15 +72,16 @@ class Load:
     def answered(self, one, read):
         more = one.recv(65536)
         if not more:
-            raise Wrong("the node hung up")
+            raise CheckFailed("the node hung up")
         read += more
         head = read.find(b"\r\n\r\n")
         if head < 0 or len(read) < head + 4 + int(LENGTH.search(read, 0, head)[1]):
             return False
         if not read.startswith(b"HTTP/1.1 2"):
             problem = json.loads(read[head + 4 :])
-            if not problem["retryable"] or self.put_off.total() > len(self.kept) + 1000 or told_to_end.wait(0.02):
-                raise Wrong(f"refused after {len(self.kept)}: {problem}")
+            if not problem["retryable"] or self.put_off.total() > len(self.kept) + 1000:
+                raise CheckFailed(f"refused after {len(self.kept)}: {problem}")
+            time.sleep(0.02)
             self.put_off[problem["code"]] += 1
             read.clear()
             one.sendall(self.asked[one])

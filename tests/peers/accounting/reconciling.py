@@ -4,8 +4,7 @@ import collections
 import csv
 import io
 
-from accounting.door import SOON
-from play import expect
+from support.checks import TIMEOUT, expect
 
 HEADER = "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day"
 Line = collections.namedtuple("Line", "kind our_id their_id time amount_fen fee_fen status day")
@@ -61,17 +60,13 @@ def send(province, counterparty, day, content, layout="canonical"):
 def reconcile(province, counterparty, day, content, layout="canonical"):
     """The run that has ended for these bytes, or for a file of these lines."""
     taken = send(province, counterparty, day, content if isinstance(content, bytes) else file_of(counterparty, day, content), layout)
-    run = province.must(f"GET /v1/reconciliations/{taken['run_id']}", prefer=f"wait={SOON // 2}")
+    run = province.must(f"GET /v1/reconciliations/{taken['run_id']}", prefer=f"wait={TIMEOUT // 2}")
     expect(f"the run has ended ({run})", (run["version"], run["status"] in ("matched", "differs", "closed")), (taken["version"], True))
     return run
 
 
 def counts(run):
     return {name: count for name, count in run["counts"].items() if count}
-
-
-def told(classes):
-    return ", ".join(f"{name} {count}" for name, count in classes.items())
 
 
 def differences(province, query):

@@ -8,9 +8,9 @@ import read_cdr
 from accounting.business import PASSWORD
 from accounting.demo import D1, D2, D3, D
 from accounting.door import becomes, settles
-from accounting.matching import a_day_at_the_bank
 from accounting.reconciling import counts, differences, reconcile, stranger, suspense, their_lines
-from play import expect
+from accounting.steps import a_day_at_the_bank
+from support.checks import expect
 
 # The peer does the next call, or the one after it, and hears nothing from then on.
 DOES_ONE = {"next": ["answer_lost"], "lost": 1_000_000}
@@ -18,7 +18,7 @@ DOES_TWO = {"next": ["none", "answer_lost"], "lost": 1_000_000}
 PIN = "730955118842907716"
 
 
-def doubt_ends(demo):
+def test_calls_in_doubt_are_resolved_by_the_counterparty_files(demo):
     here = demo.here
     for counterparty in ("bank", "recharge"):
         here.agree(counterparty, D)
@@ -70,13 +70,9 @@ def doubt_ends(demo):
     expect("the records", [of(one) for one in (captured, refunded, winner, carded, topped)], wanted)
     # A reversal must point to a charge, and the books had none: what an adjustment gives is a correction.
     expect("the record of the 60.00 that came back", [cdr for cdr in of(taken) if cdr[0] in read_cdr.GIVEN], [("91", 6000)])
-    return (
-        "before the files: suspense 50.00 in debit, 5 items; after them: 0.00, no item; the bank paid back 20.00 and 60.00, once each, "
-        f"and both were told; {len(cdrs)} records, of the 60.00: {of(taken)}"
-    )
 
 
-def two_people(demo):
+def test_adjustments_need_a_maker_and_a_checker(demo):
     here, true = demo.here, a_day_at_the_bank(demo, 1, differences_max_ppm=1_000_000)
     strangers = [stranger(D, 101 + at, their_id=f"'{at:06}9") for at in range(100)]
     run = reconcile(here, "bank", D, [*true, stranger(D, 100_000, their_id="LARGE"), *strangers])
@@ -121,4 +117,3 @@ def two_people(demo):
     expect("who is named for the file", "sunli" in json.dumps(here.must(f"GET /v1/adjustments/{results[0]['adjustment_id']}")), True)
     demo.move(D2)
     here.checked(D1)
-    return f"1000.00 waits; its maker: decided_by_maker; posted by a second, reversed by two, all four named; of 100 lines 96 done, refused {refused}"

@@ -6,10 +6,12 @@ import json
 import re
 import subprocess
 
-from accounting.demo import D1, D2, D
-from accounting.door import SOON, becomes, settles
-from accounting.midnight import nets
-from play import Wrong, expect
+import pytest
+
+from accounting.demo import D1, D2, D, Demo
+from accounting.door import becomes, settles
+from accounting.steps import nets
+from support.checks import TIMEOUT, CheckFailed, expect
 
 
 def visits(demo):
@@ -24,8 +26,15 @@ def visits(demo):
     return payments
 
 
-def disagreement(demo):
-    """The fault is in 44, which does not book what visitors have paid at home."""
+@pytest.fixture
+def faulty_demo(mpss, workdir):
+    """A country in which 44 does not book what visitors have paid at home. Needs a build with the feature `mutants`."""
+    with Demo(mpss, workdir, "--break", "books") as demo:
+        yield demo
+
+
+def test_disagreeing_provinces_are_not_netted_or_certified(faulty_demo):
+    demo = faulty_demo
     here, away, payments, path = demo.here, demo.away, visits(demo)[:3], f"/v1/accounting/days/{D}"
     named = lambda: sorted(set(re.findall(r"P\d{17}-\d\d-\d{5}", json.dumps(here.ask(f"GET {path}").body.get("disagreements")))))
     becomes("the payments that the close names", named, sorted(payments))
@@ -39,7 +48,6 @@ def disagreement(demo):
     settles("the others are netted", lambda: demo.national.ask(f"GET /v1/positions/{D}").body, lambda seen: seen.get("netted"))
     expect("what is netted", nets(demo, D), {})
     expect("the day in 44, and its certificate", (here.must(f"GET {path}")["status"], here.ask(f"GET {path}/certificate").status // 100), ("cut", 4))
-    return f"the 3 payments are named after {questions[0]} and {questions[1]} questions to 44 and 51; the day stays cut, none of its positions is netted or signed"
 
 
 def questions_for_lines(province):
@@ -69,7 +77,7 @@ def signers(certificate, keys):
     return good
 
 
-def certificates(demo):
+def test_close_certificates_verify_and_a_changed_one_is_refused(demo):
     visits(demo)
     demo.move(D2, "00:10:00")
     shown = [door.must("GET /v1/keys") for door in (demo.national, *demo.provinces.values())]
@@ -88,7 +96,7 @@ def certificates(demo):
     expect("the nets", nets(demo, D), {"11": 1234, "44": 24_000 - 1234, "51": -24_000})
 
     def verify():
-        done = subprocess.run([demo.program, "verify-close", *files, "--keys", "keys.json"], cwd=demo.folder, capture_output=True, text=True, timeout=SOON)
+        done = subprocess.run([demo.program, "verify-close", *files, "--keys", "keys.json"], cwd=demo.folder, capture_output=True, text=True, timeout=TIMEOUT)
         return done.returncode, (done.stdout + done.stderr).splitlines()
 
     code, said = verify()
@@ -102,5 +110,4 @@ def certificates(demo):
     code, complaint = verify()
     blamed = [line for line in complaint if line not in said and any(file in line for file in files)]
     if code != 1 or not blamed or not all(name in line for line in blamed):
-        raise Wrong(f"mpss verify-close must exit 1 and blame {name} alone: {code} {complaint}")
-    return f"{len(files)} certificates, each with two signatures that jwcrypto takes; net sum 0.00; one byte changed: both refuse\n    {blamed[0]}"
+        raise CheckFailed(f"mpss verify-close must exit 1 and blame {name} alone: {code} {complaint}")

@@ -3,11 +3,11 @@
 from accounting.demo import D3, D4, D
 from accounting.door import becomes, settles
 from accounting.reconciling import reconcile
-from accounting.settlement import statement
-from play import expect
+from accounting.steps import statement
+from support.checks import expect
 
 
-def one_fen_short(demo):
+def test_custody_account_one_fen_short_raises_an_alarm(demo):
     here = demo.here
     here.agree("custody", D, layout="camt053", auto={})
     for agent in ("late", "punctual"):
@@ -37,4 +37,3 @@ def one_fen_short(demo):
     reconcile(here, "custody", D3, statement(demo, D3), "camt053")
     becomes("one fen more", custody, [60_000, 50_000, 10_000, "failed", "passed"])
     becomes("the alarm custody_short", lambda: "custody_short" in here.alarms(), False)
-    return "client money 600.00, 100.00 not due yet; no statement: unknown; 499.99: custody_short names agent:late; 500.00: passed"

@@ -4,26 +4,12 @@ from pathlib import Path
 
 from accounting.demo import D1, D2, D3, EVE, D
 from accounting.door import becomes, settles
-from accounting.load import delivered, purchases
-from accounting.reconciling import counts, differences, file_of, moved, reconcile, stranger, sums, suspense, their_lines, told, upload
-from play import expect
+from accounting.reconciling import counts, differences, file_of, moved, reconcile, stranger, sums, suspense, upload
+from accounting.steps import a_day_at_the_bank
+from support.checks import expect
 
 CLEARING = "rail_clearing:bank_real_time"
 NEVER_GIVEN = "'999999999999"
-
-
-def a_day_at_the_bank(demo, payments, **terms):
-    """So many payments of 10.00 on D, which is cut; the lines of the bank's own file."""
-    here = demo.here
-    here.raise_ceilings()
-    here.agree("bank", D, **terms)
-    product, holders = here.product(here.sp("shop"), 1000), [demo.card_holder() for _ in range(min(payments, 4))]
-    demo.move(D)
-    delivered(here, purchases(here, holders, product, payments, kind="bank").result())
-    demo.move(D1, "00:10:00")
-    lines = their_lines(demo.bank, D)
-    expect("the bank's own file", (len(lines), sums(lines)), (payments, (payments * 1000, 0)))
-    return lines
 
 
 def books(here):
@@ -33,7 +19,7 @@ def books(here):
     return -here.credit(CLEARING), balance, items
 
 
-def planted_errors(demo):
+def test_planted_errors_in_a_bank_file_are_classified(demo):
     here, true = demo.here, a_day_at_the_bank(demo, 200)
     lines = list(true)
     for at, change in {20: {"amount_fen": 1001}, 40: {"amount_fen": 900}, 60: {"fee_fen": 5}, 80: {"fee_fen": 5}, 100: {"status": "failed"}}.items():
@@ -57,13 +43,9 @@ def planted_errors(demo):
     demo.move(D3, "00:10:00")
     for day in (D, D1, D2):
         here.checked(day)
-    return (
-        f"199 lines, 1977.01: {told(first)}; clearing 2017.01, suspense 17.01 in credit, 6 items\n    "
-        f"after the next file {told(second)}, waiting 0; clearing 1987.01, suspense 12.99 in debit, 9 items; with the old total: file_incomplete"
-    )
 
 
-def files_not_right(demo):
+def test_missing_damaged_and_corrected_files_keep_the_ledger_right(demo):
     here, true = demo.here, a_day_at_the_bank(demo, 10)
     whole = file_of("bank", D, true)
     rows = whole.splitlines(keepends=True)
@@ -121,10 +103,6 @@ def files_not_right(demo):
     version("the true file, with a byte order mark and CRLF", b"\xef\xbb\xbf" + whole.replace(b"\n", b"\r\n")[:-2], {"matched": 10}, 10_000, 0, 0)
     demo.move(D2, "00:10:00")
     here.checked(D1)
-    return (
-        f"missing: waiting_for_file and its alarm; {len(refused)} refused whole; late and empty: waiting 10; corrected twice: suspense 6.66, then -0.50 under "
-        f"the same id\n    the same bytes at the door and in the inbox: repeated; one gone, one doubled: repeated_line 1, waiting 1; in the end clearing 100.00, suspense 0.00"
-    )
 
 
 def into_inbox(inbox, name, content):

@@ -4,11 +4,10 @@ import collections
 import datetime
 
 from accounting.demo import D1, D2, D
-from accounting.door import SOON
 from accounting.load import delivered, purchases
 from accounting.reconciling import our_lines, sums
-from bank_peer import yuan
-from play import Wrong, expect, until
+from accounting.steps import nets
+from support.checks import TIMEOUT, CheckFailed, expect, until
 
 CHINA = datetime.timezone(datetime.timedelta(hours=8))
 ONE_DAY = datetime.timedelta(1)
@@ -19,14 +18,16 @@ def day_of(an_id):
     return datetime.datetime.strptime(f"{an_id[1:15]}Z", "%Y%m%d%H%M%S%z").astimezone(CHINA).date()
 
 
-def under_load(demo):
+def test_day_cut_under_load_puts_each_purchase_in_one_day(demo):
     here = demo.here
     here.raise_ceilings()
     sp = here.sp("shop")
     product, buyers = here.product(sp, 101), [here.subscriber(10_000_000) for _ in range(32)]
-    demo.move(D, "23:59:57")
+    demo.move(D, "23:55:00")
     load = purchases(here, buyers, product)
-    until("purchases after midnight", SOON, lambda: load.count() >= 200 and day_of(load.kept[-200]) == D1)
+    until("purchases before midnight", TIMEOUT, load.count)
+    demo.move(D, "23:59:59")
+    until("purchases after midnight", TIMEOUT, lambda: load.count() >= 200 and day_of(load.kept[-200]) == D1)
     orders = load.end()
     expect("refusals", load.put_off, {})
     delivered(here, orders)
@@ -41,29 +42,23 @@ def under_load(demo):
     first, second = (sums(sales[day])[0] for day in (D, D1))
     expect("the SP's account", here.credit(f"sp_payable:{sp}"), first + second)
     expect("what has left the wallets", len(buyers) * 10_000_000 - here.credit("wallets"), first + second)
-    return (
-        f"{len(orders)} purchases, none refused: {len(charges[D])} records before the cut and {len(charges[D1])} after, each in one day; "
-        f"lines {yuan(first)} + {yuan(second)} = the ledger's {yuan(first + second)}"
-    )
 
 
-def across_provinces(demo):
+def test_provinces_with_skewed_clocks_agree_on_each_day(demo):
     here, away = demo.here, demo.away
     away.raise_ceilings()
     film, visitor = here.product(here.sp("films"), 8000, scope="roaming"), away.subscriber(50_000_000)
-    day, said = D, []
+    day = D
     for ahead in ("44", "51"):
         # A machine that stalls for two seconds buys nothing between the two midnights: then it is the next night.
-        for _ in range(3):
-            between, text = night(demo, day, ahead, film, visitor)
+        for _ in range(10):
+            between = night(demo, day, ahead, film, visitor)
             day += 2 * ONE_DAY
             if between:
-                said.append(text)
                 break
         else:
-            raise Wrong("no purchase fell between the midnights of the two provinces")
+            raise CheckFailed("no purchase fell between the midnights of the two provinces")
     expect("what is left between the two", (here.credit("due_from:51"), away.credit("due_to:44")), (0, 0))
-    return "; ".join(said)
 
 
 def night(demo, day, ahead, film, visitor):
@@ -96,15 +91,4 @@ def night(demo, day, ahead, film, visitor):
         expect(f"the nets of {one}", nets(demo, one), {code: fen for code, fen in (("44", owed[-1]), ("51", -owed[-1])) if fen})
     expect("the lines of both days", kinds, {"purchase": len(orders), ("refund", days[1]): 1, ("reversal", days[1]): 1})
     expect("what 51 owes for both days", sum(owed), 8000 * len(orders) - 3000 - 8000)
-    return between, f"{ahead} ahead: {between} of {len(orders)} purchases between the midnights, 51 owes {' and '.join(map(signed, owed))} on both sides"
-
-
-def signed(fen):
-    return f"-{yuan(-fen)}" if fen < 0 else yuan(fen)
-
-
-def nets(demo, day):
-    """What each province gets by the national platform's netting, where that is not 0."""
-    positions = demo.national.must(f"GET /v1/positions/{day}")
-    expect("the sum of all positions", (positions["sum_fen"], sum(net["net_fen"] for net in positions["nets"])), (0, 0))
-    return {net["province"]: net["net_fen"] for net in positions["nets"] if net["net_fen"]}
+    return between

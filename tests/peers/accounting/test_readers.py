@@ -8,19 +8,20 @@ import re
 import subprocess
 import sys
 import tarfile
+from pathlib import Path
 from xml.etree import ElementTree
 
 from accounting.business import fen_of
 from accounting.demo import D1, D2, D
 from accounting.reconciling import reconcile, stranger, their_lines, upload
-from accounting.settlement import CLOSED, OPEN, fee_plan, instruct, settle, statement
-from play import Wrong, expect
+from accounting.steps import CLOSED, OPEN, fee_plan, instruct, settle, statement
+from support.checks import CheckFailed, expect
 
 # What others name things, to a spreadsheet's harm.
 HOSTILE = ["=1+1", "000417", "+86-20", "-2+3", "@SUM(A1)", '=HYPERLINK("http://a","b,c")', "12345678901234567890", "双色球, \"大\""]
 OFFICE, TABLE, TEXT = (f"{{urn:oasis:names:tc:opendocument:xmlns:{name}:1.0}}" for name in ("office", "table", "text"))
-# The last release of mt-940 whose sources have the samples of its tests.
-SAMPLES = "mt-940==4.23.0"
+# tests/peers/run downloads the source distribution of mt-940, with its sample statements, to this directory.
+SAMPLES = Path(sys.prefix, "samples")
 
 
 def written_by_us(demo):
@@ -88,7 +89,7 @@ def hold(what, rows, read):
     for number, (row, cells) in enumerate(zip(rows, read), 1):
         cells = [*cells, *[""] * (len(row) - len(cells))]
         if not all(map(same, row, cells)) or any(cells[len(row) :]):
-            raise Wrong(f"{what}, line {number}: {row} is read as {cells}")
+            raise CheckFailed(f"{what}, line {number}: {row} is read as {cells}")
 
 
 def by_pandas(content, **how):
@@ -124,7 +125,7 @@ def sheet(path):
     return rows
 
 
-def read_by_others(demo):
+def test_pandas_libreoffice_pycamt_and_mt940_read_our_files(demo):
     import mt940
     from pycamt.parser import Camt053Parser
 
@@ -135,7 +136,7 @@ def read_by_others(demo):
     for (name, content), opened in zip(files.items(), sheets):
         rows = list(csv.reader(io.StringIO(content.decode())))
         if len(rows) < 2:
-            raise Wrong(f"{name} has no lines")
+            raise CheckFailed(f"{name} has no lines")
         hold(f"{name} by pandas as text", rows, by_pandas(content, dtype=str, keep_default_na=False))
         hold(f"{name} by pandas with types", rows, by_pandas(content))
         hold(f"{name} by LibreOffice", rows, opened)
@@ -148,18 +149,12 @@ def read_by_others(demo):
     expect("pycamt", (sorted(signed), fen_of(camt.get_statement_info()[0]["ClosingBalance"])), (wanted, 12_345))
     swift = mt940.parse(statement(demo, D1, "mt940").decode())
     expect("mt-940", (sorted(fen_of(entry.data["amount"].amount) for entry in swift), fen_of(swift.data["final_closing_balance"].amount.amount)), (wanted, 12_345))
-    return (
-        f"{len(files)} CSV files, {cells.total()} cells: the same in pandas (as text, with types) and LibreOffice, zeros kept, no formula run; "
-        "pycamt and mt-940 read 3 entries and the closing balance of 123.45"
-    )
 
 
-def samples_of_mt940(demo):
+def test_mt940_samples_are_read_or_refused_with_line_and_reason(demo):
     import mt940
 
-    words = ["download", "--quiet", "--no-deps", "--no-binary", "mt-940", "--dest", demo.folder, SAMPLES]
-    subprocess.run([sys.executable, "-m", "pip", *words], check=True, capture_output=True)
-    with tarfile.open(next(demo.folder.glob("mt*940*.tar.gz"))) as archive:
+    with tarfile.open(next(SAMPLES.glob("mt*940*.tar.gz"))) as archive:
         samples = {member.name.split("/", 2)[2]: archive.extractfile(member).read() for member in archive if member.name.endswith(".sta")}
     outcomes = collections.Counter()
     for name, content in samples.items():
@@ -177,4 +172,3 @@ def samples_of_mt940(demo):
             expect(f"the entries of {name}", answer.body["lines"], len(entries))
         outcomes["refused" if faults else "read"] += 1
     expect("some are read", outcomes["read"] > 0, True)
-    return f"of mt-940's {len(samples)} samples {outcomes['read']} are read, with as many entries as it finds, and {outcomes['refused']} refused with line and reason"

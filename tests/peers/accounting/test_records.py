@@ -1,15 +1,12 @@
 """One event, one charging record, written in the subscriber's home province (accounting 9.1)."""
 
-import collections
 
-import read_cdr
 from accounting.business import PASSWORD
 from accounting.demo import D1, D
-from bank_peer import yuan
-from play import expect
+from support.checks import expect
 
 
-def one_record_each(demo):
+def test_each_event_has_one_record_in_the_home_province(demo):
     here, away = demo.here, demo.away
     sp, unwilling = here.sp("lotto"), here.sp("unwilling")
     demo.sps.must("PUT /simulator/sps/unwilling", {"mode": "refuses"})
@@ -42,8 +39,3 @@ def one_record_each(demo):
     expect("the payment that the refund names", refund.payment, charge.payment)
     expect("why 5.00 came back", [cdr.reason for cdr in found["44"] if cdr.type == "20"], ["sp_refused"])
     expect("the agent of the cash", [cdr.reason for cdr in found["44"] if cdr.type == "60"], ["agent-17"])
-
-    cdrs = sum(found.values(), [])
-    taken, given = (sum(cdr.amount_fen for cdr in cdrs if cdr.type in types) for types in (read_cdr.TAKEN, read_cdr.GIVEN))
-    types = ", ".join(f"{kind} × {count}" for kind, count in sorted(collections.Counter(cdr.type for cdr in cdrs).items()))
-    return f"{len(cdrs)} records ({types}); taken {yuan(taken)}, given {yuan(given)}; the visitor's purchase in 51 alone"

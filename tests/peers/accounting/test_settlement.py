@@ -8,33 +8,10 @@ from accounting.business import SETTLE, purchase
 from accounting.demo import D1, D2, D3, D4, D5, D
 from accounting.load import all_of, delivered
 from accounting.reconciling import reconcile, suspense
-from bank_peer import yuan
-from play import expect
+from accounting.steps import CLOSED, OPEN, fee_plan, instruct, settle, statement
+from support.checks import expect, yuan
 
 FIGURES = ("sales_fen", "back_fen", "fees_fen", "reserve_fen", "carried_fen", "payout_fen")
-CLOSED, OPEN = "0012345678901234", "6222020200112233445"
-
-
-def fee_plan(here, sp, **more):
-    here.change(f"/v1/sps/{sp}/fee-plan", {"sp_id": sp, "valid_from": str(D), "refund_fee": "returned", "rules": [{"ppm": 6000, "min_fen": 1}], **more})
-
-
-def settle(here, sp, day):
-    """Drawn by one person and, where that is asked for, approved by another."""
-    drawn = here.must("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(day), "by": "mei"})
-    if drawn["status"] == "drawn":
-        path = f"POST /v1/settlements/{drawn['settlement_id']}/decision"
-        here.refuses("decided_by_maker", path, {"decision": "approve", "by": "Mei"})
-        here.must(path, {"decision": "approve", "by": "lin"})
-    return drawn
-
-
-def instruct(here, settlements, form):
-    """The path of the payout file, and its bytes."""
-    made = here.ask("POST /v1/payout-files", {"settlement_ids": [one["settlement_id"] for one in settlements], "format": form, "by": "lin"})
-    expect(f"the payout file ({made.body})", made.status in (200, 201), True)
-    path = made.headers["location"]
-    return path, here.must(f"GET {path}")
 
 
 def pay(demo, settlements):
@@ -51,11 +28,7 @@ def pay(demo, settlements):
     demo.bank.must("POST /simulator/custody/payouts", content, content_type="application/xml")
 
 
-def statement(demo, day, form="camt053"):
-    return demo.bank.must(f"GET /simulator/custody/statements/{day}?format={form}")
-
-
-def three_periods(demo):
+def test_three_periods_settle_to_the_fen_despite_a_returned_payout(demo):
     here = demo.here
     sp, buyer = here.sp("shop"), here.subscriber(50_000)
     fee_plan(here, sp)
@@ -105,10 +78,6 @@ def three_periods(demo):
         here.status_of(f"/v1/settlements/{one['settlement_id']}", "paid")
     expect("the books in the end", (ledger(), here.credit("settlement_account"), suspense(here)), ([0, 121, 1000, 0], 18_909, (0, 0)))
     here.checked(D4)
-    return (
-        "132.43; 0.00 with 132.14 carried; 56.66; 350.30 − 150.00 = paid 189.09 + fees 1.21 + reserve 10.00\n    "
-        "the first payout came back and was paid to the new account; both instructions valid by the schema; camt.053 closed all"
-    )
 
 
 def half_up(dividend, divisor):
@@ -123,7 +92,7 @@ def divided(fen, ppms):
     return parts
 
 
-def shares(demo):
+def test_revenue_shares_and_fees_add_up_to_sales(demo):
     here, ppms = demo.here, (333_333, 333_333, 333_334)
     here.raise_ceilings()
     sps, buyers = [here.sp(name) for name in ("seller", "author", "composer")], [here.subscriber(10_000_000) for _ in range(8)]
@@ -152,4 +121,3 @@ def shares(demo):
     expect("the three payouts, and the fees", (paid, here.credit("fee_income")), (wanted, fees))
     expect("what is over or missing", (sold - fees - here.credit("payouts_under_way"), [here.credit(f"sp_payable:{sp}") for sp in sps]), (0, [0, 0, 0]))
     here.checked(D)
-    return f"{len(orders)} orders, 10 partly refunded: {' + '.join(map(yuan, paid))} + fees {yuan(fees)} = {yuan(sold)}"

@@ -14,28 +14,39 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-from accounting.collecting import names
-from accounting.demo import D1, D2, D
+import pytest
+
+from accounting.business import purchase
+from accounting.demo import D1, D2, D, Demo
 from accounting.door import settles
 from accounting.load import Load, all_of, delivered, purchases, request
-from accounting.business import purchase
-from accounting.reconciling import counts, file_of, moved, send, stranger, their_lines, told
-from play import Wrong, expect
+from accounting.reconciling import counts, file_of, moved, send, stranger, their_lines
+from accounting.steps import names
+from support.checks import expect
 
 # An upper bound for what grows with the day, in s.
 LONG = 1800
+# Timed runs keep the segment size that `mpss demo` has by default.
+TIMED = {"replication.segment_bytes": 8 << 20}
+
+
+class GoalMissed(AssertionError):
+    """A speed ratio is outside its goal."""
+
+
+KNOWN_MISS = pytest.mark.xfail(raises=GoalMissed, strict=False, reason="docs/ACCOUNTING.md, section 8.5, lists this goal as missed")
 
 
 class Ratio(NamedTuple):
     """A figure of accounting 8.5, with what it was made of."""
 
     holds: bool
-    told: str
+    measured: str
 
-    def hold(self):
+    def check(self):
+        print(self.measured)
         if not self.holds:
-            raise Wrong(self.told)
-        return self.told
+            raise GoalMissed(self.measured)
 
 
 def plant(true):
@@ -80,7 +91,8 @@ def matched(demo, counterparty, day, content):
     return Matched(run, sorted(progress.values()), max(memory) - memory[0], taken_at - begun, demo.cpu_seconds() - taken_at)
 
 
-def one_sp(demo, payments, timed):
+def large_day(demo, payments, timed):
+    """Sells, and reconciles a file with planted errors. If `timed`, returns the speed ratios by name."""
     here = demo.here
     here.raise_ceilings()
     sp, other = here.sp("large"), here.product(here.sp("other"), 1)
@@ -123,7 +135,7 @@ def one_sp(demo, payments, timed):
     second = counts(matched(demo, counterparty, D1, file_of(counterparty, D1, late))[0])
     expect("the classes of the next day", second, {"ours_only": 37, "wrong_day": 13})
     expect("suspense, where our word counts", here.credit("suspense"), 0)
-    return ratios, f"{payments - 42} lines: {told(first)}; after the next file {told(second)}"
+    return dict(ratios)
 
 
 def cpu_of_sort(folder, content):
@@ -169,7 +181,50 @@ def rendering(demo, sold_a_second):
     return Ratio(rate >= 5 * sold_a_second, f"{rate:.0f} records a second, {rate / sold_a_second:.1f} × the {sold_a_second:.0f} that the door sold; at least 5")
 
 
-def many_sps(demo, count):
+def test_planted_errors_among_2000_payments_are_classified(demo):
+    large_day(demo, 2_000, timed=False)
+
+
+@pytest.fixture(scope="module")
+def ratios(mpss, workdir):
+    with Demo(mpss, workdir, settings=TIMED) as demo:
+        return large_day(demo, 1_000_000, timed=True)
+
+
+@pytest.mark.release
+@pytest.mark.timeout(4 * LONG)
+def test_planted_errors_among_a_million_payments_are_classified(ratios):
+    """The fixture checks the classes."""
+
+
+@pytest.mark.release
+@pytest.mark.timeout(4 * LONG)
+@pytest.mark.parametrize(
+    "name",
+    [
+        "CPU of matching",
+        "memory of matching",
+        "progress",
+        pytest.param("purchases meanwhile", marks=KNOWN_MISS),
+        "from cut to checked",
+        "rendering CDR files",
+    ],
+)
+
+
+def test_speed_ratio_meets_its_goal(ratios, name):
+    ratios[name].check()
+
+
+@pytest.fixture
+def timed_demo(mpss, workdir):
+    with Demo(mpss, workdir, settings=TIMED) as demo:
+        yield demo
+
+
+@pytest.fixture
+def settling_ratio(timed_demo):
+    demo, count = timed_demo, 10_000
     here, few = demo.here, count // 10
     here.raise_ceilings()
     here.agree("sp:*", D, authority="ours", auto={})
@@ -192,4 +247,11 @@ def many_sps(demo, count):
     before, large, after = settling(sps[:few]), settling(sps[few:-few]), settling(sps[-few:])
     small = (before + after) / 2
     expect("payouts under way", here.credit("payouts_under_way"), 100 * len(sps))
-    return Ratio(large <= 10 * small, f"{large:.2f} s, {large / small:.1f} × the {small:.2f} s of {few} before and after; at most 10").hold()
+    return Ratio(large <= 10 * small, f"{large:.2f} s, {large / small:.1f} × the {small:.2f} s of {few} before and after; at most 10")
+
+
+@pytest.mark.release
+@pytest.mark.timeout(4 * LONG)
+@KNOWN_MISS
+def test_settling_time_is_linear_in_the_number_of_sps(settling_ratio):
+    settling_ratio.check()

@@ -1,20 +1,19 @@
-"""A bank's host for bank_peer.py, as nobody here wrote the product's: messages by pyiso8583, books of its own.
+"""A bank host with its own ledger, whose messages are encoded and decoded by pyiso8583.
 
-What it does with a message can be scripted, by card and type. It runs in a process of its own.
+Its reaction to a message can be scripted per card and message type.
 """
 
 import collections
 import contextlib
 import itertools
-import multiprocessing
-import signal
 import socket
 import threading
 import time
 import typing
 
-from iso8583_peer import specification
-from play import dies_with_its_parent
+import iso8583
+
+from support.iso8583_tools import specification
 
 # How a province is known at the bank, and the bank itself.
 ACQUIRER, TERMINAL, MERCHANT = "48024400", "MPSS4401", "898440148140001"
@@ -31,8 +30,9 @@ TWICE = "done, and answered twice"
 OTHER_AMOUNT = "done, and answered with another amount"
 HANG_UP = "done, and the line is closed instead of an answer"
 LATE = "done, and answered when its reversal comes: before that is answered and again after"
-# After so many seconds: in time, and when nobody waits any more.
-SLOW, TOO_SLOW = 8, 25
+WITHHELD = "done, and answered when the test calls `release`"
+# Answered after this many seconds, which is after the node's timeout.
+TOO_SLOW = 25
 
 
 class Passed(typing.NamedTuple):
@@ -181,13 +181,13 @@ class Books:
 
 
 class Bank:
-    """The socket, the codec, and what testers set and see. Its methods are called from the other process."""
+    """The socket, the codec, and what testers set and see. Tests call it through `LockedBank`."""
 
-    def __init__(self, iso8583, length, coding):
-        self.iso8583, self.length = iso8583, length
+    def __init__(self, length, coding):
+        self.length = length
         self.spec = specification(coding)
         self.books, self.answers, self.manners = Books(), {}, collections.defaultdict(collections.deque)
-        self.owed = {}
+        self.owed, self.withheld = {}, {}
         self.passed, self.faults, self.lines, self.ports, self.signed_on = [], [], {}, {}, set()
         self.said = 0
         self.lock = threading.RLock()
@@ -196,7 +196,11 @@ class Bank:
 
     def listen(self):
         for number in itertools.count(1):
-            line, (_, port) = self.listener.accept()
+            try:
+                line, (_, port) = self.listener.accept()
+            except OSError:
+                # Closed by `close`.
+                return
             line.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             with self.lock:
                 self.lines[number], self.ports[number] = line, port
@@ -221,8 +225,8 @@ class Bank:
 
     def take(self, number, raw):
         """One message, from its bytes to whatever is answered."""
-        fields, _ = self.iso8583.decode(raw, self.spec)
-        again, _ = self.iso8583.encode(dict(fields), self.spec)
+        fields, _ = iso8583.decode(raw, self.spec)
+        again, _ = iso8583.encode(dict(fields), self.spec)
         if bytes(again) != raw:
             self.faults.append(f"came as {raw.hex()}, and is written {again.hex()}")
         kind = fields["t"]
@@ -250,7 +254,9 @@ class Bank:
             self.answers[key] = answer
         other = {"4": f"{1:012}"} if manner == OTHER_AMOUNT else {}
         answer = number, ANSWERS[kind], self.answers[key] | other
-        if manner in (SLOW, TOO_SLOW):
+        if manner == WITHHELD:
+            self.withheld[fields["2"]] = answer
+        elif manner == TOO_SLOW:
             later = threading.Timer(manner, self.send, answer)
             later.daemon = True
             later.start()
@@ -270,9 +276,9 @@ class Bank:
     def send(self, number, kind, fields):
         with self.lock:
             fields = {n: fields[n] for n in sorted(fields, key=int)}
-            raw, _ = self.iso8583.encode({"t": kind, **fields}, self.spec)
-            read, _ = self.iso8583.decode(raw, self.spec)
-            again, _ = self.iso8583.encode(dict(read), self.spec)
+            raw, _ = iso8583.encode({"t": kind, **fields}, self.spec)
+            read, _ = iso8583.decode(raw, self.spec)
+            again, _ = iso8583.encode(dict(read), self.spec)
             if again != raw or {n: v for n, v in read.items() if n in fields} != fields:
                 self.faults.append(f"{kind} {fields} is written as {raw.hex()}, and read as {read}")
             self.passed.append(Passed(time.time(), number, True, kind, fields, bytes(raw)))
@@ -286,6 +292,15 @@ class Bank:
     def does(self, card, kind, *manners):
         """What it does with the next messages of this type about a card; after them it answers again."""
         self.manners[card, kind].extend(manners)
+
+    def release(self, card):
+        """Sends the response that was withheld."""
+        self.send(*self.withheld.pop(card))
+
+    def close(self):
+        with contextlib.suppress(OSError):
+            self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
 
     def set_balance(self, card, balance):
         self.books.card(card)["balance"] = balance
@@ -325,44 +340,18 @@ class Bank:
         return len(self.signed_on)
 
 
-def play_bank(calls, length, coding):
-    """The bank's process: does what it is called for until the other end is gone."""
-    dies_with_its_parent()
-    # Ctrl-C reaches every process of a terminal; the script ends this one itself.
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    import iso8583
-
-    bank = Bank(iso8583, length, coding)
-    with contextlib.suppress(EOFError):
-        while True:
-            name, arguments = calls.recv()
-            with bank.lock:
-                calls.send(getattr(bank, name)(*arguments))
-
-
-class BankProcess:
-    """The bank as this process sees it: every method of `Bank` by its name."""
+class LockedBank:
+    """A `Bank` whose methods can be called from any thread."""
 
     def __init__(self, length, coding):
-        # A fresh interpreter: nothing of this process is in it.
-        spawning = multiprocessing.get_context("spawn")
-        self.calls, theirs = spawning.Pipe()
-        self.lock = threading.Lock()
-        self.process = spawning.Process(target=play_bank, args=(theirs, length, coding), daemon=True)
-        self.process.start()
-        theirs.close()
+        self.bank = Bank(length, coding)
 
     def __getattr__(self, name):
         def call(*arguments):
-            with self.lock:
-                self.calls.send((name, arguments))
-                return self.calls.recv()
+            with self.bank.lock:
+                return getattr(self.bank, name)(*arguments)
 
         return call
-
-    def end(self):
-        self.process.kill()
-        self.process.join()
 
 
 def length_bytes(length):

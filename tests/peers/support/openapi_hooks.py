@@ -1,6 +1,6 @@
 """What schemathesis is told about the nation under test: what there is, how is signed, and what good answers are.
 
-Loaded by schemathesis itself, started by openapi_peer.py, which leaves what it has prepared in the file that
+Loaded by schemathesis itself, started by test_openapi.py, which leaves what it has prepared in the file that
 OPENAPI_PEER_PREPARED names. Most generated values stay as they were; some are exchanged for what there is in the
 nation, or nothing but refusals of what does not exist would be seen.
 """
@@ -13,7 +13,6 @@ import json
 import os
 import re
 import secrets
-import sys
 import time
 import urllib.parse
 
@@ -21,8 +20,6 @@ import requests
 import schemathesis
 from http_message_signatures import HTTPMessageSigner, HTTPSignatureKeyResolver, algorithms
 from schemathesis.core.failures import AcceptedNegativeData
-
-sys.dont_write_bytecode = True
 
 with open(os.environ["OPENAPI_PEER_PREPARED"]) as file:
     THERE = json.load(file)
@@ -37,12 +34,14 @@ BEYOND_A_SCHEMA = {
     "conflicting_fields": None,
     "invalid_choice": {"holder_checked", "fallback", "auto"},
     "invalid_cursor": None,
-    "invalid_id": {"difference_ids", "settlement_ids"},
+    # The document gives no pattern for the query parameter sp_id.
+    "invalid_id": {"difference_ids", "settlement_ids", "sp_id"},
     "invalid_number_plan": None,
     "invalid_policy": None,
     "invalid_text": None,
     "invalid_time": None,
-    "invalid_value": {"payment_code", "settle.reserve_ppm", "rules.ppm", "rules.tiers.ppm", "shares.ppm"},
+    # The form of a key's secret or public key depends on its algorithm.
+    "invalid_value": {"secret", "public_key", "payment_code", "settle.reserve_ppm", "rules.ppm", "rules.tiers.ppm", "shares.ppm"},
     "missing_field": None,
     "nothing_to_change": None,
     "out_of_range": {"version", "bytes_max", "from"},
@@ -232,10 +231,21 @@ def a_refusal_names_itself(ctx, response, case):
         raise AssertionError(f"{response.status_code} without {missing}: {response.content[:300]!r}")
 
 
+def lacks_only_a_signature(failure, case):
+    """True if the generated request is invalid only for lack of a signature header, which `Signed` then adds."""
+    if "in header - violates `required`" not in failure.message or not case.path.startswith(("/v1/sp/", *SHARED_KEY)):
+        return False
+    required = {parameter.name.lower() for parameter in case.operation.headers if parameter.is_required}
+    missing = required - {name.lower() for name in case.headers or {}}
+    return missing <= {"mpss-signature", "signature", "signature-input", "content-digest"}
+
+
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
     """The check of a file answers 200 to say with which code the file would be refused, and a batch to say it of each line:
     neither has accepted a bad body."""
+    if isinstance(failure, AcceptedNegativeData) and lacks_only_a_signature(failure, case):
+        return False
     is_about_body = isinstance(failure, AcceptedNegativeData) and "body" in failure.message
     has_bad_line = case.path.endswith("-batches") and re.search(b'"status":4(00|29)', response.content)
     return not (is_about_body and (has_bad_line or b'"refusal":"file_incomplete"' in response.content))
@@ -243,7 +253,7 @@ def filter_failure(context, failure, case, response):
 
 @schemathesis.hook
 def before_load_schema(_context, raw_schema):
-    """The demo on loopback asks for no bearer token; `access_peer.py` holds each operation to that part of the document."""
+    """The demo on loopback asks for no bearer token; `test_access.py` holds each operation to that part of the document."""
     for item in raw_schema["paths"].values():
         for operation in item.values():
             if operation.get("security") == [{"bearer": []}]:

@@ -1,6 +1,7 @@
-"""Callers of nodes that prove them, by Python's own TLS and HTTP and by pyotp. Used by `access_peer.py`."""
+"""Clients for nodes that authenticate their callers, and `mpss demo --secure`."""
 
 import collections
+import contextlib
 import http.client
 import http.cookies
 import json
@@ -14,10 +15,9 @@ import urllib.parse
 import uuid
 from pathlib import Path
 
-from play import Wrong, dies_with_its_parent, expect, until
+from support.checks import TIMEOUT, CheckFailed, expect, until
+from support.processes import DemoProcess
 
-# An upper bound for everything that is waited for, in s.
-SOON = 120
 PASSWORD = "739164"
 Answer = collections.namedtuple("Answer", "status body headers")
 
@@ -37,21 +37,38 @@ class Door:
 
     def __init__(self, url, province, ca, certificate=None):
         self.url, self.name, self.tls = url, f"{province}.mpss.internal", ssl.create_default_context(cafile=ca)
+        # With `keep_alive` the connection is reused, and only one thread may use this object.
+        self.keep_alive, self.idle = False, None
         if certificate:
             self.tls.load_cert_chain(certificate)
 
     def once(self, method, path, body=None, headers=None):
+        request = method, path, json.dumps(body) if isinstance(body, dict) else body, headers or {}
+        idle, self.idle = self.idle, None
+        if idle:
+            # The node may have closed it.
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                return self.exchange(idle, request)
+        return self.exchange(self.connect(), request)
+
+    def connect(self):
         url = urllib.parse.urlsplit(self.url)
-        connection = http.client.HTTPConnection(url.netloc, timeout=SOON)
+        connection = http.client.HTTPConnection(url.netloc, timeout=TIMEOUT)
+        connection.connect()
+        if url.scheme == "https":
+            connection.sock = self.tls.wrap_socket(connection.sock, server_hostname=self.name)
+        return connection
+
+    def exchange(self, connection, request):
         try:
-            connection.connect()
-            if url.scheme == "https":
-                connection.sock = self.tls.wrap_socket(connection.sock, server_hostname=self.name)
-            connection.request(method, path, json.dumps(body) if isinstance(body, dict) else body, headers or {})
+            connection.request(*request)
             answer = connection.getresponse()
             text = answer.read().decode()
+            if self.keep_alive and not answer.will_close:
+                self.idle = connection
         finally:
-            connection.close()
+            if self.idle is not connection:
+                connection.close()
         return Answer(answer.status, json.loads(text) if text and "json" in answer.headers.get("content-type", "") else text, answer.headers)
 
     def ask(self, line, token=None, body=None, headers=None):
@@ -59,12 +76,12 @@ class Door:
         usual = {"content-type": "application/json", "idempotency-key": uuid.uuid4().hex}
         headers = usual | ({"authorization": f"Bearer {token}"} if token else {}) | (headers or {})
         known = lambda answer: answer.status not in (429, 503, 504) and answer
-        return until(f"an answer to {line}", SOON, lambda: known(self.once(*line.split(), body, headers)))
+        return until(f"an answer to {line}", TIMEOUT, lambda: known(self.once(*line.split(), body, headers)))
 
     def must(self, line, *more, **how):
         answer = self.ask(line, *more, **how)
         if answer.status >= 300:
-            raise Wrong(f"{line}: {answer.status} {answer.body}")
+            raise CheckFailed(f"{line}: {answer.status} {answer.body}")
         return answer.body
 
     def is_ready(self):
@@ -90,25 +107,13 @@ class Pages:
         return self.go(answer.headers["location"]) if answer.headers.get("location", "").startswith("/") else answer
 
 
-class Demo:
+class Demo(DemoProcess):
     """`mpss demo --secure`. Its methods act in province 44 unless told."""
 
-    def __init__(self, program, settings):
-        self.program, self.sessions = program, {}
-        words = [program, "demo", "--secure", "--ready-file", "r.json", *(f"--set={line}" for line in settings)]
-        with open("demo.log", "w") as log:
-            environment = os.environ | {"TMPDIR": os.getcwd()}
-            self.process = subprocess.Popen(words, stdout=log, stderr=log, env=environment, preexec_fn=dies_with_its_parent)
-        until("the demo is ready", SOON, lambda: os.path.exists("r.json") or self.process.poll() is not None)
-        if self.process.poll() is not None:
-            raise Wrong(Path("demo.log").read_text())
-        self.ready = json.loads(Path("r.json").read_text())
+    def __init__(self, mpss, parent, settings):
+        super().__init__(mpss, parent, "--secure", settings=settings)
         self.ca, self.people, self.tokens = self.ready["ca"], self.ready["people"]["44"], self.ready["tokens"]["44"]
-        self.folder, self.public, self.operator = Path(self.ca).parent.parent, self.door("public"), self.door("operator")
-
-    def end(self):
-        self.process.terminate()
-        self.process.wait()
+        self.sessions, self.public, self.operator = {}, self.door("public"), self.door("operator")
 
     def door(self, name, province="44", node=0, certificate=None):
         return Door(self.ready["doors"][province][name][node], province, self.ca, certificate)
@@ -130,7 +135,7 @@ class Demo:
     def product(self, application, scope="local", province="44"):
         """On sale for 60.00."""
         sp = self.ready["people"][province]["zhu"]["sp_id"]
-        terms = {"sp_id": sp, "title": "茶", "application": application, "scope": scope, "price": "60.00", "delivery_deadline_ms": 60_000}
+        terms = {"sp_id": sp, "title": "茶", "application": application, "scope": scope, "price": "60.00", "delivery_deadline_ms": 600_000}
         product = self.by("zhu", "POST /v1/products", terms, province=province)["product_id"]
         self.by("hua", f"POST /v1/products/{product}/review", {"decision": "approve"}, province=province)
         self.by("zhu", f"POST /v1/products/{product}/publish", province=province)
@@ -152,7 +157,7 @@ class Demo:
 
     def stolen_certificate(self, province, holder="n9", key="ec -pkeyopt ec_paramgen_curve:P-256"):
         """A node's certificate, made by openssl with the key of the province's CA."""
-        tls, name = self.folder / "tls", f"{holder}.{province}.mpss.internal"
+        tls, name = self.data / "tls", f"{holder}.{province}.mpss.internal"
         line = (
             f"req -x509 -newkey {key} -nodes -keyout - -subj /CN={name} -days 1 "
             f"-CA {tls}/{province}.answer -CAkey {tls}/{province}.key -addext subjectAltName=DNS:{name} -addext basicConstraints=CA:FALSE"
@@ -164,7 +169,7 @@ class Demo:
 
 def answers_in_the_clear(url):
     url = urllib.parse.urlsplit(url)
-    with socket.create_connection((url.hostname, url.port), SOON) as connection:
+    with socket.create_connection((url.hostname, url.port), TIMEOUT) as connection:
         connection.sendall(b"GET /healthz HTTP/1.1\r\nhost: n\r\n\r\n")
         try:
             return connection.recv(4) == b"HTTP"
@@ -172,8 +177,8 @@ def answers_in_the_clear(url):
             return False
 
 
-def mpss(program, line, typed="", **environment):
-    """Exit code, standard output and standard error."""
+def cli(program, line, typed="", **environment):
+    """Runs an `mpss` command, and returns its exit code, standard output and standard error."""
     words = [program, *line.split()]
-    done = subprocess.run(words, input=typed, capture_output=True, text=True, timeout=SOON, env=os.environ | environment)
+    done = subprocess.run(words, input=typed, capture_output=True, text=True, timeout=TIMEOUT, env=os.environ | environment)
     return done.returncode, done.stdout.strip(), done.stderr.strip()

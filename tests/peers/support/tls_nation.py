@@ -1,21 +1,17 @@
-"""A nation set up by the commands of `docs/TLS.md`, for `tls_peer.py`. Everything happens in the current folder."""
+"""Nodes and a nation set up by the commands of docs/TLS.md. All paths are relative to the current directory."""
 
 import json
 import os
-import random
 import re
 import signal
-import socket
-import subprocess
 import urllib.error
 import urllib.request
 import uuid
 from pathlib import Path
 
-from play import Wrong, dies_with_its_parent, until
+from support.checks import TIMEOUT, CheckFailed, until
+from support.processes import FIRST_PORT, Process, reserve_network, run
 
-# An upper bound for everything that is waited for, in s.
-SOON = 90
 AT_ROOT = "--dir root --passphrase-file passphrase"
 # All nodes share this machine, which may stall, and one subscriber buys everything.
 SETTINGS = """
@@ -33,63 +29,42 @@ DOOR = "[door]\nsubscriber_requests_per_second = 0\nrequest_deadline_ms = 60000\
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def command(*words, typed="", codes=(0,)):
-    """The output of a program that has to end with one of `codes`."""
-    done = subprocess.run(words, input=typed, capture_output=True, text=True, timeout=SOON)
-    if done.returncode not in codes:
-        raise Wrong(f"{' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
-    return done.stdout + done.stderr
-
-
-def free_ports(count):
-    """The first of so many in a row, below those that outgoing connections get."""
-    while True:
-        first = random.randrange(10_240, 30_000)
-        try:
-            for port in range(first, first + count):
-                socket.create_server(("127.0.0.1", port)).close()
-            return first
-        except OSError:
-            continue
-
-
 class Node:
-    def __init__(self, province, number, port):
+    def __init__(self, province, number, host, port=FIRST_PORT):
         self.config, self.log = f"{province}/node-{number}.toml", f"{province}/node-{number}.log"
-        self.url, self.ports = f"http://127.0.0.1:{port}", {"peer": port + 1, "raft": port + 2}
+        self.host, self.url, self.ports = host, f"http://{host}:{port}", {"peer": port + 1, "raft": port + 2}
         self.process = None
 
     def start(self, program, environment):
-        with open(self.log, "a") as log:
-            words = [program, "serve", "--config", self.config]
-            environment = {**os.environ, **environment}
-            self.process = subprocess.Popen(words, stdout=log, stderr=log, env=environment, preexec_fn=dies_with_its_parent)
+        self.process = Process([program, "serve", "--config", self.config], self.log, environment)
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
 
     def ask(self, path, body=None, key=""):
         """Status and text; status 0 without an answer."""
         headers = {"content-type": "application/json", "idempotency-key": key} if key else {}
         request = urllib.request.Request(self.url + path, None if body is None else json.dumps(body).encode(), headers)
         try:
-            with DIRECT.open(request, timeout=SOON) as answer:
+            with DIRECT.open(request, timeout=TIMEOUT) as answer:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()
         except OSError as error:
             return 0, str(error)
 
-    def must(self, path, body=None, tries=None):
-        """Asks with one request id until the outcome is known; the status of each try is added to `tries`."""
+    def must(self, path, body=None):
+        """Sends a request with one idempotency key until the outcome is known."""
         key = uuid.uuid4().hex
 
         def once():
             status, text = self.ask(path, body, key)
-            if tries is not None:
-                tries.append(status)
             if 400 <= status < 500:
-                raise Wrong(f"{path}: {text}")
+                raise CheckFailed(f"{path}: {text}")
             return 200 <= status < 300 and json.loads(text)
 
-        return until(f"an answer to {path}", SOON, once)
+        return until(f"an answer to {path}", TIMEOUT, once)
 
     def metric(self, name, **labels):
         lines = [line for line in self.ask("/metrics")[1].splitlines() if line.startswith(name)]
@@ -98,46 +73,44 @@ class Node:
 
     def reload(self, awaited="a new certificate is in force"):
         before = Path(self.log).read_text().count(awaited)
-        self.process.send_signal(signal.SIGHUP)
-        until(f"{self.log}: {awaited}", SOON, lambda: Path(self.log).read_text().count(awaited) > before)
+        self.process.child.send_signal(signal.SIGHUP)
+        until(f"{self.log}: {awaited}", TIMEOUT, lambda: Path(self.log).read_text().count(awaited) > before)
 
 
 class Nation:
     def __init__(self, program, codes):
-        self.program, self.commands = program, 0
-        first = free_ports(30 * len(codes))
+        self.program, host = program, f"{reserve_network()}.1"
         self.nodes = {}
         Path("passphrase").write_text("correct horse battery staple\n")
         self.mpss(f"ca init --nation 中国电信 {AT_ROOT}")
         for place, code in enumerate(codes):
-            port = first + 30 * place
+            port = FIRST_PORT + 30 * place
             self.mpss(f"init {code} --province {code} --port {port}")
-            self.nodes[code] = [Node(code, number + 1, port + 10 * number) for number in range(3)]
+            self.nodes[code] = [Node(code, number + 1, host, port + 10 * number) for number in range(3)]
         addresses = "".join(
             f"[provinces.{code}]\n"
-            f"peer_urls = {['https://127.0.0.1:%d' % node.ports['peer'] for node in nodes]}\n"
+            f"peer_urls = {['https://%s:%d' % (host, node.ports['peer']) for node in nodes]}\n"
             for code, nodes in self.nodes.items()
         )
         for node in self.all():
             config = Path(node.config)
-            config.write_text(config.read_text().replace("[door]\n", DOOR) + SETTINGS + addresses)
+            config.write_text(config.read_text().replace("127.0.0.1", host).replace("[door]\n", DOOR) + SETTINGS + addresses)
 
     def all(self):
         return [node for nodes in self.nodes.values() for node in nodes]
 
     def mpss(self, line, **more):
-        self.commands += 1
-        return command(self.program, *line.split(), **more)
+        return run(self.program, *line.split(), **more)
 
     def start(self, environment):
         for node in self.all():
             node.start(self.program, environment)
-        until("all nodes are ready", SOON, lambda: all(node.ask("/readyz")[0] == 200 for node in self.all()))
+        until("all nodes are ready", TIMEOUT, lambda: all(node.ask("/readyz")[0] == 200 for node in self.all()))
 
     def join(self):
         requests = " ".join(f"{code}/tls/{code}.request" for code in self.nodes)
         os.mkdir("post")
-        command("cp", *requests.split(), "post")
+        run("cp", *requests.split(), "post")
         requests = " ".join(f"post/{code}.request" for code in self.nodes)
         root = self.mpss(f"ca sign {requests} {AT_ROOT}", typed="y\n" * len(self.nodes)).split()[-1]
         self.everywhere("join nation post/{code}.answer --root " + root)
@@ -159,9 +132,3 @@ class Nation:
         fingerprint = re.search(r"SHA-256 (\w+)", self.mpss(f"ca show {ca}.answer"))[1]
         self.mpss(f"ca revoke 44 --since 2024-01-01T00:00:00Z --only {fingerprint} {AT_ROOT}", typed="y\n")
         self.everywhere("ca crl import root/revoked.crl")
-
-    def end(self):
-        for node in self.all():
-            if node.process:
-                node.process.kill()
-                node.process.wait()

@@ -1,0 +1,1 @@
+"""Clients, peers and process management for the tests. This package contains no tests."""

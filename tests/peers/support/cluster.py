@@ -1,0 +1,155 @@
+"""One province as three `mpss serve` processes, with simulators and an HTTP client."""
+
+import contextlib
+import hashlib
+import hmac
+import http.client
+import itertools
+import json
+import tempfile
+import time
+from pathlib import Path
+
+from support.checks import TIMEOUT, CheckFailed, until
+from support.processes import FIRST_PORT, Process, reserve_network, toml_lines
+
+# HMAC key of requests that are sent with `signed=True`.
+BANK_KEY = bytes(range(32))
+# Responses after which the same request is sent again.
+RETRYABLE = (429, 503, 504)
+MEMBERS = (1, 2, 3)
+# The state version that has every feature the tests use. A new cluster upgrades to it shortly after it starts.
+STATE_VERSION = 9
+
+
+class Cluster:
+    """Province 44. `settings` maps dotted keys to values, or is a function of (cluster, node number) that does.
+
+    `nodes` holds the public `host:port` of the three nodes; `sp` and `sms` hold those of the simulators.
+    """
+
+    def __init__(self, mpss, parent, settings=None, sms=True):
+        self.program, self.folder = mpss, Path(tempfile.mkdtemp(prefix="cluster-", dir=parent))
+        self.settings = settings if callable(settings) else lambda *_: settings or {}
+        self.host, self.processes, self.request_ids = f"{reserve_network()}.1", {}, itertools.count(1)
+        self.nodes = [self.address(number) for number in MEMBERS]
+        try:
+            self.sp, self.sms = self.start_simulator("sp"), self.start_simulator("sms") if sms else None
+            for number in MEMBERS:
+                self.start(number)
+            for number in MEMBERS:
+                self.wait_ready(number)
+            until("the state version is upgraded", TIMEOUT, lambda: self.must("GET", "/v1/cluster")["state_version"] >= STATE_VERSION)
+        except BaseException:
+            self.__exit__()
+            raise
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for process in self.processes.values():
+            process.kill()
+
+    def address(self, number, listener="public"):
+        return f"{self.host}:{FIRST_PORT + 10 * number + ('public', 'peer', 'raft').index(listener)}"
+
+    def data_dir(self, number):
+        return self.folder / f"node-{number}"
+
+    def start_simulator(self, kind):
+        ready = self.folder / f"{kind}.json"
+        self.processes[kind] = Process([self.program, "simulate", kind, "--ready-file", ready], self.folder / f"{kind}.log")
+        return self.processes[kind].read_ready_file(ready)["url"].removeprefix("http://")
+
+    def start(self, number):
+        """Writes the node's configuration and starts it. A node that is not an initial member waits to be added."""
+        settings = {
+            "node.province": "44",
+            "node.number": number,
+            "node.data_dir": str(self.data_dir(number)),
+            **{f"listen.{listener}": self.address(number, listener) for listener in ("public", "peer", "raft")},
+            "password.peppers.1": "5a" * 32,
+            "door.callers": "loopback",
+            "door.subscriber_requests_per_second": 0,
+            "door.request_deadline_ms": 60_000,
+            "replication.segment_bytes": 8 << 20,
+            # A busy machine must not cause an election in the middle of a test.
+            "replication.heartbeat_ms": 300,
+            "replication.election_min_ms": 3_000,
+            "replication.election_max_ms": 6_000,
+        }
+        if self.sms:
+            settings["outbox.sms_url"] = f"http://{self.sms}/messages"
+        for member in MEMBERS if number in MEMBERS else ():
+            settings[f"founders.{member}.raft_address"] = self.address(member, "raft")
+            settings[f"founders.{member}.public_url"] = f"http://{self.address(member)}"
+        config = self.folder / f"node-{number}.toml"
+        config.touch(0o600)
+        config.write_text("\n".join(toml_lines(settings | self.settings(self, number))) + "\n")
+        self.processes[number] = Process([self.program, "serve", "--config", config], self.folder / f"node-{number}.log")
+
+    def wait_ready(self, number):
+        def is_ready():
+            with contextlib.suppress(OSError):
+                return self.once(self.address(number), "GET", "/readyz")[0] == 200
+
+        self.processes[number].wait_for(f"node {number} is ready", is_ready)
+
+    def kill(self, number):
+        self.processes.pop(number).kill()
+
+    def terminate_all(self):
+        """Sends SIGTERM to each node and simulator, and returns those whose exit code is not 0."""
+        codes = {name: process.terminate() for name, process in self.processes.items()}
+        return {name: code for name, code in codes.items() if code}
+
+    def leader(self):
+        """Waits until a running node is the leader, and returns its number."""
+
+        def running_leader():
+            leader = self.must("GET", "/v1/cluster").get("leader")
+            return leader in self.processes and leader
+
+        return until("a leader is elected", TIMEOUT, running_leader)
+
+    def once(self, address, method, path, body=None, headers=()):
+        """Sends one request, and returns the status and the body: parsed if it is JSON."""
+        connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
+        try:
+            connection.request(method, path, body, dict(headers))
+            response = connection.getresponse()
+            text = response.read()
+        finally:
+            connection.close()
+        try:
+            return response.status, json.loads(text)
+        except ValueError:
+            return response.status, text.decode(errors="replace")
+
+    def ask(self, method, path, body=None, signed=False):
+        """Sends a request to one node after another, with one idempotency key, until the outcome is known."""
+        headers, content = {}, None
+        if method != "GET":
+            headers = {"idempotency-key": f"peer-{next(self.request_ids)}", "content-type": "application/json"}
+            content = b"" if body is None else json.dumps(body).encode()
+
+        def attempt():
+            for node in self.nodes:
+                if signed:
+                    now = int(time.time() * 1000)
+                    mac = hmac.new(BANK_KEY, f"{now}\n{method}\n{path}\n".encode() + (content or b""), hashlib.sha256)
+                    headers["mpss-signature"] = f"t={now},v1={mac.hexdigest()}"
+                with contextlib.suppress(OSError, http.client.HTTPException):
+                    response = self.once(node, method, path, content, headers)
+                    if response[0] not in RETRYABLE:
+                        return response
+
+        return until(f"a response to {method} {path}", TIMEOUT, attempt)
+
+    def must(self, method, path, body=None, **options):
+        """Like `ask`, but the status must be 2xx. Returns the body."""
+        status, response = self.ask(method, path, body, **options)
+        if not 200 <= status < 300:
+            raise CheckFailed(f"{method} {path}: {status} {response}")
+        return response

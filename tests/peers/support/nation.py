@@ -1,0 +1,58 @@
+"""A demo country with an HTTP client, for the OpenAPI and browser tests."""
+
+import itertools
+import json
+import os
+import tomllib
+import urllib.error
+import urllib.request
+
+from support.checks import TIMEOUT, CheckFailed, until
+from support.cluster import RETRYABLE
+from support.processes import DemoProcess
+
+PASSWORD = "739164"
+SERVING = "44"
+
+
+class Nation(DemoProcess):
+    def __init__(self, mpss, parent):
+        super().__init__(mpss, parent)
+        self.urls, self.request_ids = self.ready, itertools.count(1)
+
+    def ask(self, method, path, body=None):
+        """Sends a request to the serving province until the outcome is known. Returns the status and the body."""
+        request = urllib.request.Request(self.urls["provinces"][SERVING][0] + path, method=method)
+        if body is not None:
+            request.data = json.dumps(body).encode()
+            request.add_header("Content-Type", "application/json")
+            request.add_header("Idempotency-Key", f"prepared-{next(self.request_ids)}")
+
+        def attempt():
+            try:
+                with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
+                    return response.status, json.load(response)
+            except urllib.error.HTTPError as error:
+                return error.code not in RETRYABLE and (error.code, json.load(error))
+
+        return until(f"a response to {method} {path}", TIMEOUT, attempt)
+
+    def must(self, *asked, **how):
+        status, body = self.ask(*asked, **how)
+        if status not in (200, 201, 202):
+            raise CheckFailed(f"{asked}: {status} {body}")
+        return body
+
+    def settings(self, section, key):
+        """A secret of the nation, from a node's own settings."""
+        with open(os.path.join(self.data, f"{SERVING}-1.toml"), "rb") as file:
+            return tomllib.load(file)[section][key]
+
+    def number_of(self, home, count):
+        """Numbers of a province, found by asking."""
+        found = []
+        for prefix in itertools.count(1_890_000):
+            told = self.ask("GET", f"/v1/number-plan/{prefix}0000")[1]
+            if told.get("home_province") == home and told.get("operator") == "china-telecom":
+                found += [f"{prefix}{number:04}" for number in range(count)]
+                return found

@@ -1,0 +1,46 @@
+"""A third-party OpenID Connect provider (oidc-provider-mock) whose ID tokens can be forged."""
+
+import base64
+import json
+import logging
+import os
+import threading
+
+from support.secure_demo import Door, Pages
+
+
+class Company:
+    """The provider, with somebody between it and the node who can change the ID token and sign it with a listed key."""
+
+    def __init__(self):
+        import oidc_provider_mock
+        from joserfc.jwk import RSAKey
+        from werkzeug.serving import make_server
+
+        os.environ["AUTHLIB_INSECURE_TRANSPORT"] = "1"
+        logging.getLogger("werkzeug").setLevel(logging.ERROR)
+        self.forgery, app = None, oidc_provider_mock.app()
+        self.listed, self.unlisted = (RSAKey.generate_key(2048, {"kid": "second"}) for _ in range(2))
+        app.after_request(self.forge)
+        server = make_server("127.0.0.1", 0, app, threaded=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.url = f"http://127.0.0.1:{server.server_port}"
+
+    def forge(self, response):
+        from joserfc import jwt
+
+        said = response.get_json(silent=True) or {}
+        if self.forgery and "keys" in said:
+            response.set_data(json.dumps({"keys": [self.listed.as_dict(private=False)]}))
+        elif self.forgery and "id_token" in said:
+            changes, key = self.forgery
+            claims = json.loads(base64.urlsafe_b64decode(said["id_token"].split(".")[1] + "==")) | changes
+            response.set_data(json.dumps(said | {"id_token": jwt.encode({"alg": "RS256", "kid": "second"}, claims, key)}))
+        return response
+
+    def sign_in(self, pages, account, forgery=None, finisher=None):
+        """The status of the page at which it ends."""
+        self.forgery = forgery
+        page = pages.go("/operator/company").headers["location"].removeprefix(self.url)
+        back = Pages(Door(self.url, "", None)).go(page, sub=account).headers["location"]
+        return (finisher or pages).go(back.removeprefix(pages.door.url)).status

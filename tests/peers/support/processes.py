@@ -1,0 +1,183 @@
+"""Child processes, and loopback addresses for the servers among them."""
+
+import contextlib
+import errno
+import fcntl
+import itertools
+import json
+import os
+import socket
+import subprocess
+import tempfile
+from pathlib import Path
+
+from support.checks import TIMEOUT, CheckFailed, until
+
+# Ports from here on are free on a reserved network, and are below the range of ephemeral ports.
+FIRST_PORT = 20_000
+reservations = []
+
+
+def reserve_network():
+    """Returns a prefix such as "127.77.3" whose addresses no other test uses until this process exits.
+
+    A node's ports therefore stay available while the node is down, even if several test runs share the machine. The
+    reservation is a socket bound to the network's address 254.
+    """
+    for second in range(77, 87):
+        for third in range(256):
+            reservation = socket.socket()
+            try:
+                reservation.bind((f"127.{second}.{third}.254", FIRST_PORT))
+            except OSError as error:
+                reservation.close()
+                if error.errno != errno.EADDRINUSE:
+                    raise
+            else:
+                reservations.append(reservation)
+                return f"127.{second}.{third}"
+    raise CheckFailed("no free loopback network")
+
+
+class Process:
+    """A child process with a log file. Start it from the main thread: Linux kills it when the starting thread exits."""
+
+    def __init__(self, command, log, env=None, cwd=None):
+        self.log = Path(log).absolute()
+        with open(self.log, "ab") as output:
+            self.child = subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", *command],
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                env=os.environ | (env or {}),
+                cwd=cwd,
+            )
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.kill()
+
+    def check_running(self):
+        if self.child.poll() is not None:
+            raise CheckFailed(f"exit code {self.child.returncode}; {self.log} ends with:\n{self.log.read_text(errors='replace')[-2000:]}")
+
+    def wait_for(self, what, condition):
+        """Like `until`, but fails as soon as the process has exited."""
+        return until(what, TIMEOUT, lambda: self.check_running() or condition())
+
+    def read_ready_file(self, path):
+        """Waits for the JSON file that the process writes when it is ready."""
+
+        def read():
+            with contextlib.suppress(FileNotFoundError, ValueError):
+                return json.loads(Path(path).read_text())
+
+        return self.wait_for(f"{path} is written", read)
+
+    def kill(self):
+        self.child.kill()
+        self.child.wait()
+
+    def terminate(self):
+        """Sends SIGTERM and returns the exit code."""
+        self.child.terminate()
+        try:
+            return self.child.wait(TIMEOUT)
+        finally:
+            self.kill()
+
+
+@contextlib.contextmanager
+def port_choice_lock():
+    """Serializes the start of commands that choose free ports on 127.0.0.1 and bind them later."""
+    with open(Path(tempfile.gettempdir(), f"mpss-peers-{os.getuid()}.lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+class AllInOne(Process):
+    """`mpss demo` or `mpss sandbox`, started at a fixed business time. `ready` is the content of its ready file."""
+
+    def __init__(self, mpss, folder, command, *arguments, starts_at="2026-11-23T09:00:00+08:00"):
+        self.program, self.folder, self.ready_file = mpss, folder, folder / "ready.json"
+        line = [mpss, command, "--starts-at", starts_at, "--ready-file", self.ready_file, *arguments]
+        super().__init__(line, folder / f"{command}.log", {"TMPDIR": str(folder)}, folder)
+        try:
+            self.ready = self.read_ready_file(self.ready_file)
+        except BaseException:
+            self.kill()
+            raise
+
+
+class Sandbox(AllInOne):
+    """`mpss sandbox`, sending its webhooks to `webhook_url`."""
+
+    def __init__(self, mpss, parent, webhook_url):
+        with port_choice_lock():
+            super().__init__(mpss, Path(tempfile.mkdtemp(prefix="sandbox-", dir=parent)), "sandbox", "--notice-url", webhook_url)
+
+
+class DemoProcess(AllInOne):
+    """`mpss demo`: the national platform and three provinces in one process, with their files in `data`."""
+
+    SETTINGS = {
+        # Twelve nodes fill their first segments with zeros when they start.
+        "replication.segment_bytes": 1 << 20,
+        # The machine may stall, and all callers have one address. No test of a demo is about these limits.
+        "replication.heartbeat_ms": 500,
+        "replication.election_min_ms": 3_000,
+        "replication.election_max_ms": 4_000,
+        "replication.propose_deadline_ms": 10_000,
+        "door.address_requests_per_second": 100_000,
+        "door.subscriber_requests_per_second": 100_000,
+        "door.address_connections_max": 1_024,
+        "door.request_deadline_ms": 60_000,
+        "dispatch.try_deadline_ms": 20_000,
+        "dispatch.payment_deadline_ms": 50_000,
+    }
+
+    def __init__(self, mpss, parent, *arguments, settings=None, **options):
+        folder = Path(tempfile.mkdtemp(prefix="demo-", dir=parent))
+        arguments += tuple(f"--set={line}" for line in toml_lines(self.SETTINGS | (settings or {})))
+        if "--secure" in arguments:
+            # This mode takes no --data-dir, and so always chooses its own ports.
+            with port_choice_lock():
+                super().__init__(mpss, folder, "demo", *arguments, **options)
+            self.data = Path(self.ready["ca"]).parent.parent
+        else:
+            self.data = folder / "nation"
+            self.write_addresses()
+            super().__init__(mpss, folder, "demo", "--data-dir", self.data, *arguments, **options)
+
+    def write_addresses(self):
+        """Writes the file in which a demo keeps its addresses between runs, so that it uses a reserved network."""
+        host, provinces = f"{reserve_network()}.1", (0, 11, 44, 51)
+        ports = itertools.count(FIRST_PORT)
+
+        def addresses(*names):
+            return {name: f"{host}:{next(ports)}" for name in names}
+
+        nodes = [{"province": province, "number": number} for province in provinces for number in (1, 2, 3)]
+        content = addresses("sp", "sms", "upp", "recharge") | {
+            "places": [node | addresses("public", "peer", "raft", "portal") for node in nodes],
+            "outside": addresses("ismp", "bank", "bank_testers"),
+            "peppers": {province: f"{province + 1:02x}" * 32 for province in provinces},
+        }
+        self.data.mkdir()
+        (self.data / "nation.json").write_text(json.dumps(content))
+
+
+def toml_lines(settings):
+    """Lines of TOML for a mapping from dotted keys to strings and numbers."""
+    return [f"{key} = {json.dumps(value)}" for key, value in settings.items()]
+
+
+def run(*command, typed="", codes=(0,), cwd=None, timeout=TIMEOUT):
+    """Runs a command that must exit with one of `codes`, and returns its standard output and standard error."""
+    done = subprocess.run(command, input=typed, capture_output=True, text=True, timeout=timeout, cwd=cwd)
+    if done.returncode not in codes:
+        raise CheckFailed(f"{' '.join(map(str, command))}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
+    return done.stdout + done.stderr
