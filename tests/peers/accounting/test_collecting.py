@@ -124,7 +124,7 @@ def collected(request, cluster, province, load):
     return files, acknowledged, collector
 
 
-def test_cdr_files_have_each_purchase_once_after_leader_kills(cluster, collected):
+def test_cdr_files_have_each_purchase_once_after_leader_kills(cluster, province, collected):
     files, acknowledged, collector = collected
     for number in (1, 2, 3):
         # The list is read again because midnight may close another file.
