@@ -406,6 +406,9 @@ def test_clearing_command_finds_the_provinces_in_agreement(demo):
 # --- The audit log ------------------------------------------------------------------------------------------
 
 
+RECORD_KINDS = {("subscriber.look", "looked"), ("policy.set", "refused"), ("person.sign_in", "refused"), ("person.role", "done")}
+
+
 def root_of(lines):
     """RFC 6962, section 2.1."""
     if len(lines) == 1:
@@ -439,10 +442,12 @@ class Audit:
         def cosigned():
             self.folder = Path(f"export-{next(tries)}")
             expect("mpss audit export", self.mpss(f"audit export {self.folder}")[::2], (0, ""))
-            return self.verify()[0] == 0
+            # An export ends at the newest checkpoint, which may be older than the newest records.
+            self.lines = (self.folder / "lines.jsonl").read_bytes().splitlines()
+            kinds = {(record["act"], record["outcome"]) for record in map(json.loads, self.lines)}
+            return RECORD_KINDS <= kinds and len(self.lines) > 50 and self.verify()[0] == 0
 
-        until("a checkpoint that all witnesses have cosigned", TIMEOUT, cosigned)
-        self.lines = (self.folder / "lines.jsonl").read_bytes().splitlines()
+        until(f"a checkpoint that all witnesses have cosigned covers {RECORD_KINDS}", TIMEOUT, cosigned)
 
 
 @pytest.fixture(scope="module")
@@ -464,8 +469,7 @@ def test_audit_export_is_canonical_masked_and_complete(audit):
     expect("canonical lines", canonical == audit.lines, True)
     expect("lines with a whole number", [line for line in audit.lines if b'"1892200' in line], [])
     seen = {(line["act"], line["outcome"]) for line in read}
-    wanted = {("subscriber.look", "looked"), ("policy.set", "refused"), ("person.sign_in", "refused"), ("person.role", "done")}
-    expect("kinds of lines that are missing", wanted - seen, set())
+    expect("kinds of lines that are missing", RECORD_KINDS - seen, set())
     code, said, _ = audit.mpss(f"audit export part --from {read[40]['at']} --to {read[50]['at']}")
     expect(f"a part: {said}", (code, "(n 1 to" in said), (0, False))
 
