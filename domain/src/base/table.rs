@@ -8,8 +8,10 @@
 //! `apply`; the first write after a snapshot copies one leaf, never the map; there is no rehash. Most
 //! tables are keyed by identities that ascend with time, so new rows land side by side in the last
 //! leaf and a snapshot costs copies of the few leaves that are still being written.
+//!
+//! This module is compiled once for each of some 130 tables. It therefore uses plain loops instead of `VecDeque`,
+//! `Arc::make_mut`, `flat_map` and `partition_point`, whose copies made up half of this crate's code.
 
-use std::collections::VecDeque;
 use std::fmt;
 use std::hint::select_unpredictable;
 use std::sync::Arc;
@@ -48,8 +50,9 @@ struct Leaf<K, V> {
 /// Keys apart from rows, so that a search walks through a few cache lines.
 struct Rows<K, V> {
     keys: Vec<K>,
-    /// Most rows leave in the order in which they came, and then none has to move.
-    rows: VecDeque<V>,
+    /// One `Some` for each key, after a `None` for each row removed from the front. Most rows leave in the order in which
+    /// they came, and then none has to move.
+    rows: Vec<Option<V>>,
 }
 
 /// Position of a row; valid until the table is changed by an insertion or removal.
@@ -83,20 +86,20 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// The row at a slot that [`Table::find`] gave.
     #[must_use]
     pub fn at(&self, slot: Slot) -> &V {
-        &self.branches[slot.branch as usize].leaves[slot.leaf as usize].rows.rows[slot.row as usize]
+        self.branches[slot.branch as usize].leaves[slot.leaf as usize].rows.row(slot.row as usize)
     }
 
     /// The row at a slot that [`Table::find`] gave, to be changed. Copies the leaf when a clone
     /// still holds it.
     pub fn at_mut(&mut self, slot: Slot) -> &mut V {
-        let leaves = Arc::make_mut(&mut self.branches[slot.branch as usize].leaves);
-        &mut Arc::make_mut(&mut leaves[slot.leaf as usize].rows).rows[slot.row as usize]
+        let leaves = self.branches[slot.branch as usize].leaves_mut();
+        leaves[slot.leaf as usize].rows_mut().cell(slot.row as usize).as_mut().expect("each key has its row")
     }
 
     /// The row under `key`.
     #[must_use]
     pub fn get(&self, key: &K) -> Option<&V> {
-        self.find(key).map(|slot| self.at(slot))
+        Some(self.at(self.find(key)?))
     }
 
     /// The row under each of `keys`. Faster than one after the other when the table is larger than the processor's cache.
@@ -112,14 +115,14 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
             let rows: [&Rows<K, V>; LANES] = std::array::from_fn(|lane| &*leaves[lane][places[lane]].rows);
             let places = search_each(rows.map(|rows| &rows.keys[..]), keys, |key| key);
             let lanes = keys.iter().zip(rows).zip(places);
-            found.extend(lanes.map(|((key, rows), at)| (rows.keys[at] == *key).then(|| &rows.rows[at])));
+            found.extend(lanes.map(|((key, rows), at)| (rows.keys[at] == *key).then(|| rows.row(at))));
         }
         found
     }
 
     /// The row under `key`, to be changed. A miss copies nothing.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.find(key).map(|slot| self.at_mut(slot))
+        Some(self.at_mut(self.find(key)?))
     }
 
     /// The row under `key`, to be changed; made by `new` when there is none.
@@ -147,27 +150,16 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// # Errors
     /// The place for [`Table::insert_at`].
     pub(crate) fn place(&self, key: &K) -> Result<Slot, Slot> {
-        // Most rows are the newest of their table: the ends are looked at before searching.
-        let branch = match self.branches.last() {
-            Some(last) if last.first <= *key => self.branches.len() - 1,
-            Some(_) => self.branches.partition_point(|branch| branch.first <= *key).saturating_sub(1),
-            None => return Err(Slot { branch: 0, leaf: 0, row: 0 }),
-        };
+        if self.branches.is_empty() {
+            return Err(Slot { branch: 0, leaf: 0, row: 0 });
+        }
+        let branch = search(&self.branches, key, |branch| &branch.first);
         let leaves = &self.branches[branch].leaves;
-        let leaf = match leaves.last() {
-            Some(last) if last.first <= *key => leaves.len() - 1,
-            _ => leaves.partition_point(|leaf| leaf.first <= *key).saturating_sub(1),
-        };
+        let leaf = search(leaves, key, |leaf| &leaf.first);
         let keys = &leaves[leaf].rows.keys;
-        let found = match keys.last() {
-            Some(last) if last < key => Err(keys.len()),
-            _ => {
-                let row = keys.partition_point(|known| known < key);
-                if keys[row] == *key { Ok(row) } else { Err(row) }
-            }
-        };
-        let slot = |row: usize| Slot { branch: branch as u32, leaf: leaf as u32, row: row as u32 };
-        found.map(slot).map_err(slot)
+        let row = search_keys(keys, key);
+        let slot = Slot { branch: branch as u32, leaf: leaf as u32, row: row as u32 + u32::from(keys[row] < *key) };
+        if keys[row] == *key { Ok(slot) } else { Err(slot) }
     }
 
     /// Puts a row that is not there at the place that [`Table::place`] gave for it.
@@ -175,14 +167,16 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         self.rows += 1;
         let (at_branch, at_leaf, at) = (slot.branch as usize, slot.leaf as usize, slot.row as usize);
         let Some(branch) = self.branches.get_mut(at_branch) else {
-            self.branches.push(Branch { first: key, leaves: Arc::new(vec![Leaf::of_one(key, row, 1)]) });
+            let mut leaves = Vec::with_capacity(1);
+            leaves.insert(0, Leaf::of_one(key, row, 1));
+            self.branches.insert(0, Branch { first: key, leaves: Arc::new(leaves) });
             return;
         };
         branch.first = branch.first.min(key);
-        let leaves = Arc::make_mut(&mut branch.leaves);
+        let leaves = branch.leaves_mut();
         let leaf = &mut leaves[at_leaf];
         leaf.first = leaf.first.min(key);
-        let full = Arc::make_mut(&mut leaf.rows);
+        let full = leaf.rows_mut();
         if full.keys.len() < LEAF {
             full.insert(at, key, row);
             return;
@@ -213,10 +207,9 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     pub fn remove(&mut self, key: &K) -> Option<V> {
         let slot = self.find(key)?;
         let (at_branch, at_leaf) = (slot.branch as usize, slot.leaf as usize);
-        let leaves = Arc::make_mut(&mut self.branches[at_branch].leaves);
-        let rows = Arc::make_mut(&mut leaves[at_leaf].rows);
-        rows.keys.remove(slot.row as usize);
-        let row = rows.rows.remove(slot.row as usize).expect("each key has its row");
+        let leaves = self.branches[at_branch].leaves_mut();
+        let rows = leaves[at_leaf].rows_mut();
+        let row = rows.remove(slot.row as usize);
         self.rows -= 1;
         if rows.keys.is_empty() {
             leaves.remove(at_leaf);
@@ -225,25 +218,25 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
             }
         } else if rows.keys.len() * 4 <= rows.keys.capacity() {
             // What outlives its neighbours must not hold their memory.
-            let keep = rows.keys.len() * 2;
-            rows.keys.shrink_to(keep);
-            rows.rows.shrink_to(keep);
+            *rows = rows.take_from(0, rows.keys.len() * 2);
         }
-        Some(row)
+        row
     }
 
     /// All rows, ascending by key.
     pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
-        self.branches.iter().flat_map(|branch| branch.leaves.iter()).flat_map(|leaf| leaf.rows.iter(0))
+        Iter { branches: &self.branches, branch: 0, leaf: 0, row: 0 }
     }
 
     /// The rows from `key` on, ascending.
     pub fn iter_from(&self, key: K) -> impl Iterator<Item = (&K, &V)> {
-        let at_branch = self.branches.partition_point(|branch| branch.first <= key).saturating_sub(1);
-        let leaves = self.branches[at_branch.min(self.branches.len())..].iter().flat_map(move |branch| {
-            &branch.leaves[branch.leaves.partition_point(|leaf| leaf.first <= key).saturating_sub(1)..]
-        });
-        leaves.flat_map(move |leaf| leaf.rows.iter(leaf.rows.keys.partition_point(|k| *k < key)))
+        let (Ok(slot) | Err(slot)) = self.place(&key);
+        Iter {
+            branches: &self.branches,
+            branch: slot.branch as usize,
+            leaf: slot.leaf as usize,
+            row: slot.row as usize,
+        }
     }
 
     /// The row with the lowest key.
@@ -256,10 +249,61 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     /// of a whole table without stopping for it.
     pub(crate) fn drop_some(&mut self) -> bool {
         if let Some(branch) = self.branches.pop() {
-            self.rows -= branch.leaves.iter().map(|leaf| leaf.rows.keys.len()).sum::<usize>();
+            for leaf in branch.leaves.iter() {
+                self.rows -= leaf.rows.keys.len();
+            }
         }
         !self.branches.is_empty()
     }
+}
+
+/// The rows of a table from one position on.
+struct Iter<'a, K, V> {
+    branches: &'a [Branch<K, V>],
+    branch: usize,
+    leaf: usize,
+    row: usize,
+}
+
+impl<'a, K, V> Iterator for Iter<'a, K, V> {
+    type Item = (&'a K, &'a V);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        while self.branch < self.branches.len() {
+            let leaves = &self.branches[self.branch].leaves;
+            let rows = &*leaves[self.leaf].rows;
+            if self.row < rows.keys.len() {
+                self.row += 1;
+                return Some((&rows.keys[self.row - 1], rows.row(self.row - 1)));
+            }
+            (self.leaf, self.row) = (self.leaf + 1, 0);
+            if self.leaf == leaves.len() {
+                (self.branch, self.leaf) = (self.branch + 1, 0);
+            }
+        }
+        None
+    }
+}
+
+/// Returns the index of the last item that is not above `key`, or 0 if all are. `list` must not be empty.
+fn search<K: Ord, T>(list: &[T], key: &K, key_of: impl Fn(&T) -> &K) -> usize {
+    // Most rows are the newest of their table.
+    let last = list.len() - 1;
+    if key_of(&list[last]) <= key {
+        return last;
+    }
+    let (mut index, mut size) = (0, last);
+    while size > 1 {
+        let middle = index + size / 2;
+        index = select_unpredictable(key_of(&list[middle]) <= key, middle, index);
+        size -= size / 2;
+    }
+    index
+}
+
+/// [`search`] in a list of keys; compiled once for all tables with this key type.
+fn search_keys<K: Ord>(keys: &[K], key: &K) -> usize {
+    search(keys, key, |key| key)
 }
 
 /// For each key, the place of the last item of its list that is not above it, or else of the first. The binary searches go step by
@@ -277,47 +321,91 @@ fn search_each<K: Ord, T>(lists: [&[T]; LANES], keys: &[K], key_of: impl Fn(&T) 
     places
 }
 
-impl<K: Copy, V> Leaf<K, V> {
-    fn of_one(key: K, row: V, capacity: usize) -> Self {
-        let mut rows = Rows { keys: Vec::with_capacity(capacity), rows: VecDeque::with_capacity(capacity) };
-        rows.insert(0, key, row);
-        Self { first: key, rows: Arc::new(rows) }
+/// Returns the contents of `shared` for writing, after replacing them with a `copy` if a clone of the table holds them too.
+fn unshare<T>(shared: &mut Arc<T>, copy: fn(&T) -> T) -> &mut T {
+    if Arc::strong_count(shared) > 1 {
+        *shared = Arc::new(copy(shared));
+    }
+    Arc::get_mut(shared).expect("no other owner is left, and there are no weak references")
+}
+
+fn copy_of<T: Clone>(items: &[T], capacity: usize) -> Vec<T> {
+    let mut copy = Vec::with_capacity(capacity);
+    while copy.len() < items.len() {
+        copy.insert(copy.len(), items[copy.len()].clone());
+    }
+    copy
+}
+
+impl<K: Copy, V> Branch<K, V> {
+    fn leaves_mut(&mut self) -> &mut Vec<Leaf<K, V>> {
+        unshare(&mut self.leaves, |leaves| copy_of(leaves, leaves.len()))
     }
 }
 
-impl<K: Copy, V: Clone> Clone for Rows<K, V> {
-    fn clone(&self) -> Self {
-        // A leaf is copied to be written, so the copy has the same room.
-        let mut copy = Self {
-            keys: Vec::with_capacity(self.keys.capacity()),
-            rows: VecDeque::with_capacity(self.keys.capacity()),
-        };
-        copy.keys.extend_from_slice(&self.keys);
-        copy.rows.extend(self.rows.iter().cloned());
-        copy
+impl<K: Copy, V: Clone> Leaf<K, V> {
+    fn of_one(key: K, row: V, capacity: usize) -> Self {
+        let mut rows = Rows { keys: Vec::with_capacity(capacity), rows: Vec::with_capacity(capacity) };
+        rows.insert(0, key, row);
+        Self { first: key, rows: Arc::new(rows) }
+    }
+
+    fn rows_mut(&mut self) -> &mut Rows<K, V> {
+        // A leaf is copied to be written, so the copy has the same capacity.
+        unshare(&mut self.rows, |old| Rows {
+            keys: copy_of(&old.keys, old.keys.capacity()),
+            rows: copy_of(&old.rows[old.front()..], old.keys.capacity()),
+        })
     }
 }
 
 impl<K, V> Rows<K, V> {
+    /// Index in `rows` of the first key's row.
+    fn front(&self) -> usize {
+        self.rows.len() - self.keys.len()
+    }
+
+    fn row(&self, at: usize) -> &V {
+        self.rows[self.front() + at].as_ref().expect("each key has its row")
+    }
+
+    fn cell(&mut self, at: usize) -> &mut Option<V> {
+        let at = self.front() + at;
+        &mut self.rows[at]
+    }
+}
+
+impl<K: Copy, V> Rows<K, V> {
     fn insert(&mut self, at: usize, key: K, row: V) {
         // Not doubled: leaves that rows reach in no order would stay a third empty.
-        if self.keys.len() == self.keys.capacity() {
-            self.keys.reserve_exact(ROOM_ROWS);
-            self.rows.reserve_exact(ROOM_ROWS);
+        if self.rows.len() == self.rows.capacity() {
+            *self = self.take_from(0, self.keys.len() + ROOM_ROWS);
         }
+        self.rows.insert(self.front() + at, Some(row));
         self.keys.insert(at, key);
-        self.rows.insert(at, row);
+    }
+
+    fn remove(&mut self, at: usize) -> Option<V> {
+        let row = if at == 0 { self.cell(0).take() } else { self.rows.remove(self.front() + at) };
+        self.keys.remove(at);
+        row
     }
 
     fn split_off(&mut self, at: usize) -> Self {
-        let right = Self { keys: self.keys.split_off(at), rows: self.rows.split_off(at) };
-        self.keys.shrink_to(at + ROOM_ROWS);
-        self.rows.shrink_to(at + ROOM_ROWS);
+        let right = self.take_from(at, self.keys.len() - at + ROOM_ROWS);
+        *self = self.take_from(0, at + ROOM_ROWS);
         right
     }
 
-    fn iter(&self, from: usize) -> impl Iterator<Item = (&K, &V)> {
-        self.keys[from..].iter().zip(self.rows.range(from..))
+    /// Moves the rows from index `from` on into new memory for `capacity` rows.
+    fn take_from(&mut self, from: usize, capacity: usize) -> Self {
+        let mut taken = Self { keys: copy_of(&self.keys[from..], capacity), rows: Vec::with_capacity(capacity) };
+        for at in from..self.keys.len() {
+            taken.rows.insert(at - from, self.cell(at).take());
+        }
+        self.rows.truncate(self.front() + from);
+        self.keys.truncate(from);
+        taken
     }
 }
 
@@ -330,7 +418,7 @@ impl<K, V, const LEAF: usize> Default for Table<K, V, LEAF> {
 
 impl<K: Copy, V, const LEAF: usize> Clone for Table<K, V, LEAF> {
     fn clone(&self) -> Self {
-        Self { branches: self.branches.clone(), rows: self.rows }
+        Self { branches: copy_of(&self.branches, self.branches.len()), rows: self.rows }
     }
 }
 
