@@ -2,8 +2,10 @@
 //! bytes. What is written to disk or wire is described in [`crate::stored`] and
 //! [`crate::network::wire`]; every change of those is a new version here.
 
-use bincode::config::{Configuration, Limit, LittleEndian, Varint};
+use bincode::config::{Configuration, LittleEndian, Varint};
 use bytes::Bytes;
+use mpss_domain::base::encoding::decode_prefix;
+pub(crate) use mpss_domain::base::encoding::encode_onto;
 use mpss_domain::{Batch, Command, LogTime};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -14,11 +16,7 @@ pub(crate) const FORMAT_VERSION: u8 = 1;
 pub(crate) const COMMAND_BYTES_MAX: usize = 1 << 20;
 /// A batch takes no further command from this size on, in bytes.
 pub(crate) const ENTRY_TARGET_BYTES: usize = 1 << 20;
-/// Bytes one decoded value may claim; a corrupt length can not ask for more.
-const DECODE_BYTES_MAX: usize = 64 << 20;
 
-const CONFIG: Configuration<LittleEndian, Varint, Limit<DECODE_BYTES_MAX>> =
-    bincode::config::standard().with_limit::<DECODE_BYTES_MAX>();
 /// For streams of any length whose parts are checked by themselves (snapshots).
 const STREAM_CONFIG: Configuration<LittleEndian, Varint> = bincode::config::standard();
 /// Bytes that are not what they should be.
@@ -42,12 +40,6 @@ pub(crate) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     bytes
 }
 
-/// `value` without a version byte, after what `bytes` holds already.
-pub(crate) fn encode_onto<T: Serialize>(value: &T, bytes: &mut Vec<u8>) {
-    bincode::serde::encode_into_std_write(value, bytes, CONFIG)
-        .expect("writing to memory cannot fail, and no value of ours refuses to be written");
-}
-
 /// The value `bytes` hold, version byte first, all of them.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     match bytes.split_first() {
@@ -69,7 +61,7 @@ pub(crate) fn decode_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecE
 
 /// The value at the front of `bytes` and how many bytes it takes.
 pub(crate) fn decode_part<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, usize), CodecError> {
-    bincode::serde::decode_from_slice(bytes, CONFIG).map_err(|error| CodecError::Malformed(error.to_string()))
+    decode_prefix(bytes).map_err(|error| CodecError::Malformed(error.to_string()))
 }
 
 /// Streams `value` into `writer`.

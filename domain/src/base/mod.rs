@@ -2,6 +2,7 @@
 
 pub mod digest;
 mod digits;
+pub mod encoding;
 pub(crate) mod id_source;
 pub mod ids;
 pub mod money;

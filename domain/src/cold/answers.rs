@@ -2,10 +2,10 @@
 //! by its place: the state keeps 38 bits of each, with the number of the row that has its answer. A new id that has the same
 //! bits as an old one costs a read of the disk, and no more.
 
-use bincode::config::standard;
 use serde::{Deserialize, Serialize};
 
 use super::shelf::{BLOCK_ROWS, Block, ColdRecord, Shelf, ShelfName};
+use crate::base::encoding;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::state::requests::{self, FirstAnswer};
@@ -127,7 +127,7 @@ impl Answers {
             self.places.remove(&answer.request);
             if !requests::is_past_window(answer.at, now, window_ms) {
                 self.index.insert(fingerprint(answer.request) | number & NUMBER_MASK, ());
-                bincode::serde::encode_into_std_write(&answer, &mut block.bytes, standard()).expect("memory takes all");
+                encoding::encode_onto(&answer, &mut block.bytes);
             }
         }
         block.end_row(number);
@@ -154,8 +154,7 @@ impl Answers {
     pub(super) fn take_back(&mut self, number: u64, request: u128, mut bytes: &[u8], (now, window_ms): (LogTime, u64)) {
         self.index.remove(&(fingerprint(request) | number & NUMBER_MASK));
         while !bytes.is_empty() {
-            let (answer, read): (Answer, _) =
-                bincode::serde::decode_from_slice(bytes, standard()).expect("cold rows are frozen");
+            let (answer, read): (Answer, _) = encoding::decode_prefix(bytes).expect("cold rows are frozen");
             bytes = &bytes[read..];
             if fingerprint(answer.request) == fingerprint(request)
                 && !requests::is_past_window(answer.at, now, window_ms)

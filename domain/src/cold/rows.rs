@@ -1,13 +1,13 @@
 //! The rows that leave and come back together: an order with its payment, or the payment of another province's order. Their key
 //! is the bits of that order's or payment's id.
 
-use bincode::config::standard;
 use serde::{Deserialize, Serialize};
 
 use super::keys::time_of;
 use super::{Sales, pins};
 use crate::accounting::cdrs::Goods;
 use crate::accounting::fees::Priced;
+use crate::base::encoding;
 use crate::base::ids::{ActId, EffectId, IssuedId, OrderId, PaymentId};
 use crate::base::money::Money;
 use crate::base::table::Table;
@@ -109,7 +109,7 @@ pieces! {
 }
 
 pub(super) fn append(piece: &Piece, to: &mut Vec<u8>) {
-    bincode::serde::encode_into_std_write(piece, to, standard()).expect("memory takes all");
+    encoding::encode_onto(piece, to);
 }
 
 /// Appends the rows of a key to `to`. The shelf has all calls up to the key `passed`, or will have them before this one.
@@ -180,7 +180,7 @@ pub(super) fn put_back(state: &mut State, key: u64, mut bytes: &[u8]) -> bool {
     let (ids, mut has_rows) = (Ids::of(state, key), false);
     state.cold.paid_bills.remove(&ids.order);
     while !bytes.is_empty() {
-        let (piece, read) = bincode::serde::decode_from_slice(bytes, standard()).expect("cold rows are frozen");
+        let (piece, read) = encoding::decode_prefix(bytes).expect("cold rows are frozen");
         bytes = &bytes[read..];
         has_rows |= !matches!(piece, Piece::Signpost(..));
         if let Piece::Order(order) = &piece

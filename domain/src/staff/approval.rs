@@ -1,8 +1,7 @@
 //! Maker and checker (双人复核): a command waits as a row, and runs unchanged in the log entry of its approval.
 
-use bincode::config::standard;
-
 use crate::audit::line::{self, Line, LineOutcome};
+use crate::base::encoding;
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
 use crate::cold::{Pin, pins};
@@ -84,7 +83,9 @@ fn keep(state: &mut State, ask: AskAct<Verb>, maker: Name, case: &Case) -> Resul
     let (id, at) = (state.ids.issue(state.now, state.province), state.now);
     let lapses_at = at.plus_ms(policy.asked_lapses_ms);
     pins::pin(state, &ask.verb, Pin::Act(id));
-    let command = bincode::serde::encode_to_vec(&ask.verb, standard()).expect("it came from the log").into();
+    let mut command = Vec::new();
+    encoding::encode_onto(&ask.verb, &mut command);
+    let command = command.into();
     let (AskAct { by, reason, .. }, act, status) = (ask, case.act.rule().name.to_owned(), ActStatus::Waiting);
     let row = AskedAct { id, maker, reason, lapses_at, approvers, status, by, at, command, act, customer, returned };
     state.entry.digest.feed(&row);
@@ -150,7 +151,7 @@ impl AskedAct {
     /// Never: the encoding of commands is frozen.
     #[must_use]
     pub fn verb(&self) -> Verb {
-        bincode::serde::decode_from_slice(&self.command, standard()).expect("encoded by `keep`").0
+        encoding::decode_prefix(&self.command).expect("encoded by `keep`").0
     }
 }
 
