@@ -13,6 +13,7 @@ pub mod random;
 pub mod real;
 pub mod seams;
 pub mod spawn;
+pub mod testing;
 pub mod transport;
 
 pub use clock::Clock;

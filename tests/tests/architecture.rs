@@ -170,6 +170,7 @@ const WORLD: &[&str] = &[
 ];
 const SEAMS: &[&str] = &[
     "runtime/src/real",
+    "runtime/src/testing",
     // openraft asks for its runtime here; tokio's timers are virtual when the simulator pauses them.
     "cluster/src/raft_runtime.rs",
     "node/simulators",

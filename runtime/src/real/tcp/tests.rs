@@ -6,6 +6,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::*;
 use crate::NodeName;
+use crate::testing::{ReservedPort, advance_in_steps};
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -84,8 +85,8 @@ async fn requests_start_in_order_and_answers_may_overtake() {
 
 #[tokio::test]
 async fn nobody_there_is_unreachable_and_the_peer_is_found_when_it_comes() {
-    let (server, address) = transport().await;
-    drop(server);
+    let port = ReservedPort::new().expect("a free port");
+    let address = port.address().to_string();
     let (client, _) = transport().await;
     assert!(matches!(client.call(1, &address, Bytes::new(), LONG).await, Err(CallError::Unreachable(_))));
     let server = TcpTransport::bind(&address).await.expect("binds the same port");
@@ -113,8 +114,9 @@ async fn a_connection_that_breaks_after_sending_is_unknown() {
     assert!(matches!(call.await, Err(CallError::Unknown(_))));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_silent_peer_is_unknown_at_the_deadline() {
+    advance_in_steps();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
     let (client, _) = transport().await;
@@ -164,9 +166,12 @@ impl Handler for Counting {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn serving_ends_with_its_guard_and_can_begin_again() {
-    let (server, address) = transport().await;
+    advance_in_steps();
+    let port = ReservedPort::new().expect("a free port");
+    let address = port.address().to_string();
+    let server = TcpTransport::bind(&address).await.expect("binds");
     let count = Arc::new(AtomicUsize::new(0));
     let serving = server.serve(Arc::new(Counting(count.clone()))).await.expect("serves");
     let (client, _) = transport().await;
@@ -174,7 +179,9 @@ async fn serving_ends_with_its_guard_and_can_begin_again() {
     drop(serving);
     while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_ok() {}
     let _serving = server.serve(Arc::new(Counting(count.clone()))).await.expect("serves again");
-    while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_err() {}
+    while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_err() {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
     assert!(count.load(Ordering::SeqCst) >= 2);
 }
 
@@ -238,8 +245,9 @@ async fn a_message_that_was_changed_on_its_way_reaches_nobody() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_peer_that_hangs_up_on_every_call_is_left_alone_for_a_while() {
+    advance_in_steps();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
     tokio::spawn(async move {
