@@ -1,10 +1,10 @@
 //! A group whose machines are all gone begins again from a backup, or from one folder that is left.
 
-mod support;
-
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{admit, propose, province, quick, tick, until, within};
 use mpss_cluster::ReplicaOptions;
 use mpss_cluster::backup::{BackupError, BackupOptions, Point, Reached, restore, verify};
 use mpss_domain::base::ids::IssuedId;
@@ -12,8 +12,6 @@ use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{Command, OrderId, PaymentId, ProvinceId, ReversalId, State, Verb, command};
 use mpss_runtime::Disk;
 use mpss_runtime::memory::{Crash, Device};
-use support::memory_group::{MemoryGroup, address};
-use support::{admit, propose, province, quick, tick, until, within};
 
 fn keep(group: &MemoryGroup, node: u64, to: &Device) -> tokio::sync::watch::Receiver<u64> {
     group.replica(node).keep_backup(BackupOptions {

@@ -1,7 +1,7 @@
 //! Cold rows in a group: any replica recalls them, one that lacks them says so, and none of them is let go too early.
 
-mod support;
-
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{self, admit, open_account, propose, province, quick, tick, within};
 use mpss_cluster::{MembershipError, ProposeError, Replica, ReplicaOptions};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdPolicy;
@@ -11,8 +11,6 @@ use mpss_domain::{
     ProvinceId, Request, ReversalId, Scope, State, Verb, command,
 };
 use mpss_runtime::memory::Crash;
-use support::memory_group::{MemoryGroup, address};
-use support::{admit, open_account, propose, province, quick, tick, within};
 
 fn forgetful(options: &mut ReplicaOptions) {
     quick(options);

@@ -1,10 +1,8 @@
 //! A replica alone and a group of three: proposals, reads, forwarding.
 
-mod support;
+use crate::support::{TcpGroup, propose, tick, until, within};
 
-use support::{TcpGroup, propose, tick, until, within};
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn one_replica_takes_commands_and_keeps_them_over_a_restart() {
     let mut group = TcpGroup::start(1).await;
     let mut last = 0;
@@ -21,7 +19,7 @@ async fn one_replica_takes_commands_and_keeps_them_over_a_restart() {
     assert!(index >= last, "{index} is what was committed at the least: {last}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn three_replicas_agree_and_followers_forward() {
     let group = TcpGroup::start(3).await;
     let leader = group.leader().await;

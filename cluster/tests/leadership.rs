@@ -1,16 +1,14 @@
 //! Leaders die, come back, hand over; nothing that was acknowledged is lost.
 
-mod support;
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::support::memory_group::MemoryGroup;
+use crate::support::{self, TcpGroup, admit, propose, until, within};
 use mpss_cluster::{MembershipError, Role};
 use mpss_domain::{Outcome, SpId};
 use mpss_runtime::memory::Crash;
 use parking_lot::Mutex;
-use support::memory_group::MemoryGroup;
-use support::{TcpGroup, admit, propose, until, within};
 
 fn admitted(outcome: Outcome) -> SpId {
     match outcome {
@@ -19,7 +17,7 @@ fn admitted(outcome: Outcome) -> SpId {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_dead_leader_is_replaced_and_catches_up_when_it_is_back() {
     let mut group = TcpGroup::start(3).await;
     let first = group.leader().await;
@@ -44,7 +42,7 @@ async fn a_dead_leader_is_replaced_and_catches_up_when_it_is_back() {
     assert_eq!(group.fatal(first), None);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn everything_acknowledged_is_there_after_all_were_killed_at_once() {
     let mut group = TcpGroup::start(3).await;
     let leader = group.leader().await;
@@ -66,7 +64,7 @@ async fn everything_acknowledged_is_there_after_all_were_killed_at_once() {
         .collect();
     within("enough acknowledgements", async {
         while acknowledged.lock().len() < 500 {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }
     })
     .await;

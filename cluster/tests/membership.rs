@@ -1,13 +1,11 @@
 //! The group changes: replicas are added, replaced, and those that lost their disk are refused.
 
-mod support;
-
 use std::time::Duration;
 
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{self, admit, member, propose, until};
 use mpss_cluster::{MembershipError, Role, StartError};
 use mpss_runtime::memory::{Crash, Device};
-use support::memory_group::{MemoryGroup, address};
-use support::{admit, member, propose, until};
 
 #[tokio::test(start_paused = true)]
 async fn a_dead_replica_is_replaced_by_one_with_a_new_number() {

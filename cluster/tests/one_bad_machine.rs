@@ -1,12 +1,10 @@
 //! One machine is wrong, and the group goes on without harm.
 
-mod support;
-
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{self, admit, open_account, propose, quick, until};
 use mpss_domain::LogTime;
 use mpss_runtime::memory::Crash;
 use mpss_runtime::{Clock, NodeName};
-use support::memory_group::{MemoryGroup, address};
-use support::{admit, open_account, propose, quick, until};
 
 const DAY_MS: u64 = 86_400_000;
 

@@ -1,15 +1,13 @@
 //! Errors that callers see: "nothing happened" and "unknown" are never mixed up.
 
-mod support;
-
 use mpss_domain::command;
 use std::time::Duration;
 
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{admit, propose, quick, until};
 use futures::future::select_all;
 use mpss_cluster::{ProposeError, ReadError, Role};
 use mpss_domain::{Command, Outcome, Request, Verb};
-use support::memory_group::{MemoryGroup, address};
-use support::{admit, propose, quick, until};
 
 fn short(options: &mut mpss_cluster::ReplicaOptions) {
     quick(options);

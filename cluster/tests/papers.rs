@@ -2,15 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a test")]
 
-mod support;
-
 use std::io::{Read, Seek, SeekFrom};
 
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{TcpGroup, admit, propose, until, within};
 use mpss_cluster::papers::{PAPER_BYTES_MAX, PaperError, PaperId, PaperReader, Papers};
 use mpss_runtime::memory::{Crash, Device};
 use sha2::{Digest, Sha256};
-use support::memory_group::{MemoryGroup, address};
-use support::{TcpGroup, admit, propose, until, within};
 
 const PAPERS: &str = "papers";
 
@@ -189,7 +187,7 @@ async fn a_crash_before_the_rename_leaves_nothing_after_the_next_start() {
     assert!(matches!(papers(&group, 1).open(id).await, Err(PaperError::Missing)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_paper_crosses_real_sockets_and_files() {
     let group = TcpGroup::start(3).await;
     let index = propose(group.replica(group.leader().await), admit("first")).await.index;

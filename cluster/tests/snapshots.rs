@@ -1,13 +1,11 @@
 //! Snapshots: taken, restarted from, sent to replicas that lag; and the read side across all that.
 
-mod support;
-
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{TcpGroup, member, open_account, propose, quick, until, within};
 use mpss_cluster::{Replica, StartError};
 use mpss_domain::RecordPosition;
 use mpss_runtime::memory::Crash;
 use mpss_runtime::real::TcpTransport;
-use support::memory_group::{MemoryGroup, address};
-use support::{TcpGroup, member, open_account, propose, quick, until, within};
 
 fn small(options: &mut mpss_cluster::ReplicaOptions) {
     quick(options);
@@ -35,7 +33,7 @@ fn records(replica: &Replica) -> Vec<mpss_domain::JournalRecord> {
     replica.history().range(RecordPosition::from_number(0), usize::MAX).expect("whole")
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_starts_again_from_its_snapshot_and_the_log_behind_it() {
     let mut group = TcpGroup::start(1).await;
     group.leader().await;
@@ -117,7 +115,7 @@ async fn a_replica_that_lags_too_far_gets_a_snapshot_and_its_history_from_the_ot
     assert_eq!(*group.nodes[&lagging].fatal.lock(), None);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_snapshot_goes_over_tcp_to_a_new_replica() {
     let mut group = TcpGroup::start_tuned(1, small).await;
     group.leader().await;
@@ -141,7 +139,7 @@ async fn a_snapshot_goes_over_tcp_to_a_new_replica() {
     assert_eq!(group.replica(2).read(|state| state.row_counts()), group.replica(1).read(|state| state.row_counts()));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_lost_history_is_rebuilt_from_another_replica() {
     let mut group = TcpGroup::start_tuned(3, small).await;
     let leader = group.leader().await;

@@ -1,12 +1,10 @@
 //! A bad last batch: the replica asks before it votes or acknowledges, and even when all replicas
 //! have one, the group comes back without losing anything that was acknowledged.
 
-mod support;
-
+use crate::support::memory_group::MemoryGroup;
+use crate::support::{admit, propose, within};
 use mpss_domain::{Outcome, SpId};
 use mpss_runtime::memory::Crash;
-use support::memory_group::MemoryGroup;
-use support::{admit, propose, within};
 
 fn doubtful(group: &MemoryGroup, node: u64) -> bool {
     group.devices[&node].names("log").iter().any(|name| name == "doubt")

@@ -1,16 +1,14 @@
 //! Programs of two state versions in one group: it stays at the older one until every replica can do
 //! more, then the rules change at one entry; whoever can not follow is refused or stops, and says why.
 
-mod support;
-
 use mpss_domain::command;
 use std::sync::Arc;
 
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{self, admit, member, propose, until, within};
 use mpss_cluster::{MembershipError, Replica, ReplicaOptions, Role, StartError, Versions};
 use mpss_domain::{Command, Outcome, Refusal, SpId, State, StateVersion, Verb, VersionRange};
 use mpss_runtime::memory::Crash;
-use support::memory_group::{MemoryGroup, address};
-use support::{admit, member, propose, until, within};
 use tokio::sync::watch;
 
 const FIRST: StateVersion = StateVersion::FIRST;

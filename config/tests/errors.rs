@@ -4,9 +4,7 @@
 
 use mpss_config::Settings;
 
-mod good;
-
-use good::{GOOD, told};
+use crate::good::{GOOD, told};
 
 const PEPPER: &str = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff";
 

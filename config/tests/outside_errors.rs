@@ -4,9 +4,7 @@
 
 use mpss_config::Settings;
 
-mod good;
-
-use good::{GOOD, told};
+use crate::good::{GOOD, told};
 
 #[test]
 fn a_recharge_platform_needs_the_key_of_the_vault() {

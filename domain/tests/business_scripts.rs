@@ -1,12 +1,12 @@
 //! Business scripts: plays each one, and checks that every refusal appears in at least one.
 #![allow(clippy::disallowed_methods, reason = "the scripts are files")]
 
-mod script;
-
 use std::collections::BTreeSet;
 
 use mpss_domain::command::RaiseVersion;
 use mpss_domain::{Batch, Command, Refusal, State, StateVersion, Verb};
+
+use crate::script;
 
 /// Refusals that the rules of this crate can not give yet, each with what will give it.
 const NOT_YET: [(&str, &str); 3] = [

@@ -281,8 +281,9 @@ async fn whatever_breaks_after_the_request_was_sent_is_unknown_and_not_sent_to_a
     assert!(sent.load(Ordering::Relaxed) < 8 * REPLY_BYTES_MAX, "it is not read until the deadline");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn silence_ends_with_the_deadline_and_the_next_call_goes_elsewhere() {
+    mpss_runtime::testing::advance_in_steps();
     let (silent, spare) = (Node::start(Manner::Silent).await, Node::start(good("spare")).await);
     let peers = peers(&[silent.url(), spare.url()]);
     let deadline = Duration::from_millis(150);

@@ -1,14 +1,13 @@
 //! The national number plan, checked against a reader of its own that shares nothing with the code
 //! under test.
 
-mod virtual_time;
-
 use std::collections::BTreeSet;
 
 use mpss_domain::{LogTime, Msisdn, Operator, ProvinceId, Refusal};
 use mpss_routing::plan_file::{operator_name, parse_plan};
 use mpss_routing::{national_plan, subscribers_of};
-use virtual_time::Seeded;
+
+use crate::virtual_time::Seeded;
 
 /// A line of the table, read without any of the plan's code.
 struct Row {

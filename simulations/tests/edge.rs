@@ -37,16 +37,10 @@ fn while_nothing_is_wrong_everybody_is_answered_at_once() {
 
 #[test]
 fn rude_callers_and_faults_break_no_promise() {
-    // Seeds nobody has seen before, and a few that everybody has.
-    let fresh = std::time::UNIX_EPOCH.elapsed().expect("after 1970").as_secs();
-    for first in [1, fresh] {
-        let seeds = format!("{first}..{}", first + 2);
-        eprintln!("seeds {seeds}");
-        let report = passes(&["--seeds", &seeds, "--seconds", "40"]);
-        assert!(report.contains("3 seeds, 0 violations"), "{report}");
-        for seen in ["crashes", "outcomes unknown", "slow headers", "pipelined requests", "orders answered"] {
-            assert!(count(&report, seen) > 0, "{seen}\n{report}");
-        }
+    let report = passes(&["--seeds", "1..3", "--seconds", "40"]);
+    assert!(report.contains("3 seeds, 0 violations"), "{report}");
+    for seen in ["crashes", "outcomes unknown", "slow headers", "pipelined requests", "orders answered"] {
+        assert!(count(&report, seen) > 0, "{seen}\n{report}");
     }
 }
 

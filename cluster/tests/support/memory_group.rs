@@ -8,11 +8,11 @@ use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_domain::StateVersion;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::TokioSpawner;
+use mpss_runtime::testing::{SingleThreadSpawner, TestRandom, VirtualClock};
 use mpss_runtime::{NodeName, Random, Seams};
 use parking_lot::Mutex;
 
 use super::memory_network::MemoryNetwork;
-use super::virtual_time::{OneThread, Seeded, VirtualClock};
 use super::{Node, keep, leader_of, member, province, quick};
 
 pub struct MemoryGroup {
@@ -26,7 +26,7 @@ pub struct MemoryGroup {
     /// Offsets of the clocks of some machines, in ms.
     pub ahead_ms: BTreeMap<u64, u64>,
     pub clock: VirtualClock,
-    pub random: Seeded,
+    pub random: TestRandom,
 }
 
 pub fn address(node: u64) -> String {
@@ -54,7 +54,7 @@ impl MemoryGroup {
             state_version_max: held.iter().map(|node| (*node, StateVersion::FIRST)).collect(),
             ahead_ms: BTreeMap::new(),
             clock: VirtualClock::default(),
-            random: Seeded::default(),
+            random: TestRandom::default(),
         };
         for node in 1..=count {
             group.start_node(node).await.expect("starts");
@@ -80,7 +80,7 @@ impl MemoryGroup {
         let seams = Seams {
             clock: Arc::new(self.clock.ahead_by(self.ahead_ms.get(&node).copied().unwrap_or_default())),
             random: self.random.fork(address),
-            spawner: Arc::new(OneThread(spawner.clone())),
+            spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
             disk: device.open(),
             transport: self.network.transport(NodeName { province: province().code(), number: node }, address),
         };

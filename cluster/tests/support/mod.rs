@@ -3,7 +3,6 @@
 
 pub mod memory_group;
 pub mod memory_network;
-pub mod virtual_time;
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -14,8 +13,9 @@ use std::time::Duration;
 use mpss_cluster::{Member, Replica, ReplicaOptions, ReplicaStatus, Role};
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::{AccountKind, Command, Msisdn, PasswordVerdict, PasswordVerifier, ProvinceId, Reply, Verb};
-use mpss_runtime::real::{FileDisk, OsRandom, TcpTransport, TokioClock, TokioSpawner};
-use mpss_runtime::{BoxFuture, Seams};
+use mpss_runtime::real::{FileDisk, TcpTransport, TokioSpawner};
+use mpss_runtime::testing::{ReservedPort, SingleThreadSpawner, TestRandom, VirtualClock, advance_in_steps};
+use mpss_runtime::{BoxFuture, Random, Seams};
 use parking_lot::Mutex;
 
 /// No test waits longer for anything.
@@ -45,7 +45,7 @@ impl Node {
     }
 }
 
-/// A group over TCP, each replica in a folder of its own.
+/// A group over TCP, each replica in a directory of its own. Tests need `start_paused = true`.
 pub struct TcpGroup {
     pub folder: tempfile::TempDir,
     pub founders: BTreeMap<u64, Member>,
@@ -53,6 +53,9 @@ pub struct TcpGroup {
     pub tune: fn(&mut ReplicaOptions),
     /// Ends when what a node served last is served no more.
     closed: BTreeMap<u64, BoxFuture<'static, ()>>,
+    clock: VirtualClock,
+    random: TestRandom,
+    _ports: Vec<ReservedPort>,
 }
 
 pub fn quick(options: &mut ReplicaOptions) {
@@ -69,16 +72,26 @@ impl TcpGroup {
     }
 
     pub async fn start_tuned(count: u64, tune: fn(&mut ReplicaOptions)) -> Self {
+        advance_in_steps();
+        let ports: Vec<_> = (0..count).map(|_| ReservedPort::new().expect("a free port")).collect();
         let mut transports = BTreeMap::new();
         let mut founders = BTreeMap::new();
-        for node in 1..=count {
-            let transport = TcpTransport::bind("127.0.0.1:0").await.expect("binds");
+        for (node, port) in (1..).zip(&ports) {
+            let transport = TcpTransport::bind(&port.address().to_string()).await.expect("binds");
             founders.insert(node, member(&transport.local_addr().to_string()));
             transports.insert(node, transport);
         }
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let mut group =
-            Self { folder, founders: founders.clone(), nodes: BTreeMap::new(), tune, closed: BTreeMap::new() };
+        let mut group = Self {
+            folder,
+            founders: founders.clone(),
+            nodes: BTreeMap::new(),
+            tune,
+            closed: BTreeMap::new(),
+            clock: VirtualClock::default(),
+            random: TestRandom::default(),
+            _ports: ports,
+        };
         for (node, transport) in transports {
             group.start_node(node, Arc::new(transport), founders.clone()).await.expect("starts");
         }
@@ -102,9 +115,9 @@ impl TcpGroup {
         let mut options = ReplicaOptions::new(node, province(), founders);
         (self.tune)(&mut options);
         let seams = Seams {
-            clock: Arc::new(TokioClock::new()),
-            random: Arc::new(OsRandom),
-            spawner: spawner.clone(),
+            clock: Arc::new(self.clock.clone()),
+            random: self.random.fork("node"),
+            spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
             disk: Arc::new(disk),
             transport,
         };

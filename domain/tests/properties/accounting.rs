@@ -14,7 +14,7 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::world::{START, World, buying, msisdn, province};
+use crate::properties::world::{START, World, buying, msisdn, province};
 
 fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().expect("well written")

@@ -16,7 +16,7 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::world::{RIGHT, World, buying, msisdn, province};
+use crate::properties::world::{RIGHT, World, buying, msisdn, province};
 
 /// One line of an award file.
 #[derive(Debug, Clone)]

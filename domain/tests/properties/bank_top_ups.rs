@@ -18,9 +18,9 @@ use mpss_domain::{
     Outcome, Refusal, Request, StateVersion, TopUpId, Verb,
 };
 
-use crate::card_rush::Draw;
-use crate::mortal::Mortal;
-use crate::world::{RIGHT, START, World, msisdn, verifier};
+use crate::properties::card_rush::Draw;
+use crate::properties::mortal::Mortal;
+use crate::properties::world::{RIGHT, START, World, msisdn, verifier};
 
 const SUBSCRIBERS: u64 = 6;
 const TOP_UPS: u128 = 250;

@@ -16,8 +16,8 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::versions::restored;
-use crate::world::{RIGHT, World, code_of, msisdn, province, verifier};
+use crate::properties::versions::restored;
+use crate::properties::world::{RIGHT, World, code_of, msisdn, province, verifier};
 
 const KINDS: [AccountKind; 2] = [AccountKind::StoredValue, AccountKind::Communication];
 /// Per payment and per day, of stored value, of the phone bill, and of both without the password; in yuan.

@@ -12,8 +12,8 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::versions::restored;
-use crate::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, province};
+use crate::properties::versions::restored;
+use crate::properties::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, province};
 
 /// Number of bills; the amount of each is its number in yuan.
 const BILLS: u64 = 3;

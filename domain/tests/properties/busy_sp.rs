@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Money, OrderStatus, Outcome, Refusal, Scope, StateVersion, Verb, command};
 
-use crate::world::{World, buying, msisdn, province};
+use crate::properties::world::{World, buying, msisdn, province};
 
 /// Orders that the SP answers in a second, all at its end.
 const TAKES: usize = 50;

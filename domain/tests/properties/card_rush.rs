@@ -16,9 +16,9 @@ use mpss_domain::{
     Request, Scope, State, StateVersion, Verb,
 };
 
-use crate::card_vault::{PRICE, card, pin_of};
-use crate::versions::restored;
-use crate::world::{RIGHT, START, STORED_VALUE, World, msisdn, opening, province};
+use crate::properties::card_vault::{PRICE, card, pin_of};
+use crate::properties::versions::restored;
+use crate::properties::world::{RIGHT, START, STORED_VALUE, World, msisdn, opening, province};
 
 /// Numbers that look drawn and are the same every time.
 pub(crate) struct Draw(pub(crate) u64);

@@ -19,7 +19,7 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, province};
+use crate::properties::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, province};
 
 pub(crate) const PRICE: Money = Money::yuan(1);
 const HOUR_MS: u64 = 3_600_000;

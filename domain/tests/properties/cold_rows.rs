@@ -7,8 +7,8 @@ use mpss_domain::{
     StateVersion, Verb, command,
 };
 
-use crate::cold_disk::Disk;
-use crate::world::{RIGHT, STORED_VALUE, World, buying, msisdn, province};
+use crate::properties::world::{RIGHT, STORED_VALUE, World, buying, msisdn, province};
+use crate::script::cold_disk::Disk;
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;

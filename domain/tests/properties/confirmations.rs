@@ -15,7 +15,7 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::world::{RIGHT, STORED_VALUE, World, msisdn, province};
+use crate::properties::world::{RIGHT, STORED_VALUE, World, msisdn, province};
 
 const PRICE: i64 = 10;
 

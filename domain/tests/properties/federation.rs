@@ -13,7 +13,7 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::world::{STORED_VALUE, World, buying, msisdn, province, verifier};
+use crate::properties::world::{STORED_VALUE, World, buying, msisdn, province, verifier};
 
 const HOMES: [u8; 2] = [44, 51];
 const SUBSCRIBERS: u64 = 3;

@@ -2,8 +2,8 @@
 
 use mpss_domain::{Batch, Command, LogTime, Outcome, State, Verb};
 
-use crate::versions::restored;
-use crate::world::World;
+use crate::properties::versions::restored;
+use crate::properties::world::World;
 
 /// The state on disk, and the time of the leader.
 pub(crate) struct Mortal {

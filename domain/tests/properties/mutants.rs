@@ -4,9 +4,9 @@ use mpss_domain::Request;
 use mpss_domain::base::mutant::Mutant;
 use mpss_domain::{Command, Money, Scope, Verb, command};
 
-use crate::federation::{Federation, Moves};
-use crate::world::{World, buying, msisdn, province};
-use crate::{card_vault, tickets};
+use crate::properties::federation::{Federation, Moves};
+use crate::properties::world::{World, buying, msisdn, province};
+use crate::properties::{card_vault, tickets};
 
 #[test]
 #[should_panic(expected = "debits and credits of a posting differ")]
@@ -48,7 +48,7 @@ fn clearing_booked_on_one_side_does_not_net_to_zero() {
 #[test]
 fn a_bet_that_is_awarded_twice_or_undone_afterwards_is_seen_in_the_rows() {
     for mutant in [Mutant::BetAwardedTwice, Mutant::AwardedBetReversed] {
-        let found = crate::awards::one_bet_twice_and_back(mutant);
+        let found = crate::properties::awards::one_bet_twice_and_back(mutant);
         assert!(found.is_err(), "{} was not found", mutant.name());
     }
 }
@@ -56,7 +56,7 @@ fn a_bet_that_is_awarded_twice_or_undone_afterwards_is_seen_in_the_rows() {
 #[test]
 #[should_panic(expected = "bill 1 for the 0. of [1]")]
 fn a_bill_that_is_paid_twice() {
-    crate::bills::play_with(Mutant::BillPaidTwice);
+    crate::properties::bills::play_with(Mutant::BillPaidTwice);
 }
 
 #[test]
@@ -86,53 +86,53 @@ fn a_used_ticket_that_is_given_back() {
 #[test]
 #[should_panic(expected = "is used: true")]
 fn a_recharge_card_that_is_credited_before_it_is_used() {
-    crate::recharge::play_with(Mutant::RechargeCreditedBeforeUse, 0);
+    crate::properties::recharge::play_with(Mutant::RechargeCreditedBeforeUse, 0);
 }
 
 #[test]
 #[should_panic(expected = "is used, and was not credited")]
 fn a_used_recharge_card_that_is_never_credited() {
-    crate::recharge::play_with(Mutant::RechargeLostPastBound, 100);
+    crate::properties::recharge::play_with(Mutant::RechargeLostPastBound, 100);
 }
 
 #[test]
 #[should_panic(expected = "payments for")]
 fn an_order_of_the_upp_that_is_paid_twice() {
-    crate::upp::play_with(Mutant::UppOrderPaidTwice);
+    crate::properties::upp::play_with(Mutant::UppOrderPaidTwice);
 }
 
 #[test]
 #[should_panic(expected = "was reversed, and is answered for as")]
 fn an_order_of_the_upp_that_is_paid_after_its_reversal() {
-    crate::upp::play_with(Mutant::LateUppPaymentRevives);
+    crate::properties::upp::play_with(Mutant::LateUppPaymentRevives);
 }
 
 #[test]
 #[should_panic(expected = "and for its end the UPP waits")]
 fn the_end_of_a_payment_that_the_upp_is_not_told() {
-    crate::upp::play_with(Mutant::UppNotTold);
+    crate::properties::upp::play_with(Mutant::UppNotTold);
 }
 
 #[test]
 #[should_panic(expected = "100 yuan of 0 by StoredValue")]
 fn a_bill_that_anybody_pays_without_the_password() {
-    crate::bill_allowance::play_with(Mutant::AnyBillWithoutPassword);
+    crate::properties::bill_allowance::play_with(Mutant::AnyBillWithoutPassword);
 }
 
 #[test]
 #[should_panic(expected = "bills of")]
 fn what_a_bill_uses_of_a_day_and_is_never_given_back() {
-    crate::bill_allowance::play_with(Mutant::BillUseKept);
+    crate::properties::bill_allowance::play_with(Mutant::BillUseKept);
 }
 
 #[test]
 #[should_panic(expected = "is asked for: true")]
 fn a_top_up_by_bank_card_that_is_credited_before_the_bank_has_answered() {
-    crate::bank_top_ups::play_with(Mutant::BankTopUpCreditedUnanswered);
+    crate::properties::bank_top_ups::play_with(Mutant::BankTopUpCreditedUnanswered);
 }
 
 #[test]
 #[should_panic(expected = "Order(")]
 fn a_payment_code_that_pays_twice() {
-    crate::payment_codes::play_with(Mutant::CodePaysTwice);
+    crate::properties::payment_codes::play_with(Mutant::CodePaysTwice);
 }

@@ -9,8 +9,8 @@ use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Money, Outcome, ProductId, Scope, SpId, StateVersion, Verb};
 use proptest::prelude::*;
 
-use crate::versions::restored;
-use crate::world::{World, code_of};
+use crate::properties::versions::restored;
+use crate::properties::world::{World, code_of};
 
 #[derive(Debug, Clone)]
 enum Move {

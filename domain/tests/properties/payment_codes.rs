@@ -14,7 +14,7 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::world::{RIGHT, World, msisdn, province};
+use crate::properties::world::{RIGHT, World, msisdn, province};
 
 /// One random step.
 #[derive(Debug, Clone)]
@@ -165,7 +165,8 @@ impl Gate {
             }
             Step::Reverse { payment } => {
                 let (id, order) = ids(payment);
-                let reversal = mpss_domain::ReversalId::issue(crate::world::START, province(51), u16::from(payment));
+                let reversal =
+                    mpss_domain::ReversalId::issue(crate::properties::world::START, province(51), u16::from(payment));
                 self.world.ask(Verb::ReversePayment(command::ReversePayment { payment: id, reversal, order }));
                 self.reversed.push(payment);
             }
@@ -243,7 +244,7 @@ fn digest(code: u8) -> PaymentCode {
 
 /// As the other province would have issued them, lately.
 fn ids(payment: u8) -> (PaymentId, OrderId) {
-    let at = crate::world::START;
+    let at = crate::properties::world::START;
     (PaymentId::issue(at, province(51), u16::from(payment)), OrderId::issue(at, province(51), u16::from(payment)))
 }
 

@@ -9,8 +9,8 @@ use mpss_domain::{
     ProductId, ProvinceId, Request, Scope, SpId, StateVersion, Verb, command,
 };
 
-use crate::card_vault::card;
-use crate::world::{RIGHT, START, STORED_VALUE, WRONG, World, buying, code_of, msisdn, province};
+use crate::properties::card_vault::card;
+use crate::properties::world::{RIGHT, START, STORED_VALUE, WRONG, World, buying, code_of, msisdn, province};
 
 /// A purchase about to be made, and what can be wrong with it.
 struct Attempt {

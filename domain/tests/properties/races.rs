@@ -5,7 +5,7 @@ use mpss_domain::Request;
 use mpss_domain::{Command, Money, Outcome, Refusal, Scope, Verb, command};
 use proptest::prelude::*;
 
-use crate::world::{World, buying, msisdn, province};
+use crate::properties::world::{World, buying, msisdn, province};
 
 /// Applies racing commands in the given order, cut into batches of the given sizes, every one of
 /// them twice under its own request id; gives each command's outcome once.

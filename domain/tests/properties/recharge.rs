@@ -14,9 +14,9 @@ use mpss_domain::rails::call::{Answer, Call, CallAnswer, CallStep, Phase, Subjec
 use mpss_domain::rails::recharge::{RechargeCard, RechargeStatus, WRONG_PINS_MAX};
 use mpss_domain::{AccountId, CallId, Command, LogTime, Money, Outcome, Refusal, Request, StateVersion, Verb};
 
-use crate::card_rush::Draw;
-use crate::mortal::Mortal;
-use crate::world::{RIGHT, START, World, msisdn};
+use crate::properties::card_rush::Draw;
+use crate::properties::mortal::Mortal;
+use crate::properties::world::{RIGHT, START, World, msisdn};
 
 /// A card at the platform.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,8 +6,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Applied, Batch, Command, LogTime, ProvinceId, State, Verb, command};
 use proptest::prelude::*;
 
-use crate::federation::{Federation, Moves};
-use crate::world::{START, World, msisdn};
+use crate::properties::federation::{Federation, Moves};
+use crate::properties::world::{START, World, msisdn};
 
 fn encode(state: &State) -> Vec<u8> {
     bincode::serde::encode_to_vec(state, bincode::config::standard()).expect("a state is encoded")

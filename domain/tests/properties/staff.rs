@@ -12,7 +12,7 @@ use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, ActId, Command, Money, OrderId, Outcome, Scope, SpId, StateVersion};
 use proptest::prelude::*;
 
-use crate::world::{World, buying, msisdn, province};
+use crate::properties::world::{World, buying, msisdn, province};
 
 const PEOPLE: [(&str, Role); 6] = [
     ("mei", Role::Service1),

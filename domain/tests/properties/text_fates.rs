@@ -9,8 +9,8 @@ use mpss_domain::sms::{PartNews, SmsStatus, TextNews, reference_of};
 use mpss_domain::{Command, EffectId, Msisdn, Outcome, StateVersion, Verb};
 use proptest::prelude::*;
 
-use crate::versions::restored;
-use crate::world::{World, msisdn};
+use crate::properties::versions::restored;
+use crate::properties::world::{World, msisdn};
 
 const NUMBERS: u64 = 3;
 
@@ -79,7 +79,7 @@ fn play(world: &mut World, step: &Move) {
             let account = account.expect("opened");
             let change = Verb::ChangeAccount(command::ChangeAccount {
                 account,
-                verdict: crate::world::RIGHT,
+                verdict: crate::properties::world::RIGHT,
                 verifier: None,
                 per_payment_limit: Some(mpss_domain::Money::yuan(5)),
                 daily_limit: None,

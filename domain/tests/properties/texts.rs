@@ -7,7 +7,7 @@ use mpss_domain::sms::answer::{OwnAccount, SmsAnswer};
 use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::{AccountKind, AccountStatus, LogTime, Money, Msisdn, OrderId, Refusal, SmsText, TransferId};
 
-use crate::world::{START, province};
+use crate::properties::world::{START, province};
 
 const KIND: AccountKind = AccountKind::StoredValue;
 

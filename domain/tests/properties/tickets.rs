@@ -14,8 +14,8 @@ use mpss_domain::{
 };
 use proptest::prelude::*;
 
-use crate::versions::restored;
-use crate::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, province};
+use crate::properties::versions::restored;
+use crate::properties::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, province};
 
 const PRICE: i64 = 1_000;
 

@@ -17,9 +17,9 @@ use mpss_domain::{
     Verb,
 };
 
-use crate::card_rush::Draw;
-use crate::mortal::Mortal;
-use crate::world::{RIGHT, World, msisdn};
+use crate::properties::card_rush::Draw;
+use crate::properties::mortal::Mortal;
+use crate::properties::world::{RIGHT, World, msisdn};
 
 const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
 

@@ -18,8 +18,8 @@ use proptest::prelude::*;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::federation::{Federation, Moves};
-use crate::world::{RIGHT, START, STORED_VALUE, World, msisdn, opening, province};
+use crate::properties::federation::{Federation, Moves};
+use crate::properties::world::{RIGHT, START, STORED_VALUE, World, msisdn, opening, province};
 
 const DAY_MS: u64 = 86_400_000;
 

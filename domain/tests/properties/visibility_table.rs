@@ -7,7 +7,7 @@ use mpss_domain::number_plan::visibility::visible;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{Money, OrderId, Outcome, PaymentId, ProvinceId, Refusal, Scope, Verb};
 
-use crate::world::{RIGHT, START, STORED_VALUE, World, buying, code_of, msisdn, province};
+use crate::properties::world::{RIGHT, START, STORED_VALUE, World, buying, code_of, msisdn, province};
 
 /// The rule once more, in the words of the specification's table.
 fn may_buy(scope: Scope, of: u8, home: u8, location: u8) -> bool {

@@ -48,7 +48,7 @@ mod bills;
 mod binding_requests;
 mod books;
 mod catalogue;
-mod cold_disk;
+pub(crate) mod cold_disk;
 pub(crate) mod cold_twin;
 mod confirmations;
 mod draws;

@@ -7,8 +7,8 @@ use mpss_routing::wire::{PaymentFate, PeerAnswer, PeerResult};
 use mpss_routing::{PeerError, PeerReply};
 use mpss_runtime::Clock;
 
-use crate::link::{Fortune, ok, problem};
-use crate::scene::{home, ms, scene};
+use super::link::{Fortune, ok, problem};
+use super::scene::{home, ms, scene};
 
 #[test]
 fn not_now_is_asked_again_when_it_wants_to_be() {

@@ -6,8 +6,8 @@ use mpss_routing::wire::PeerResult;
 use mpss_routing::{Paid, PeerError};
 use mpss_runtime::Clock;
 
-use crate::link::{Fortune, Rule, problem};
-use crate::scene::{here, home, message, ms, scene, scene_with};
+use super::link::{Fortune, Rule, problem};
+use super::scene::{here, home, message, ms, scene, scene_with};
 use crate::virtual_time::run;
 
 #[test]

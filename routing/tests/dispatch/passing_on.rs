@@ -9,8 +9,8 @@ use mpss_routing::wire::FORWARDED_HEADER;
 use mpss_routing::{PeerCall, PeerError, PeerReply};
 use mpss_runtime::Clock;
 
-use crate::link::{Fortune, problem};
-use crate::scene::{home, ms, scene};
+use super::link::{Fortune, problem};
+use super::scene::{home, ms, scene};
 use crate::virtual_time::run;
 
 fn public_call(headers: &[(&str, &str)]) -> PeerCall {

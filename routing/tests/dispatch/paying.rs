@@ -9,8 +9,8 @@ use mpss_routing::peer::PeerDoor;
 use mpss_routing::wire::{PaymentMessage, PeerResult, decode};
 use mpss_runtime::Clock;
 
-use crate::link::{Fortune, Rule, problem};
-use crate::scene::{home, message, ms, scene, scene_with};
+use super::link::{Fortune, Rule, problem};
+use super::scene::{home, message, ms, scene, scene_with};
 
 #[test]
 fn a_good_link_needs_one_try_and_no_time() {

@@ -10,7 +10,7 @@ use mpss_routing::wire::{PaymentMessage, PeerResult};
 use mpss_routing::{Dispatch, DispatchOptions, PeerError};
 use mpss_runtime::Random;
 
-use crate::link::{Fortune, Link, Rule, World};
+use super::link::{Fortune, Link, Rule, World};
 use crate::virtual_time::{Seeded, VirtualClock, run};
 
 pub(crate) fn home() -> ProvinceId {

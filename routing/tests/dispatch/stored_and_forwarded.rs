@@ -8,8 +8,8 @@ use mpss_routing::wire::{
 };
 use mpss_routing::{PeerCall, PeerError};
 
-use crate::link::{Fortune, ok};
-use crate::scene::{here, home, scene};
+use super::link::{Fortune, ok};
+use super::scene::{here, home, scene};
 use crate::virtual_time::run;
 
 #[test]

@@ -8,8 +8,8 @@ use mpss_routing::PeerError;
 use mpss_routing::wire::PeerResult;
 use mpss_runtime::Clock;
 
-use crate::link::{Fortune, Rule, problem};
-use crate::scene::{message, ms, scene_with};
+use super::link::{Fortune, Rule, problem};
+use super::scene::{message, ms, scene_with};
 use crate::virtual_time::Seeded;
 
 /// Whatever the link does: no payment is captured twice, what is said to be captured is, what is said

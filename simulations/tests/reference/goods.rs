@@ -9,9 +9,9 @@ use mpss_domain::fulfilment::tickets::TicketId;
 use mpss_domain::products::{Application, Product, ProductStatus};
 use mpss_domain::{BusinessDay, Money, OrderId, OrderStatus, ProductId, Purchase, StateVersion, Verb, command};
 
-use crate::draw::Draw;
-use crate::money_moves::somebody;
-use crate::walk::{CODES, Walk};
+use super::draw::Draw;
+use super::money_moves::somebody;
+use super::walk::{CODES, Walk};
 
 /// Numbers there are: few, so that one comes again.
 const NUMBERS: u64 = 60;

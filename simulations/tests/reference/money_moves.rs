@@ -8,8 +8,8 @@ use mpss_domain::{
     Verb, command,
 };
 
-use crate::draw::Draw;
-use crate::walk::{CODES, Walk};
+use super::draw::Draw;
+use super::walk::{CODES, Walk};
 
 /// Subscribers of a province that the walk knows.
 const PEOPLE: u64 = 4;

@@ -13,7 +13,7 @@ use mpss_domain::{
 };
 use mpss_simulations::reference::Reference;
 
-use crate::draw::Draw;
+use super::draw::Draw;
 
 /// 2026-11-23 10:00 in China.
 const START: LogTime = LogTime(1_795_399_200_000);

@@ -9,10 +9,10 @@ use mpss_domain::{
     Scope, TransferId, Verb, command,
 };
 
-use crate::draw::Draw;
-use crate::goods::customer;
-use crate::money_moves::{amount, province_of, somebody};
-use crate::walk::{CODES, Walk};
+use super::draw::Draw;
+use super::goods::customer;
+use super::money_moves::{amount, province_of, somebody};
+use super::walk::{CODES, Walk};
 
 /// A message between provinces.
 #[derive(Debug, Clone)]

@@ -7,9 +7,9 @@ use mpss_domain::number_plan::NumberRange;
 use mpss_domain::products::{Application, ProductStatus, Terms};
 use mpss_domain::{AccountKind, Money, NumberPlan, Operator, Outcome, ProductId, Scope, SpId, Verb, command};
 
-use crate::draw::Draw;
-use crate::money_moves::{msisdn, province_of, somebody, verifier};
-use crate::walk::{CODES, Walk};
+use super::draw::Draw;
+use super::money_moves::{msisdn, province_of, somebody, verifier};
+use super::walk::{CODES, Walk};
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{Command, Effect, EffectId, LogTime, Money, OrderStatus, Verb};
 
-use crate::draw::Draw;
-use crate::province::Province;
-use crate::roaming::Message;
+use super::draw::Draw;
+use super::province::Province;
+use super::roaming::Message;
 
 /// The national platform and two provinces.
 pub(crate) const CODES: [u8; 3] = [0, 44, 51];

@@ -10,7 +10,7 @@ use mpss_domain::{
 
 use super::steps::Step;
 use super::{DAILY, OTHER, PER_PAYMENT};
-use crate::world::{START, STORED_VALUE, World, buying, msisdn, opening, province};
+use crate::properties::world::{START, STORED_VALUE, World, buying, msisdn, opening, province};
 
 /// The machine under test, with the names the steps have for its rows.
 pub(super) struct Machine {

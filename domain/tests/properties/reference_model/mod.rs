@@ -10,7 +10,7 @@ use mpss_domain::{Command, LogTime, Money, Outcome, Scope, Verb, command};
 use proptest::prelude::*;
 use proptest_state_machine::{StateMachineTest, prop_state_machine};
 
-use crate::world::{World, code_of};
+use crate::properties::world::{World, code_of};
 
 mod machine;
 mod model;

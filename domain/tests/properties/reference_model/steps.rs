@@ -7,7 +7,7 @@ use proptest_state_machine::ReferenceStateMachine;
 
 use super::PEOPLE;
 use super::model::{Model, Person};
-use crate::world::START;
+use crate::properties::world::START;
 
 /// One random step; its numbers select existing rows.
 #[derive(Debug, Clone)]

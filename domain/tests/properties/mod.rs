@@ -8,8 +8,6 @@ mod bills;
 mod busy_sp;
 mod card_rush;
 mod card_vault;
-#[path = "../script/cold_disk.rs"]
-mod cold_disk;
 mod cold_rows;
 mod confirmations;
 mod federation;

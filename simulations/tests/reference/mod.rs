@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
-use crate::walk::Walk;
+use self::walk::Walk;
 
 /// What a test of so many steps has to come across, or it has shown nothing.
 const MUST_BE_SEEN: &[&str] = &[

@@ -9,6 +9,4 @@ mod passing_on;
 mod paying;
 mod scene;
 mod stored_and_forwarded;
-#[path = "../virtual_time/mod.rs"]
-mod virtual_time;
 mod whatever_the_link_does;

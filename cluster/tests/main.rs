@@ -1,0 +1,16 @@
+//! Replication tests: groups of replicas on virtual time.
+//!
+//! All files of this directory form one test program, which is faster to build than several.
+
+mod backup;
+mod cold_rows;
+mod first_steps;
+mod leadership;
+mod membership;
+mod one_bad_machine;
+mod outcomes;
+mod papers;
+mod snapshots;
+mod support;
+mod suspect_log;
+mod versions;

@@ -1,0 +1,9 @@
+//! Tests of the number plan, routes and dispatch to the home province.
+//!
+//! All files of this directory form one test program, which is faster to build than several.
+
+mod dispatch;
+mod http;
+mod national_plan;
+mod route;
+mod virtual_time;

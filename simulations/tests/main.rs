@@ -1,0 +1,9 @@
+//! Tests of the simulator and of the reference model.
+//!
+//! All files of this directory form one test program, which is faster to build than several.
+
+mod chaos;
+mod command;
+mod edge;
+mod one_party_dead;
+mod reference;
