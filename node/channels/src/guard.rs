@@ -228,7 +228,7 @@ mod tests {
         router.clone().oneshot(request.body(Body::empty()).expect("a request")).await.expect("never fails")
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_panic_is_answered_and_gives_its_place_back() {
         let (router, in_flight) = guarded(Duration::from_secs(60));
         for method in ["GET", "POST", "GET"] {
@@ -242,7 +242,7 @@ mod tests {
         assert_eq!(ask(&router, "POST", "/good", "60000").await.status(), 200);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_caller_may_bound_the_deadline_but_not_stretch_it() {
         let (router, in_flight) = guarded(Duration::from_millis(50));
         for (method, deadline_ms, status) in [("GET", "10", 503), ("POST", "10", 504), ("POST", "99999999", 504)] {
@@ -251,7 +251,7 @@ mod tests {
         assert_eq!(in_flight.count(), 0);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_slow_body_holds_no_place_and_needs_one_at_its_end() {
         let (act, mut acted) = tokio::sync::mpsc::unbounded_channel();
         let buy = post(async move |body: String| act.send(body).expect("the test listens"));
@@ -272,7 +272,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn other_work_does_not_wait_behind_a_crowd_of_requests() {
         const MANY: usize = 2_000;
         let (committed, waiting, answered) = (watch::Sender::new(false), watch::Sender::new(0), watch::Sender::new(0));
@@ -296,7 +296,7 @@ mod tests {
         assert!(callers.join_all().await.iter().all(|status| *status == 200));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_caller_that_hangs_up_gives_its_place_back() {
         let (router, in_flight) = guarded(Duration::from_secs(60));
         let mut asked = Box::pin(ask(&router, "POST", "/never", "60000"));

@@ -235,7 +235,7 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn an_address_has_its_share_of_connections_without_a_credential() {
         let places = Places::new(9, Arc::new(TokioClock::new()));
         let take = async || places.take(places.free().await);

@@ -9,6 +9,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::routing::{get, post};
 use mpss_runtime::real::{FileDisk, OsRandom, TcpTransport, TokioClock, TokioSpawner};
+use mpss_runtime::testing::{ReservedPort, advance_in_steps};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
@@ -23,9 +24,11 @@ struct Place {
     shutdown: watch::Sender<bool>,
     served: tokio::task::JoinHandle<()>,
     _folder: tempfile::TempDir,
+    _port: ReservedPort,
 }
 
 async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> Place {
+    advance_in_steps();
     let folder = tempfile::tempdir().unwrap();
     let seams = Seams {
         clock: Arc::new(TokioClock::new()),
@@ -42,11 +45,12 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> Place {
         closing_max: Duration::from_secs(10),
     };
     change(&mut options);
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
+    let port = ReservedPort::new().unwrap();
+    let address = port.address();
+    let listener = std::net::TcpListener::bind(address).unwrap();
     let (shutdown, shut) = watch::channel(false);
     let served = tokio::spawn(serve(listener, None, router, options, seams, shut));
-    Place { address, shutdown, served, _folder: folder }
+    Place { address, shutdown, served, _folder: folder, _port: port }
 }
 
 fn hello() -> Router {
@@ -82,7 +86,7 @@ async fn closed(stream: &mut TcpStream) {
 
 const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: n\r\n\r\n";
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_connection_is_used_again_and_again() {
     let place = open(hello(), |_| {}).await;
     let mut stream = connect(&place).await;
@@ -94,7 +98,7 @@ async fn a_connection_is_used_again_and_again() {
     assert!(stream.nodelay().is_ok());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn headers_that_do_not_end_end_the_connection_and_a_slow_answer_does_not() {
     let release = Arc::new(Notify::new());
     let wait = Arc::clone(&release);
@@ -118,7 +122,7 @@ async fn headers_that_do_not_end_end_the_connection_and_a_slow_answer_does_not()
     assert!(read_until(&mut patient, "hello").await.starts_with("HTTP/1.1 200"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_idle_connection_is_ended_after_its_time() {
     let place = open(hello(), |options| options.idle_max = Duration::from_millis(300)).await;
     let mut stream = connect(&place).await;
@@ -129,7 +133,7 @@ async fn an_idle_connection_is_ended_after_its_time() {
     closed(&mut silent).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn more_connections_than_the_bound_wait_their_turn() {
     let second_seen = Arc::new(std::sync::atomic::AtomicBool::new(false));
     let seen = Arc::clone(&second_seen);
@@ -155,7 +159,7 @@ async fn more_connections_than_the_bound_wait_their_turn() {
     assert!(read_until(&mut second, "hello").await.starts_with("HTTP/1.1 200"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn idle_connections_make_room_and_busy_ones_do_not() {
     let (begun, release) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
     let (tell, wait) = (Arc::clone(&begun), Arc::clone(&release));
@@ -185,7 +189,7 @@ async fn idle_connections_make_room_and_busy_ones_do_not() {
     assert!(read_until(&mut busy, "slow").await.starts_with("HTTP/1.1 200"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_door_that_closes_lets_what_was_begun_finish() {
     let begun = Arc::new(Notify::new());
     let release = Arc::new(Notify::new());
@@ -212,7 +216,7 @@ async fn a_door_that_closes_lets_what_was_begun_finish() {
     assert!(TcpStream::connect(place.address).await.is_err(), "the socket is closed");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_door_that_closes_does_not_wait_for_ever() {
     let begun = Arc::new(Notify::new());
     let tell = Arc::clone(&begun);
@@ -231,7 +235,7 @@ async fn a_door_that_closes_does_not_wait_for_ever() {
     tokio::time::timeout(PATIENCE, place.served).await.expect("the door stays open").unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_stranger_beyond_the_share_of_its_address_is_closed() {
     let place = open(hello(), |options| (options.of_address_max, options.idle_max) = (Some(1), Duration::MAX)).await;
     let (mut one, mut other) = (connect(&place).await, connect(&place).await);

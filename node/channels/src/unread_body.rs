@@ -69,7 +69,7 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn what_nobody_has_read_is_read_after_the_answer() {
         let read = Arc::new(AtomicUsize::new(0));
         let count = read.clone();

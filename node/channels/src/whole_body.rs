@@ -115,7 +115,7 @@ mod tests {
         whole_body(&HeaderMap::new(), body, &bounds, &Impatient).await
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn pieces_are_put_together_up_to_the_bound() {
         assert_eq!(read(&[], 4).await.expect("empty"), "");
         assert_eq!(read(&[b"abcd"], 4).await.expect("fits"), "abcd");
@@ -125,7 +125,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_body_that_is_too_large_is_read_to_its_end_so_that_its_sender_reads_the_refusal() {
         let read = Arc::new(AtomicUsize::new(0));
         let count = read.clone();
@@ -139,7 +139,7 @@ mod tests {
         assert_eq!((problem.code(), read.load(Relaxed)), ("body_too_large", 48));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_body_that_never_ends_or_breaks_is_given_up() {
         let bounds = BodyBounds { bytes_max: 4, deadline: Duration::ZERO };
         let never = Body::from_stream(futures::stream::pending::<Result<Bytes, std::io::Error>>());

@@ -334,8 +334,9 @@ mod tests {
     }
 
     /// The gateway and the simulator over a socket, with the manners a tester sets.
-    #[tokio::test(flavor = "multi_thread")]
+    #[tokio::test(start_paused = true)]
     async fn it_is_spoken_with_over_http() {
+        mpss_runtime::testing::advance_in_steps();
         use mpss_gateways::recharge::HttpRecharge;
 
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");

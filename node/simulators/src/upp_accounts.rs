@@ -336,8 +336,9 @@ mod tests {
     }
 
     /// The gateway and the simulator over a socket, signed, with the manners a tester sets.
-    #[tokio::test(flavor = "multi_thread")]
+    #[tokio::test(start_paused = true)]
     async fn it_is_spoken_with_over_http() {
+        mpss_runtime::testing::advance_in_steps();
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
         let (end, ended) = tokio::sync::watch::channel(false);

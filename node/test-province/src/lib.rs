@@ -1,5 +1,9 @@
 //! For tests: a province of one replica on a real disk, with a home province, an SMS centre and SPs
-//! whose behaviour a test sets. Nothing here sleeps: a test waits for what it expects.
+//! whose behaviour a test sets.
+//!
+//! The province runs on virtual time from a fixed date and with a fixed seed, so tests need
+//! `#[tokio::test(start_paused = true)]`. A test that uses real sockets also calls
+//! [`mpss_runtime::testing::advance_in_steps`].
 
 #![allow(clippy::unwrap_used, missing_docs, reason = "tests")]
 
@@ -16,7 +20,7 @@ use mpss_core::context::context;
 use mpss_core::home::{Home, OpenAccount};
 use mpss_core::serving::{PlaceOrder, PurchaseKind, Serving};
 use mpss_core::supervision::Tree;
-use mpss_core::{context::Context, outside::Outside, seams::real_seams_over};
+use mpss_core::{context::Context, outside::Outside};
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::command;
@@ -24,11 +28,12 @@ use mpss_domain::number_plan::NumberRange;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Channel, Command, Money, Msisdn, NumberPlan, Operator, Order, OrderId,
-    Outcome, ProductId, ProvinceId, Reply, Request, Scope, State, Verb,
+    Outcome, ProductId, ProvinceId, Reply, Request, Scope, State, StateVersion, Verb,
 };
 use mpss_gateways::message_centre::OpenCentre;
-use mpss_runtime::real::{TcpTransport, TokioSpawner};
-use mpss_runtime::{BoxFuture, Clock};
+use mpss_runtime::Seams;
+use mpss_runtime::real::{FileDisk, TcpTransport, TokioSpawner};
+use mpss_runtime::testing::{SingleThreadSpawner, TestRandom, VirtualClock};
 use mpss_secrets::password::PaymentPassword;
 use parking_lot::Mutex;
 
@@ -82,26 +87,6 @@ fn outside(peers: &Arc<FakeHome>, smsc: &Arc<FakeSmsc>, sps: &Arc<FakeSps>) -> O
     }
 }
 
-/// The machine's clock, with a wall clock that a test moves ahead.
-struct MovedClock {
-    machine: Arc<dyn Clock>,
-    ahead_ms: AtomicU64,
-}
-
-impl Clock for MovedClock {
-    fn monotonic(&self) -> Duration {
-        self.machine.monotonic()
-    }
-
-    fn wall_ms(&self) -> u64 {
-        self.machine.wall_ms() + self.ahead_ms.load(Relaxed)
-    }
-
-    fn sleep_until(&self, deadline: Duration) -> BoxFuture<'static, ()> {
-        self.machine.sleep_until(deadline)
-    }
-}
-
 /// Counts the commands in the log, but for those that a leader proposes by itself whenever it sees fit.
 #[derive(Default)]
 struct CommandCount(AtomicU64);
@@ -131,12 +116,12 @@ pub struct Trial {
     pub folder: tempfile::TempDir,
     spawner: Arc<TokioSpawner>,
     next_key: Mutex<u128>,
-    clock: Arc<MovedClock>,
+    clock: VirtualClock,
     commands: Arc<CommandCount>,
 }
 
 impl Trial {
-    /// Province 44, leading, with a number plan.
+    /// Starts province 44 as leader, with the newest state version, its cold policy and a number plan.
     pub async fn start() -> Self {
         Self::start_with(|_| {}).await
     }
@@ -148,9 +133,16 @@ impl Trial {
         let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
         let mut settings = settings(folder.path(), transport.local_addr());
         change(&mut settings);
-        let mut seams = real_seams_over(folder.path(), transport, spawner.clone()).unwrap();
-        let clock = Arc::new(MovedClock { machine: seams.clock, ahead_ms: AtomicU64::new(0) });
-        seams.clock = clock.clone();
+        let clock = VirtualClock::default();
+        let seams = Seams {
+            clock: Arc::new(clock.clone()),
+            random: Arc::new(TestRandom::default()),
+            spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
+            disk: Arc::new(FileDisk::open(folder.path()).unwrap()),
+            transport,
+        };
+        let (version, cold_policy) =
+            (StateVersion(settings.replication.state_version_max), settings.history.cold_policy());
         let (peers, smsc, sps) =
             (Arc::new(FakeHome::default()), Arc::new(FakeSmsc::default()), Arc::new(FakeSps::default()));
         let commands = Arc::new(CommandCount::default());
@@ -163,6 +155,11 @@ impl Trial {
         let serving = Serving::new(context.clone(), home.clone());
         let next_key = Mutex::new(1);
         let trial = Self { context, home, serving, peers, smsc, sps, folder, spawner, next_key, clock, commands };
+        // A new leader proposes these two by itself. A test must not see the rules change halfway.
+        let has_policy =
+            |state: &State| version < StateVersion::COLD_ROWS || cold_policy.is_none() || state.cold_policy().is_some();
+        let is_settled = |state: &State| (state.version() == version && has_policy(state)).then_some(());
+        trial.until("the state version and the cold policy", is_settled).await;
         trial.install_plan(1, vec![range(1_890_000, 44), range(1_330_000, 51)]).await;
         trial
     }
@@ -176,13 +173,12 @@ impl Trial {
 
     /// Lets time go by in the log, in ms.
     pub async fn later(&self, ms: u64) {
-        self.clock.ahead_ms.fetch_add(ms, Relaxed);
+        self.clock.advance(ms);
         self.propose(Verb::Tick).await;
     }
 
     /// Lets two hours go by, and waits until every order and answer has left memory.
     pub async fn cool_down(&self) {
-        self.until("a cold policy", State::cold_policy).await;
         self.later(2 * 3_600_000).await;
         self.until("rows have left", |state| {
             (state.row_counts().orders + state.cold_counts().hot_answers == 0).then_some(())
@@ -382,7 +378,7 @@ pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
 pub async fn eventually(what: &str, mut is: impl FnMut() -> bool) {
     let wait = async {
         while !is() {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
     tokio::time::timeout(PATIENCE, wait).await.unwrap_or_else(|_| panic!("never happened: {what}"));

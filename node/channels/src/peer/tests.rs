@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::http::Request;
 use http_body_util::BodyExt;
 use mpss_core::home::IssueCode;
-use mpss_domain::{LogTime, Refusal, StateVersion};
+use mpss_domain::{LogTime, Refusal};
 use mpss_test_province::{RIGHT, Trial, local, password};
 use serde_json::{Value, json};
 use tower::ServiceExt;
@@ -81,7 +81,7 @@ fn done(answer: &(u16, Value)) {
     assert!(answer.1["log_index"].as_u64().unwrap() > 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_payment_is_made_once_however_often_it_is_asked_for() {
     let border = Border::open().await;
     let payment = border.payment(300);
@@ -108,7 +108,7 @@ async fn a_payment_is_made_once_however_often_it_is_asked_for() {
     assert_eq!((border.balance(), border.fate(&id).await["fate"].clone()), (800, json!("reversed")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_reversal_that_comes_first_forbids_the_payment() {
     let border = Border::open().await;
     let payment = border.payment(300);
@@ -120,7 +120,7 @@ async fn a_reversal_that_comes_first_forbids_the_payment() {
     assert_eq!((border.balance(), border.fate(&id).await["fate"].clone()), (1_000, json!("reversed")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_is_an_answer_and_keeps_its_data() {
     let border = Border::open().await;
     let mut payment = border.payment(300);
@@ -143,7 +143,7 @@ async fn a_refusal_is_an_answer_and_keeps_its_data() {
     assert_eq!(border.balance(), 1_000);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_transfer_is_credited_once() {
     let border = Border::open().await;
     let transfer = json!({
@@ -160,7 +160,7 @@ async fn a_transfer_is_credited_once() {
     assert_eq!((status, &answer["result"]["number"]), (200, &json!(Refusal::PayeeNotFound.number())));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_not_understood_is_refused_by_field_and_nothing_moves() {
     let border = Border::open().await;
     let id = border.id('P');
@@ -226,7 +226,7 @@ async fn what_is_not_understood_is_refused_by_field_and_nothing_moves() {
     assert_eq!(border.balance(), 1_000);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_province_that_can_not_decide_says_that_nothing_was_done() {
     let border = Border::open().await;
     let payment = border.payment(300);
@@ -242,7 +242,7 @@ async fn a_province_that_can_not_decide_says_that_nothing_was_done() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_can_not_be_done_in_time_is_unknown() {
     let border = Border::open().await;
     let payment = border.payment(300);
@@ -256,7 +256,6 @@ async fn what_can_not_be_done_in_time_is_unknown() {
 impl Border {
     /// A code of the subscriber, good for so much.
     async fn code(&self, yuan: i64) -> String {
-        self.trial.until("the version of codes", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let account = self.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[1].unwrap());
         let safe = self.trial.context.pins.clone().unwrap();
         let ask = IssueCode { account, amount: Money::yuan(yuan), password: password(RIGHT) };
@@ -283,7 +282,7 @@ impl Border {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_code_says_whose_it_is_and_pays_once() {
     let border = Border::open().await;
     let code = border.code(5).await;
@@ -302,7 +301,7 @@ async fn a_code_says_whose_it_is_and_pays_once() {
     assert_eq!(border.balance(), 700);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_code_that_nobody_has_is_refused_and_counted() {
     let border = Border::open().await;
     border.code(5).await;
@@ -325,9 +324,7 @@ async fn a_code_that_nobody_has_is_refused_and_counted() {
 }
 
 impl Border {
-    async fn knows_bills(&self) {
-        self.trial.until("the version of bills", |state| state.version().has_outside_rails().then_some(())).await;
-    }
+    async fn knows_bills(&self) {}
 
     fn bill(&self, customer: &str, fen: i64, with_password: bool) -> Value {
         let mut body = self.payment(fen);
@@ -339,7 +336,7 @@ impl Border {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_bill_goes_without_the_password_once_one_of_its_customer_went_with_it() {
     let border = Border::open().await;
     border.knows_bills().await;
@@ -376,10 +373,9 @@ impl Border {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_subscriber_of_ours_is_asked_once_however_often_the_other_province_asks() {
     let border = Border::open().await;
-    border.trial.until("the doors", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let payment = border.to_confirm(300, false);
     let waits = json!({"kind": "fate", "fate": "unknown"});
     assert_eq!(border.post(PAYMENTS, &payment).await.1["result"], waits);
@@ -405,7 +401,7 @@ async fn a_subscriber_of_ours_is_asked_once_however_often_the_other_province_ask
     assert_eq!(border.balance(), 400);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn who_is_asked_gives_no_password() {
     let border = Border::open().await;
     for (field, value) in
@@ -423,8 +419,6 @@ async fn who_is_asked_gives_no_password() {
 
 /// A payment whose password is sealed to what the province gives out; `spoiled` may change the binding.
 async fn sealed_payment(border: &Border, fen: i64, spoil: impl FnOnce(&mut Binding)) -> Value {
-    let newest = |state: &mpss_domain::State| state.version().has_doors().then_some(());
-    border.trial.until("every node takes sealed passwords", newest).await;
     let (status, _, given) = border.send("GET", SEAL_KEY, "").await;
     assert_eq!((status, &given["result"]["kind"]), (200, &json!("seal_key")), "{given}");
     let key = mpss_secrets::seal::HomeKey::read(&wire::SealKeyMessage {
@@ -447,7 +441,7 @@ async fn sealed_payment(border: &Border, fen: i64, spoil: impl FnOnce(&mut Bindi
     payment
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_sealed_password_pays_once_and_for_its_own_payment_only() {
     let border = Border::open().await;
     let payment = sealed_payment(&border, 300, |_| {}).await;
@@ -473,7 +467,7 @@ async fn a_sealed_password_pays_once_and_for_its_own_payment_only() {
     assert_eq!(failures, 0, "none of them was an attempt");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_unknown_key_is_for_another_node_and_two_passwords_are_for_none() {
     let border = Border::open().await;
     let mut payment = sealed_payment(&border, 300, |_| {}).await;
@@ -487,7 +481,7 @@ async fn an_unknown_key_is_for_another_node_and_two_passwords_are_for_none() {
     assert_eq!(border.balance(), 1_000);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_key_is_given_once_all_nodes_take_sealed_passwords() {
     let old = |settings: &mut mpss_config::Settings| settings.replication.state_version_max = 3;
     let trial = Trial::start_with(old).await;
@@ -497,7 +491,7 @@ async fn the_key_is_given_once_all_nodes_take_sealed_passwords() {
     assert_eq!((status, &answer["code"]), (404, &json!("unknown_route")), "as a program from before says: {answer}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn where_passwords_must_be_sealed_one_in_the_clear_is_not_judged() {
     let mut border = Border::open().await;
     let mut settings = (*border.trial.context.settings).clone();
@@ -510,7 +504,7 @@ async fn where_passwords_must_be_sealed_one_in_the_clear_is_not_judged() {
     assert_eq!(border.balance(), 700);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_province_speaks_for_itself_alone() {
     let mut border = Border::open().await;
     let door = border.router.clone();

@@ -91,7 +91,7 @@ async fn prepare(trial: &Trial, which: usize) -> Work {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_driver_that_dies_before_or_after_the_other_province_acted_is_followed_by_one_that_ends_it() {
     for which in 0..4 {
         for dies_while in [Manner::HoldsBefore, Manner::HoldsAfter, Manner::LosesAnswers, Manner::Unreachable] {
@@ -119,7 +119,7 @@ async fn a_driver_that_dies_before_or_after_the_other_province_acted_is_followed
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_payment_that_was_declined_or_reversed_at_home_declines_the_order() {
     let cases = [
         (PaymentFate::Declined, Some(Refusal::InsufficientFunds.number()), Refusal::InsufficientFunds),
@@ -144,7 +144,7 @@ async fn a_payment_that_was_declined_or_reversed_at_home_declines_the_order() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_payment_nobody_knows_is_given_up_at_its_bound_and_can_never_be_made_later() {
     let trial = Trial::start().await;
     trial
@@ -166,7 +166,7 @@ async fn a_payment_nobody_knows_is_given_up_at_its_bound_and_can_never_be_made_l
     assert_eq!(books.movements, 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_payment_whose_asker_may_still_be_there_is_left_alone_and_holds_nothing_up() {
     let trial = Trial::start().await;
     trial.change_policy(|policy| policy.payment_takeover_ms = policy.payment_bound_ms).await;
@@ -181,7 +181,7 @@ async fn a_payment_whose_asker_may_still_be_there_is_left_alone_and_holds_nothin
     assert!(calls.iter().all(|call| call.starts_with("POST")), "nobody asks what became of it: {calls:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_transfer_that_is_refused_comes_back() {
     let trial = Trial::start().await;
     let Work::Credit(transfer) = credit(&trial).await else { unreachable!() };
@@ -195,7 +195,7 @@ async fn a_transfer_that_is_refused_comes_back() {
 }
 
 /// A copy that is still on its way would be taken once home has the newer rules, so nothing is decided.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_award_whose_home_does_not_know_awards_yet_waits_for_it() {
     let trial = Trial::start().await;
     trial.propose(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST })).await;
@@ -229,7 +229,7 @@ async fn an_award_whose_home_does_not_know_awards_yet_waits_for_it() {
     assert_eq!(trial.peers.books().movements, 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn more_than_one_lane_can_hold_is_driven_to_the_end() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;

@@ -17,7 +17,7 @@ fn refused<T: std::fmt::Debug>(result: Result<T, RequestError>) -> Refusal {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn five_wrong_passwords_lock_and_a_right_one_then_learns_nothing() {
     let trial = Trial::start().await;
     let account = trial.open(local(1), Money::yuan(10)).await;
@@ -29,7 +29,7 @@ async fn five_wrong_passwords_lock_and_a_right_one_then_learns_nothing() {
     assert!(matches!(refused(right), Refusal::PasswordLocked(_)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_hundred_guesses_at_once_learn_five_times_wrong_and_no_more() {
     let trial = Trial::start().await;
     let account = trial.open(local(1), Money::yuan(10)).await;
@@ -47,13 +47,13 @@ async fn a_hundred_guesses_at_once_learn_five_times_wrong_and_no_more() {
     assert!(locked >= 90, "the rest learn nothing: {locked}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_verdict_about_a_password_that_was_changed_meanwhile_is_reached_again() {
     let trial = Trial::start().await;
     let account = trial.open(local(1), Money::yuan(10)).await;
     let first = std::sync::atomic::AtomicBool::new(true);
     let replica = trial.context.replica.clone();
-    let verdicts = std::sync::Mutex::new(Vec::new());
+    let (verdicts, queued) = (std::sync::Mutex::new(Vec::new()), std::sync::Mutex::new(Vec::new()));
     let verb = |verdict| {
         verdicts.lock().unwrap().push(verdict);
         if first.swap(false, std::sync::atomic::Ordering::SeqCst) {
@@ -66,10 +66,10 @@ async fn a_verdict_about_a_password_that_was_changed_meanwhile_is_reached_again(
                 per_payment_limit: None,
                 daily_limit: None,
             });
-            tokio::task::block_in_place(|| {
-                let proposed = replica.propose(Command::internal(change));
-                tokio::runtime::Handle::current().block_on(proposed).unwrap();
-            });
+            // The first poll queues it, ahead of the command that is being built.
+            let mut proposed = Box::pin(replica.propose(Command::internal(change)));
+            assert!(futures::FutureExt::now_or_never(&mut proposed).is_none());
+            queued.lock().unwrap().push(proposed);
         }
         Verb::FreezeAccount(command::FreezeAccount { account, verdict, until: None })
     };
@@ -80,7 +80,7 @@ async fn a_verdict_about_a_password_that_was_changed_meanwhile_is_reached_again(
     assert_eq!(versions, [1, 2]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_weak_password_is_refused_when_it_is_set_and_only_then() {
     let trial = Trial::start().await;
     let weak = trial.home.open_account(trial.request(), opening(local(2), "123456")).await;
@@ -101,7 +101,7 @@ async fn a_weak_password_is_refused_when_it_is_set_and_only_then() {
     assert_eq!(refused(guess), Refusal::WrongPassword, "as a guess it is counted like any other");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn numbers_that_are_not_ours_are_refused_by_name_and_the_same_request_gets_the_same_answer() {
     let trial = Trial::start().await;
     let foreign = mpss_domain::Msisdn::new(13_900_000_001).unwrap();
@@ -119,7 +119,7 @@ async fn numbers_that_are_not_ours_are_refused_by_name_and_the_same_request_gets
     assert!(matches!(send(visitor(1)).await.unwrap().outcome, Outcome::Transfer(_)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_payment_for_another_province_is_judged_here_and_answered_the_same_again() {
     let trial = Trial::start().await;
     trial.open(local(1), Money::yuan(10)).await;
@@ -158,7 +158,7 @@ async fn a_payment_for_another_province_is_judged_here_and_answered_the_same_aga
     assert_eq!(trial.context.replica.read(balance), Money::yuan(7), "debited once");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn no_password_reaches_the_disk() {
     let trial = Trial::start().await;
     let product = trial.product(mpss_domain::Scope::Local).await;
@@ -200,7 +200,7 @@ async fn no_password_reaches_the_disk() {
     assert!(seen_title, "the search finds what was written");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_number_belongs_where_the_plan_in_force_says() {
     let trial = Trial::start().await;
     assert_eq!(trial.home.home_of(visitor(1)).unwrap(), (crate::test_province::sichuan(), 1));

@@ -80,7 +80,6 @@ impl PeerTransport for National {
 /// Province 44 with the newest rules, connected to a national platform.
 async fn province(national: &Arc<National>) -> (Trial, Context, LeadershipTerm) {
     let trial = Trial::start().await;
-    trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let mut context = trial.context.clone();
     let options = DispatchOptions {
         here: context.province,
@@ -117,7 +116,7 @@ fn shown(context: &Context) -> Vec<String> {
     shown
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_province_shows_what_it_knew_and_catches_up() {
     let national = National::new();
     let (trial, context, leadership) = province(&national).await;
@@ -153,7 +152,7 @@ async fn a_province_shows_what_it_knew_and_catches_up() {
     trial.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_new_comes_in_pieces_and_anew_after_a_restoration() {
     let national = National::new();
     let (trial, context, leadership) = province(&national).await;
@@ -174,7 +173,7 @@ async fn what_is_new_comes_in_pieces_and_anew_after_a_restoration() {
     trial.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_leader_keeps_its_copies_by_itself() {
     let national = National::new();
     let (trial, mut context, leadership) = province(&national).await;

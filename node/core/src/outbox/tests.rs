@@ -29,7 +29,7 @@ async fn twenty_texts(trial: &Trial) {
     assert_eq!(trial.context.replica.read(texts), 20);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn every_text_is_sent_once_in_order_and_in_batches() {
     let trial = Trial::start().await;
     twenty_texts(&trial).await;
@@ -44,7 +44,7 @@ async fn every_text_is_sent_once_in_order_and_in_batches() {
     assert!(sent[0].text.contains("已开通") && sent[1].text.contains("充值"), "{sent:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn no_text_is_acknowledged_before_the_centre_accepted_it_and_none_is_lost() {
     let trial = Trial::start().await;
     twenty_texts(&trial).await;
@@ -66,7 +66,7 @@ async fn no_text_is_acknowledged_before_the_centre_accepted_it_and_none_is_lost(
     assert_eq!(by_id.len(), 20, "each came at least once, always under the same id");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_gateway_that_breaks_loses_nothing() {
     let trial = Trial::start().await;
     twenty_texts(&trial).await;
@@ -91,7 +91,7 @@ async fn until(trial: &Trial, id: OrderId, status: OrderStatus) {
     trial.until(status.name(), is).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_that_accepts_delivers_and_one_that_refuses_has_the_order_reversed() {
     let trial = Trial::start().await;
     trial.open(local(1), Money::yuan(100)).await;
@@ -110,7 +110,7 @@ async fn an_sp_that_accepts_delivers_and_one_that_refuses_has_the_order_reversed
     assert_eq!(notices[0].msisdn_masked, "189****0001");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_that_does_not_answer_by_the_deadline_has_its_orders_reversed_and_delays_nobody() {
     let trial = Trial::start().await;
     trial.open(local(1), Money::yuan(100)).await;
@@ -144,7 +144,7 @@ async fn an_sp_that_does_not_answer_by_the_deadline_has_its_orders_reversed_and_
     assert!(cancelled >= 6);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_an_sp_leaves_out_is_asked_again_under_the_same_notice_id() {
     let trial = Trial::start().await;
     trial.open(local(1), Money::yuan(100)).await;
@@ -171,7 +171,7 @@ async fn what_an_sp_leaves_out_is_asked_again_under_the_same_notice_id() {
     assert!(trial.sps.sizes.lock().iter().all(|size| *size <= 4));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_hot_sp_is_told_in_full_batches() {
     let trial = Trial::start().await;
     trial.open(local(1), Money::yuan(500)).await;

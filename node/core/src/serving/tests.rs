@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use mpss_domain::products::Application;
-use mpss_domain::{Order, OrderStatus, Refusal, Scope, State, StateVersion};
+use mpss_domain::{Order, OrderStatus, Refusal, Scope, State};
 use mpss_gateways::sp::{BillAnswer, BillStatus};
 use mpss_routing::wire::PaymentFate;
 use mpss_secrets::code_digits::CodeDigits;
@@ -27,7 +27,7 @@ async fn until(trial: &Trial, id: OrderId, is: impl Fn(&Order) -> bool) -> Order
     trial.until("the order's status", |state| state.order(id).filter(|order| is(order)).cloned()).await
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_local_purchase_is_one_step_and_the_same_request_gets_the_same_answer() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Local).await;
@@ -42,7 +42,7 @@ async fn a_local_purchase_is_one_step_and_the_same_request_gets_the_same_answer(
     assert!(trial.peers.books().calls.is_empty(), "nobody else is asked");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_visitor_is_debited_at_home_once_with_the_password_as_typed() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -58,7 +58,7 @@ async fn a_visitor_is_debited_at_home_once_with_the_password_as_typed() {
     assert_eq!(books.passwords, [RIGHT]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_home_declines_is_refused_with_the_order_now_and_when_asked_again() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -80,7 +80,7 @@ async fn what_home_declines_is_refused_with_the_order_now_and_when_asked_again()
     assert_eq!(trial.peers.books().calls.len(), 1, "a decided payment is not asked for again");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_never_reached_home_can_never_be_debited_later() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -96,7 +96,7 @@ async fn what_never_reached_home_can_never_be_debited_later() {
     assert_eq!(books.movements, 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_home_that_refuses_for_now_is_not_left_with_a_payment_that_may_still_be_made() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -109,7 +109,7 @@ async fn a_home_that_refuses_for_now_is_not_left_with_a_payment_that_may_still_b
     assert_eq!(trial.peers.books().payments[&order.payment.to_string()], (PaymentFate::Reversed, None));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_lost_answer_leaves_the_order_paying_until_the_driver_finds_out() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -124,7 +124,7 @@ async fn a_lost_answer_leaves_the_order_paying_until_the_driver_finds_out() {
     assert_eq!(trial.peers.books().movements, 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_caller_who_hangs_up_does_not_cut_the_payment_off_from_its_record() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -146,7 +146,7 @@ async fn a_caller_who_hangs_up_does_not_cut_the_payment_off_from_its_record() {
     assert_eq!(trial.peers.books().movements, 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_same_request_again_goes_on_with_the_payment_the_first_could_not_finish() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -161,7 +161,7 @@ async fn the_same_request_again_goes_on_with_the_payment_the_first_could_not_fin
     assert_eq!(trial.peers.books().payments.len(), 1, "the same payment id");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn nothing_is_recorded_for_a_home_that_is_not_connected() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -172,7 +172,7 @@ async fn nothing_is_recorded_for_a_home_that_is_not_connected() {
     assert_eq!(trial.context.replica.read(|state| state.row_counts().orders), before);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn refusals_of_the_rules_come_from_the_log_and_are_remembered() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Local).await;
@@ -196,7 +196,7 @@ async fn refusals_of_the_rules_come_from_the_log_and_are_remembered() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn reversal_and_refund_are_answered_when_home_has_acknowledged_them() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -222,7 +222,7 @@ async fn reversal_and_refund_are_answered_when_home_has_acknowledged_them() {
     assert_eq!(trial.peers.books().movements, 2 + 1 + 1, "two payments, a refund, a reversal");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_reversal_of_an_unreachable_home_is_answered_as_on_its_way() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -244,11 +244,10 @@ fn by_code(product: ProductId) -> OrderByCode {
 }
 
 async fn bike(trial: &Trial) -> ProductId {
-    trial.until("the version of codes", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     trial.product_for(Application::PayPerUse, Scope::Roaming).await
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_visitors_code_is_resolved_and_debited_at_home_once() {
     let trial = Trial::start().await;
     let product = bike(&trial).await;
@@ -268,7 +267,7 @@ async fn a_visitors_code_is_resolved_and_debited_at_home_once() {
     assert_eq!(other, RequestError::refused(Refusal::PaymentCodeUsed));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn whose_a_code_is_can_not_be_asked_so_nothing_is_recorded() {
     let trial = Trial::start().await;
     let product = bike(&trial).await;
@@ -281,10 +280,9 @@ async fn whose_a_code_is_can_not_be_asked_so_nothing_is_recorded() {
     assert_eq!(trial.peers.books().movements, 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn home_is_told_that_it_is_a_bill_and_whose() {
     let trial = Trial::start().await;
-    trial.until("the version of bills", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let product = trial.product_for(Application::BillPayment, Scope::Roaming).await;
     let mut customers = Vec::new();
     for (number, customer) in [("B-1", Some("flat 7")), ("B-2", Some("flat 7")), ("B-3", Some("flat 8")), ("B-4", None)]
@@ -315,10 +313,6 @@ async fn home_is_told_that_it_is_a_bill_and_whose() {
     assert_eq!(trial.peers.books().bills.len(), 4);
 }
 
-async fn knows_doors(trial: &Trial) {
-    trial.until("the version of doors", |state| state.version().has_doors().then_some(())).await;
-}
-
 fn asking(product: mpss_domain::ProductId, quantity: u32, reserve: bool) -> PlaceOrder {
     PlaceOrder {
         password: None,
@@ -328,10 +322,9 @@ fn asking(product: mpss_domain::ProductId, quantity: u32, reserve: bool) -> Plac
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn home_asks_its_subscriber_and_is_asked_until_it_says_what_came_of_it() {
     let trial = Trial::start().await;
-    knows_doors(&trial).await;
     let product = trial.product(Scope::Roaming).await;
     let reply = trial.serving.place_order(trial.request(), asking(product, 1, false)).await.unwrap();
     let order = trial.order(order_of(&reply));
@@ -343,10 +336,9 @@ async fn home_asks_its_subscriber_and_is_asked_until_it_says_what_came_of_it() {
     assert!(books.passwords.iter().all(String::is_empty), "there is no password to send");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_subscriber_who_says_no_and_a_home_that_refuses_decline_the_order() {
     let trial = Trial::start().await;
-    knows_doors(&trial).await;
     let product = trial.product(Scope::Roaming).await;
     let _actors = trial.actors().await;
     for (refusal, ends) in [
@@ -365,10 +357,9 @@ async fn a_subscriber_who_says_no_and_a_home_that_refuses_decline_the_order() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn of_what_home_holds_as_much_is_taken_as_is_charged() {
     let trial = Trial::start().await;
-    knows_doors(&trial).await;
     let product = trial.product(Scope::Roaming).await;
     let reply = trial.serving.place_order(trial.request(), asking(product, 3, true)).await.unwrap();
     let id = order_of(&reply);
@@ -391,10 +382,9 @@ async fn of_what_home_holds_as_much_is_taken_as_is_charged() {
     assert_eq!(trial.peers.books().payments[&reserved.payment.to_string()].0, PaymentFate::Reversed);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_asks_to_be_paid_for_what_is_its_own() {
     let trial = Trial::start().await;
-    knows_doors(&trial).await;
     let product = trial.product(Scope::Local).await;
     let others = trial.product(Scope::Local).await;
     trial.open(local(1), Money::yuan(10)).await;
@@ -428,7 +418,7 @@ fn started_anew(trial: &Trial, clear: &str) -> Serving {
     Serving::new(context.clone(), Home::new(context))
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_password_goes_home_sealed_and_the_key_is_asked_for_once() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -444,7 +434,7 @@ async fn a_password_goes_home_sealed_and_the_key_is_asked_for_once() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn without_a_key_a_purchase_is_refused_before_anything_is_recorded() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -465,7 +455,7 @@ async fn without_a_key_a_purchase_is_refused_before_anything_is_recorded() {
     assert_eq!(trial.peers.books().movements, 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn to_a_province_that_does_not_seal_yet_it_goes_in_the_clear_only_where_that_is_allowed() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -479,7 +469,7 @@ async fn to_a_province_that_does_not_seal_yet_it_goes_in_the_clear_only_where_th
     assert_eq!((books.raw.len(), books.raw[0].1, shows_password(&books.raw[0].0)), (1, None, true));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn whoever_has_given_a_key_is_never_sent_a_password_in_the_clear() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
@@ -495,7 +485,7 @@ async fn whoever_has_given_a_key_is_never_sent_a_password_in_the_clear() {
     assert!(books.raw.iter().all(|(raw, version)| *version == Some(7) && !shows_password(raw)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn who_has_moved_since_is_asked_for_at_the_home_of_then_by_its_key() {
     let trial = Trial::start_with(|settings| {
         let sichuan = settings.provinces["51"].clone();
@@ -524,7 +514,7 @@ async fn who_has_moved_since_is_asked_for_at_the_home_of_then_by_its_key() {
     assert!(books.raw.iter().all(|(raw, version)| *version == Some(7) && !shows_password(raw)), "{:?}", books.raw);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn who_has_moved_since_sends_no_password_to_a_home_of_then_that_gives_no_key() {
     let trial = Trial::start_with(|settings| {
         let sichuan = settings.provinces["51"].clone();
@@ -553,7 +543,7 @@ async fn who_has_moved_since_sends_no_password_to_a_home_of_then_that_gives_no_k
     assert_eq!(trial.peers.books().raw.len(), tries + 1, "only the other purchase");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_key_that_home_did_not_take_is_asked_for_again() {
     // Otherwise home would not be asked anything for a while.
     let trial = Trial::start_with(|settings| settings.dispatch.circuit_failures = 1_000).await;

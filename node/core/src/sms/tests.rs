@@ -8,7 +8,7 @@ use mpss_domain::sms::answer::SmsAnswer;
 use mpss_domain::sms::keyword::{Keyword, TABLE};
 use mpss_domain::{
     AccountKind, AccountSelector, AccountStatus, Effect, EffectId, LogTime, Money, Msisdn, PasswordVerdict, SmsText,
-    State, StateVersion, Verb, command,
+    State, Verb, command,
 };
 use proptest::prelude::*;
 
@@ -204,10 +204,7 @@ fn texts(state: &State, to: Msisdn) -> Vec<String> {
 }
 
 impl Trial {
-    async fn doors(&self) {
-        let newest = |state: &State| (state.version() == StateVersion::NEWEST).then_some(());
-        self.until("the newest rules", newest).await;
-    }
+    async fn doors(&self) {}
 
     async fn says(&self, from: Msisdn, words: &str) -> Vec<String> {
         let before = self.context.replica.read(|state| texts(state, from)).len();
@@ -223,7 +220,7 @@ impl Trial {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_subscriber_does_everything_by_text() {
     let trial = Trial::start().await;
     trial.doors().await;
@@ -253,7 +250,7 @@ async fn a_subscriber_does_everything_by_text() {
     assert!(trial.says(other, "ZX 739164").await[0].contains("注销未成功：账户尚有余额"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn words_that_come_again_do_and_answer_nothing_again() {
     let trial = Trial::start().await;
     trial.doors().await;
@@ -280,7 +277,7 @@ async fn words_that_come_again_do_and_answer_nothing_again() {
     assert_eq!(trial.says(other, "MX").await.len(), 1, "another's may");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_payment_ordered_again_is_done_when_it_was_refused_and_else_its_sender_is_told() {
     let trial = Trial::start().await;
     trial.doors().await;
@@ -303,7 +300,7 @@ async fn a_payment_ordered_again_is_done_when_it_was_refused_and_else_its_sender
     assert!(trial.says(me, words).await[0].contains("转账50.00元"), "a new order by itself");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn without_a_kind_an_order_is_never_about_the_account_that_is_left() {
     let trial = Trial::start().await;
     trial.doors().await;
@@ -332,7 +329,7 @@ async fn without_a_kind_an_order_is_never_about_the_account_that_is_left() {
     assert_eq!(trial.context.replica.read(phone_bill), Some(AccountStatus::Active));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_was_heard_and_not_finished_is_finished_when_it_comes_again() {
     use mpss_domain::{Command, Outcome, Verb};
     let trial = Trial::start().await;
@@ -352,7 +349,7 @@ async fn what_was_heard_and_not_finished_is_finished_when_it_comes_again() {
     assert_eq!(trial.says(me, "YE").await.len(), 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn who_is_at_home_elsewhere_is_told_where_and_strangers_nothing() {
     let trial = Trial::start().await;
     trial.doors().await;

@@ -20,7 +20,7 @@ fn texts(state: &State) -> usize {
     state.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::Sms { .. })).count()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_leaders_actors_run_while_this_replica_leads_and_not_after() {
     let trial = Trial::start().await;
     let tree = trial.actors().await;
@@ -41,7 +41,7 @@ async fn the_leaders_actors_run_while_this_replica_leads_and_not_after() {
     tree.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn nothing_is_proposed_in_a_term_that_is_over() {
     let trial = Trial::start().await;
     let mut status = trial.context.replica.watch().borrow().clone();
@@ -115,7 +115,7 @@ async fn supervise(trial: &Trial, fails: u32) -> (Arc<AtomicU32>, watch::Receive
     (started, gave_up)
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_fails_is_started_again_and_what_keeps_failing_is_given_up() {
     let trial = Trial::start().await;
     let (started, gave_up) = supervise(&trial, 3).await;

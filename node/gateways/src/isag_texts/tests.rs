@@ -204,9 +204,8 @@ async fn what_is_no_answer_of_the_isag_leaves_it_open() {
     // Without an identifier it is known by its correlator alone.
     assert_eq!(scene.sends(done("sendSms", "")).await, Ok(Submitted::Taken(text().name)));
     // Nobody listens there: that is certain.
-    let closed = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}/SendSms", closed.local_addr().unwrap());
-    drop(closed);
+    let closed = mpss_runtime::testing::ReservedPort::new().unwrap();
+    let url = format!("http://{}/SendSms", closed.address());
     let nobody = Scene::to(url, Isag::default());
     assert_eq!(nobody.way.submit(Handed::Text(text())).await, Err(Lost::NotSent));
 }

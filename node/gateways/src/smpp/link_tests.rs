@@ -91,6 +91,7 @@ struct Scene {
 }
 
 async fn scene(window: usize) -> Scene {
+    mpss_runtime::testing::advance_in_steps();
     let folder = tempfile::tempdir().unwrap();
     let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
     let seams = seams_over(folder.path(), transport, Arc::new(TokioSpawner::new())).unwrap();
@@ -129,7 +130,7 @@ fn taken(id: &str) -> SubmitSmResp {
     SubmitSmResp::builder().message_id(COctetString::from_str(id).unwrap()).build()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_message_is_taken_refused_or_too_much() {
     let scene = scene(8).await;
     assert_eq!(scene.link.submit(message()).await, Err(Lost::NotSent), "there is no line yet");
@@ -153,7 +154,7 @@ async fn a_message_is_taken_refused_or_too_much() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_was_written_and_not_answered_is_unknown_and_the_line_comes_back() {
     let scene = scene(8).await;
     let mut centre = scene.open().await;
@@ -170,7 +171,7 @@ async fn what_was_written_and_not_answered_is_unknown_and_the_line_comes_back() 
     assert_eq!(asked.await.unwrap(), Ok(Cancelled::Nothing));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_window_that_stays_full_sends_nothing_more() {
     let scene = scene(1).await;
     let mut centre = scene.open().await;
@@ -182,7 +183,7 @@ async fn a_window_that_stays_full_sends_nothing_more() {
     assert_eq!(second.await.unwrap(), Err(Lost::NotSent), "it waited for its place too long to be sent");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_centre_that_has_forgotten_the_session_is_bound_anew_and_has_refused_nothing() {
     let scene = scene(8).await;
     for status in [CommandStatus::EsmeRinvbndsts, CommandStatus::EsmeRbindfail, CommandStatus::EsmeRinvpaswd] {
@@ -198,7 +199,7 @@ async fn a_centre_that_has_forgotten_the_session_is_bound_anew_and_has_refused_n
     Centre::accept(&scene.listener).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_unbind_is_answered_and_the_line_is_made_anew() {
     let scene = scene(8).await;
     let mut centre = scene.open().await;
@@ -209,7 +210,7 @@ async fn an_unbind_is_answered_and_the_line_is_made_anew() {
     Centre::accept(&scene.listener).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_request_under_the_number_of_the_bind_is_not_its_answer() {
     let scene = scene(8).await;
     let mut centre = Centre { stream: scene.listener.accept().await.unwrap().0, received: BytesMut::new() };
@@ -225,7 +226,7 @@ async fn a_request_under_the_number_of_the_bind_is_not_its_answer() {
     scene.link.open_since().wait_for(Option::is_some).await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn receipts_are_acknowledged_when_they_are_written_down() {
     let scene = scene(8).await;
     let mut centre = scene.open().await;
@@ -259,7 +260,7 @@ async fn receipts_are_acknowledged_when_they_are_written_down() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_line_whose_test_is_not_answered_is_made_anew() {
     let scene = scene(8).await;
     let mut silent = scene.open().await;

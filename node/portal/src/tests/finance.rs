@@ -142,7 +142,7 @@ impl Browser<'_> {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
     let books = Box::pin(Books::open()).await;
     let (mut maker, mut checker) = (books.site.person("mei").await, books.site.person("lan").await);
@@ -183,7 +183,7 @@ async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
     assert_eq!(books.suspense(), -220);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line() {
     let books = Box::pin(Books::open()).await;
     let mut maker = books.site.person("mei").await;
@@ -208,7 +208,7 @@ async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line(
         .says(400, "missing_field");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
     let books = Box::pin(Books::open()).await;
     let (mut maker, file) = (books.site.person("mei").await, books.file([100; 3]));
@@ -233,7 +233,7 @@ async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
     assert!(books.read(|state| state.runs().all(|run| run.files.is_empty())));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
     let books = Box::pin(Books::open()).await;
     let (mut maker, mut merchant) = (books.site.person("mei").await, books.site.person("sam").await);
@@ -263,7 +263,7 @@ async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
     let books = Box::pin(Books::open()).await;
     let (run, differences) = books.differing(&mut books.site.person("mei").await).await;

@@ -4,7 +4,7 @@ use mpss_domain::command;
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_form_that_is_not_ours_moves_nothing() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
@@ -31,7 +31,7 @@ async fn a_form_that_is_not_ours_moves_nothing() {
     assert_eq!(browser.post(&path, &form).await.status, StatusCode::SEE_OTHER);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn cookies_are_for_this_host_and_no_script() {
     for (secure, prefix, end) in [(true, "__Host-mpss-44-", "; Secure"), (false, "mpss-44-", "SameSite=Strict")] {
         let site = Site::open_with(|settings| settings.portal.cookie_secure = secure).await;
@@ -52,7 +52,7 @@ async fn cookies_are_for_this_host_and_no_script() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_ends_by_time_by_another_key_and_by_a_new_password() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
@@ -94,7 +94,7 @@ async fn a_session_ends_by_time_by_another_key_and_by_a_new_password() {
     browser.get("/accounts").await.says(401, "not_signed_in");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_others_have_written_is_text() {
     let site = Site::open().await;
     let seller = site.sp("<script>sells").await;
@@ -114,7 +114,7 @@ async fn what_others_have_written_is_text() {
     assert!(text.contains("&#34;&#62;&#60;script&#62;") && !text.contains("<script"), "{text}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn pages_are_plain_in_both_languages() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
@@ -152,7 +152,7 @@ async fn pages_are_plain_in_both_languages() {
     assert!(pixels.max().unwrap() <= 240, "nothing is wider than a small phone");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_language_that_is_chosen_stays() {
     let site = Site::open().await;
     let mut browser = site.browser();
@@ -160,7 +160,7 @@ async fn a_language_that_is_chosen_stays() {
     assert!(browser.get("/").await.text.contains("<html lang=\"zh-CN\">"), "though the browser would like English");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn one_address_can_not_ask_for_ever() {
     let site = Site::open_with(|settings| settings.portal.address_requests_per_second = 1).await;
     let mut browser = site.browser();
@@ -171,7 +171,7 @@ async fn one_address_can_not_ask_for_ever() {
     assert!(refused > 10, "{refused}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_browser_without_cookies_is_told_so() {
     let site = Site::open().await;
     let mut browser = site.browser();

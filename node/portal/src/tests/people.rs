@@ -33,7 +33,7 @@ pub(super) async fn signs_in(browser: &mut Browser<'_>, name: &str, password: &s
     browser.fills("/people/sign-in", "/people/sign-in", &[("name", name), ("password", password)]).await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn wrong_passwords_lock_a_name() {
     let (site, _) = site().await;
     let mut browser = site.browser();
@@ -46,7 +46,7 @@ async fn wrong_passwords_lock_a_name() {
     assert_eq!(signs_in(&mut browser, "sam", PASSWORD).await.location, "/sp");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_reviewer_approves_what_somebody_else_has_uploaded() {
     let (site, sp) = site().await;
     let (own, others) = (site.upload(sp, "own", "rita").await, site.upload(sp, "others", "lucy").await);
@@ -71,7 +71,7 @@ async fn a_reviewer_approves_what_somebody_else_has_uploaded() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_person_of_an_sp_sees_its_own_goods_and_orders_only() {
     let (site, sp) = site().await;
     let other = site.sp("second").await;
@@ -112,7 +112,7 @@ async fn a_person_of_an_sp_sees_its_own_goods_and_orders_only() {
     assert_eq!(browser.fills("/sp/upload", "/sp/goods", &wrong).await.status.as_u16(), 400);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_desk_finds_products_by_words_and_says_what_is_wrong_where_it_is_asked() {
     let (site, sp) = site().await;
     let (tea, _) = (site.upload(sp, "herbal tea", "lucy").await, site.upload(sp, "boat trip", "lucy").await);
@@ -135,7 +135,7 @@ async fn the_desk_finds_products_by_words_and_says_what_is_wrong_where_it_is_ask
     assert!(browser.get("/desk").await.text.contains("Merchant suspended"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn long_lists_have_pages() {
     let (site, sp) = site().await;
     for number in 0..30 {
@@ -148,7 +148,7 @@ async fn long_lists_have_pages() {
     assert!(second.contains("thing 05") && !second.contains("thing 29"), "{second}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_merchant_refunds_its_own_orders_and_has_them_as_a_file() {
     let (site, sp) = site().await;
     let _actors = site.trial.actors().await;
@@ -187,7 +187,7 @@ async fn a_merchant_refunds_its_own_orders_and_has_them_as_a_file() {
     browser.get(&others).await.says(404, "not_found");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_merchant_sets_and_revokes_its_keys() {
     let (site, _) = site().await;
     let mut browser = site.browser();

@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn five_wrong_passwords_lock_the_number() {
     let site = Site::open().await;
     site.trial.open(local(1), Money::yuan(50)).await;
@@ -16,7 +16,7 @@ async fn five_wrong_passwords_lock_the_number() {
     assert_eq!(browser.get("/accounts").await.status, StatusCode::UNAUTHORIZED);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_form_that_is_sent_twice_buys_once() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
@@ -48,7 +48,7 @@ async fn a_form_that_is_sent_twice_buys_once() {
     assert_eq!(site.orders(), 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_is_said_beside_its_field_and_keeps_what_was_filled_in() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
@@ -63,7 +63,7 @@ async fn a_refusal_is_said_beside_its_field_and_keeps_what_was_filled_in() {
     browser.fills(&page, &path, &much).await.says(422, "insufficient_funds");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_is_anothers_is_not_found() {
     let site = Site::open().await;
     let product = site.trial.product_for(Application::Ticketing, Scope::Local).await;
@@ -88,7 +88,7 @@ async fn what_is_anothers_is_not_found() {
     assert_eq!(site.trial.commands(), before, "nothing moved");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_visitor_buys_without_a_session_and_signs_in_at_home() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Roaming).await;
@@ -105,7 +105,7 @@ async fn a_visitor_buys_without_a_session_and_signs_in_at_home() {
     browser.get("/accounts").await.says(401, "not_signed_in");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_account_is_frozen_and_thawed_with_the_password() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
@@ -121,7 +121,7 @@ async fn an_account_is_frozen_and_thawed_with_the_password() {
     assert!(browser.get("/accounts").await.text.contains("Active"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_frozen_account_is_shown_as_frozen_and_no_other_is_charged_in_its_place() {
     let site = Site::open().await;
     let product = site.trial.product_for(Application::Ticketing, Scope::Local).await;
@@ -139,7 +139,7 @@ async fn a_frozen_account_is_shown_as_frozen_and_no_other_is_charged_in_its_plac
     assert!(seen.status != StatusCode::SEE_OTHER && seen.text.contains("account_frozen"), "{}", seen.text);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_link_elsewhere_and_a_reloaded_answer_lead_to_the_page() {
     let site = Site::open().await;
     let order = "/orders/O20261223000000000-44-00000";
@@ -158,7 +158,7 @@ async fn a_link_elsewhere_and_a_reloaded_answer_lead_to_the_page() {
     assert!(browser.get("/?lang=en").await.text.contains("Available balance"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn who_comes_by_a_link_is_asked_for_a_number() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;

@@ -4,7 +4,7 @@ use mpss_gateways::sp::{BillAnswer, BillStatus};
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_bill_is_looked_up_before_it_is_paid() {
     let site = Site::open().await;
     let product = site.trial.product_for(Application::BillPayment, Scope::Local).await;
@@ -37,7 +37,7 @@ async fn a_bill_is_looked_up_before_it_is_paid() {
     assert!(browser.get(&paid.location).await.text.contains("¥0.50"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn orders_and_entries_are_named_by_what_was_bought() {
     let site = Site::open().await;
     let (one, other) = (site.trial.product(Scope::Local).await, site.sp("seller two").await);
@@ -59,7 +59,7 @@ async fn orders_and_entries_are_named_by_what_was_bought() {
     assert!(!site.signed_in(2).await.get("/orders").await.text.contains("second thing"), "somebody else's");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn older_orders_are_on_the_next_pages() {
     let site = Site::open_with(|settings| settings.door.subscriber_requests_per_second = 0).await;
     let product = site.trial.product(Scope::Local).await;
@@ -78,7 +78,7 @@ async fn older_orders_are_on_the_next_pages() {
     assert_eq!(seen, bought);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_transfer_is_a_question_first() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
@@ -101,7 +101,7 @@ async fn a_transfer_is_a_question_first() {
     site.signed_in(3).await.get(&made.location).await.says(404, "not_found");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_new_password_ends_every_session_but_this_one() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
@@ -116,7 +116,7 @@ async fn a_new_password_ends_every_session_but_this_one() {
     assert_eq!(elsewhere.signs_in(local(1), "480213").await.status, StatusCode::SEE_OTHER);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_payment_code_is_a_picture_and_digits() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
@@ -128,7 +128,7 @@ async fn a_payment_code_is_a_picture_and_digits() {
     browser.fills("/pay-code", "/pay-code", &[("amount", "10.00")]).await.says(400, "invalid_password");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn accounts_are_opened_limited_and_closed() {
     let site = Site::open().await;
     assert!(site.browser().get("/open").await.text.contains("sms:11888?body=OPEN"), "a text proves whose number it is");

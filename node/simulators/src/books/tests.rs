@@ -133,7 +133,7 @@ async fn a_hold_is_no_line_and_a_call_is_in_the_file_of_its_province() {
     assert!(lines(&router, "ismp", first_day(), "").await.is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn silence_about_a_recharge_card_holds_for_questions_about_its_use() {
     const PIN: &str = "730955118842907716";
     let platform = RechargeSimulator::new(0).following(clock());

@@ -15,7 +15,6 @@ const DAY_MS: u64 = 86_400_000;
 /// A province whose agent has taken 1, 2 and 3 yuan, early in a day.
 async fn with_three_top_ups(change: impl FnOnce(&mut mpss_config::Settings)) -> (Shop, Tree) {
     let trial = Trial::start_with(change).await;
-    trial.until("accounting", |state| state.version().has_accounting().then_some(())).await;
     let now = LogTime(trial.context.seams.clock.wall_ms());
     trial.later(now.business_day().next().start().ms_since(now) + 1_000).await;
     let shop = Shop::open_over(trial, |_| {});
@@ -73,7 +72,7 @@ fn receipt_of(file: &Value, rejected: &[u64]) -> String {
     )
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_collected_file_stays_away_and_a_deleted_folder_comes_again() {
     let (shop, _actors) = with_three_top_ups(|settings| settings.accounting.cdr_done_suffix = ".ok".into()).await;
     let (file, folder) = (shop.close_file("one").await, shop.folder_of("cdr"));
@@ -98,7 +97,7 @@ async fn a_collected_file_stays_away_and_a_deleted_folder_comes_again() {
     shop.trial.until("digests", |state| state.cdr_files_after(0).all(|row| row.rendered.is_some()).then_some(())).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn other_bytes_under_a_files_name_are_not_overwritten() {
     let (shop, _actors) = with_three_top_ups(|_| {}).await;
     let (day, number) = shop.trial.context.replica.read(|state| (state.open_day(), state.last_cdr_file() + 1));
@@ -115,7 +114,7 @@ async fn other_bytes_under_a_files_name_are_not_overwritten() {
     eventually("its end", || !shop.has_alarm(AlarmCode::CdrFileDiffers)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn files_are_pushed_in_order_and_signed_until_billing_takes_them() {
     let seen = Arc::new(Mutex::new(Vec::new()));
     let billing = Router::new().fallback({
@@ -130,6 +129,7 @@ async fn files_are_pushed_in_order_and_signed_until_billing_takes_them() {
             if seen.len() == 1 { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::CREATED }
         }
     });
+    mpss_runtime::testing::advance_in_steps();
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/cdr", listener.local_addr().unwrap());
     let (_end, ended) = tokio::sync::watch::channel(false);
@@ -143,7 +143,7 @@ async fn files_are_pushed_in_order_and_signed_until_billing_takes_them() {
     assert_eq!(*seen.lock(), ["PUT 1.txt", "PUT 1.txt", "PUT 2.txt"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_receipt_is_taken_whole_and_is_missed_after_a_day() {
     let (shop, actors) = with_three_top_ups(|_| {}).await;
     // No leader's worker records the digest.
@@ -172,7 +172,7 @@ async fn a_receipt_is_taken_whole_and_is_missed_after_a_day() {
     assert_eq!(missed.map(|alarm| alarm["about"].clone()).collect::<Vec<_>>(), ["1"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn our_own_lines_match_and_a_corrected_file_is_the_next_version() {
     let (shop, _actors) = with_three_top_ups(|_| {}).await;
     shop.trial.later(DAY_MS).await;
@@ -200,7 +200,7 @@ async fn our_own_lines_match_and_a_corrected_file_is_the_next_version() {
     assert_eq!(shop.get("/v1/reconciliations?counterparty=bank").await.json()["runs"], json!([]));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_file_that_is_refused_or_checked_leaves_nothing() {
     let (shop, _actors) = with_three_top_ups(|settings| settings.accounting.file_bytes_max = 200_000).await;
     let (day, ours) = shop.agents_lines().await;
@@ -223,7 +223,7 @@ async fn a_file_that_is_refused_or_checked_leaves_nothing() {
     assert_eq!(shop.get("/v1/reconciliations").await.json()["runs"], json!([]));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_inbox_takes_files_in_their_order_and_says_why_it_refuses_one() {
     let (shop, actors) = with_three_top_ups(|_| {}).await;
     actors.stop().await;

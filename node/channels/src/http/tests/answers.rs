@@ -1,6 +1,5 @@
 //! The successful answer of each route.
 
-use mpss_domain::StateVersion;
 use mpss_test_province::visitor;
 
 use super::*;
@@ -20,7 +19,7 @@ fn index(told: &Told) -> u64 {
     header
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_account_lives_from_opening_to_closing() {
     let shop = Shop::open().await;
     let msisdn = local(1).to_string();
@@ -72,8 +71,6 @@ async fn an_account_lives_from_opening_to_closing() {
     let told = shop.post(&format!("/v1/accounts/{id}/unfreeze"), "unfreeze", unfreeze).await.is(200);
     assert_eq!(told.json()["status"], "active");
 
-    let trial = &shop.trial;
-    trial.until("the version of tiers", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let tier = format!("/v1/subscribers/{msisdn}/tier");
     let checked = json!({"tier": "full", "checked_by": "counter-7"});
     let told = shop.ask(Asking::change("PUT", tier, "checked", &checked)).await.is(200);
@@ -98,10 +95,9 @@ async fn an_account_lives_from_opening_to_closing() {
     assert_eq!((&shown["status"], &shown["balance"]), (&json!("closed"), &json!("0.00")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_product_goes_from_upload_to_sale_and_back() {
     let shop = Shop::open().await;
-    shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let admit = json!({"name": "珠江彩票", "notice_url": "http://127.0.0.1:9/notices"});
     let told = shop.post("/v1/sps", "admit", admit).await.is(201);
     index(&told);
@@ -156,7 +152,7 @@ async fn a_product_goes_from_upload_to_sale_and_back() {
     assert_eq!(shop.get("/v1/sps").await.is(200).json()["sps"][0]["sp_id"], json!(sp));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn lists_are_paged_without_gap_or_repetition() {
     let shop = Shop::open().await;
     let mut made = Vec::new();
@@ -182,7 +178,7 @@ async fn lists_are_paged_without_gap_or_repetition() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_order_is_bought_delivered_refunded_and_told() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
@@ -244,7 +240,7 @@ async fn an_order_is_bought_delivered_refunded_and_told() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_order_is_reversed_whole() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
@@ -263,7 +259,7 @@ async fn an_order_is_reversed_whole() {
     assert_eq!(statement["entries"][1]["reference"], json!(id));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_question_that_waits_is_answered_when_the_order_ends() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
@@ -283,12 +279,12 @@ async fn a_question_that_waits_is_answered_when_the_order_ends() {
     let waited = waited.is(200);
     assert_eq!(waited.json()["status"], "delivered");
     assert_eq!(waited.header("preference-applied"), Some("wait=30"));
-    let began = std::time::Instant::now();
+    let began = tokio::time::Instant::now();
     shop.ask(Asking::get(path).header("prefer", "wait=30")).await.is(200);
     assert!(began.elapsed() < Duration::from_secs(10), "a final order is not waited for");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn money_goes_from_phone_to_phone() {
     let shop = Shop::open().await;
     let payer = shop.account(1, 10).await;
@@ -322,7 +318,7 @@ async fn money_goes_from_phone_to_phone() {
     assert_eq!(told["payee_home"], "51");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_statement_is_paged_back_without_gap_and_bounded_by_time() {
     let shop = Shop::open().await;
     let account = shop.account(1, 0).await;
@@ -355,7 +351,7 @@ async fn a_statement_is_paged_back_without_gap_and_bounded_by_time() {
     shop.get(&format!("{path}?from=2099-01-01T00:00:00Z")).await.is(200);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn rules_that_are_data_are_shown_and_replaced() {
     let shop = Shop::open().await;
     let mut policy = shop.get("/v1/policy").await.is(200).json();
@@ -396,7 +392,7 @@ async fn rules_that_are_data_are_shown_and_replaced() {
     assert_eq!(refused.problem(400, "invalid_number_plan").as_deref(), Some("line 4"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_node_tells_how_it_is() {
     let shop = Shop::open().await;
     assert_eq!(shop.get("/healthz").await.is(200).json(), json!({"status": "ok", "role": "leader"}));
@@ -421,7 +417,7 @@ async fn the_node_tells_how_it_is() {
     assert!(text.contains("广东") && text.contains("Guangdong") && text.contains("借贷平衡"), "{text}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_group_is_changed_by_naming_what_is_wanted() {
     let shop = Shop::open().await;
     let members = "/v1/cluster/members";

@@ -1,7 +1,7 @@
 //! Awards over HTTP: pools, awards alone and as files, the second person, prizes that wait.
 
 use mpss_domain::command;
-use mpss_domain::{Outcome, ProductId, Scope, StateVersion, Verb};
+use mpss_domain::{Outcome, ProductId, Scope, Verb};
 use mpss_test_province::visitor;
 
 use super::*;
@@ -9,7 +9,6 @@ use super::*;
 /// A shop whose newest rules are in force, its SP's id, and a product that is bet on.
 async fn hall() -> (Shop, String, String) {
     let shop = Shop::open().await;
-    shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let product = shop.product(Scope::Local).await;
     let id: ProductId = product.parse().unwrap();
     let sp = shop.trial.context.replica.read(|state| state.product(id).unwrap().terms().sp);
@@ -39,7 +38,7 @@ fn award(sp: &str, order: &str, reference: &str, prize: &str) -> Value {
     })
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_bet_is_awarded_and_then_stands() {
     let (shop, sp, product) = hall().await;
     let account = shop.account(1, 10).await;
@@ -77,7 +76,7 @@ async fn a_bet_is_awarded_and_then_stands() {
     shop.get("/v1/awards/W20260101120000000-44-00001").await.problem(404, "award_not_found");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_large_prize_is_taxed_and_two_people_give_it() {
     let (shop, sp, product) = hall().await;
     shop.account(1, 10).await;
@@ -118,7 +117,7 @@ async fn a_large_prize_is_taxed_and_two_people_give_it() {
     assert_eq!(shown["status"], "accepted");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_file_is_taken_line_by_line_and_may_come_again() {
     let (shop, sp, product) = hall().await;
     shop.account(1, 10).await;
@@ -176,7 +175,7 @@ async fn a_file_is_taken_line_by_line_and_may_come_again() {
     raw(elsewhere, "reference\n").await.problem(404, "sp_not_found");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_prize_waits_for_whoever_has_no_account() {
     let (shop, _, _) = hall().await;
     let winner = local(7);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use mpss_domain::command;
 use mpss_domain::rails::funding::Card;
-use mpss_domain::{Command, StateVersion, Verb};
+use mpss_domain::{Command, Verb};
 use mpss_gateways::bank::iso8583::{Institution, Message, ResponseCode, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankLink, BankRail};
 use mpss_gateways::rail::Lost;
@@ -65,12 +65,11 @@ pub(super) async fn bound(shop: &Shop, last: u64, pre_freeze: bool) -> String {
     confirmed["account_id"].as_str().unwrap().to_owned()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_on_the_card_is_asked_at_the_bank() {
     let mut trial = Trial::start().await;
     let bank = Arc::new(Bank::default());
     trial.context.rails.bank = Some(Arc::new(BankRail::new(Arc::new(ToBank(bank.clone())), acquirer())));
-    trial.until("the version of cards", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let shop = Shop::open_over(trial, |_| {});
     let account = bound(&shop, 1, false).await;
     let path = format!("/v1/accounts/{account}/bank-balance");

@@ -3,7 +3,7 @@
 use mpss_core::supervision::Tree;
 use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::state::journal::{JournalBody, TopUpSource};
-use mpss_domain::{AccountId, Command, Money, RecordPosition, StateVersion, Verb, command};
+use mpss_domain::{AccountId, Command, Money, RecordPosition, Verb, command};
 use mpss_gateways::bank::rail::BankRail;
 use mpss_simulators::bank::{BankSimulator, CardState};
 use mpss_simulators::manner::{Manner, Trouble};
@@ -32,7 +32,6 @@ impl Banking {
         let state = CardState { balance: Money::fen(ON_CARD), held: Money::ZERO, blocked: false };
         bank.host.lock().set_card(TOKEN, state);
         trial.context.rails.bank = Some(Arc::new(BankRail::new(Arc::new(bank.clone()), acquirer())));
-        trial.until("the version of cards", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let actors = trial.actors().await;
         Self { shop: Shop::open_over(trial, |_| {}), bank, _actors: actors }
     }
@@ -96,7 +95,7 @@ fn steps(done: &Value) -> Vec<(&str, &str)> {
     calls.iter().map(|call| (call["step"].as_str().unwrap(), call["phase"].as_str().unwrap())).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_bank_takes_the_money_and_it_lands_once() {
     for (pre_freeze, rail, expected) in [
         (false, "bank_real_time", vec![("take", "approved")]),
@@ -137,7 +136,7 @@ async fn the_bank_takes_the_money_and_it_lands_once() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_the_bank_declines_is_refused_by_its_word_and_given_back() {
     let here = Banking::open().await;
     let (alice, card) = here.subscriber(1, false).await;
@@ -159,7 +158,7 @@ async fn what_the_bank_declines_is_refused_by_its_word_and_given_back() {
     assert_eq!(here.account(&alice).await["balance"], "0.00");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_the_bank_does_not_answer_is_undone_and_a_late_answer_revives_nothing() {
     for (pre_freeze, step) in [(false, CallStep::Take), (true, CallStep::Hold)] {
         for trouble in [Trouble::Lost, Trouble::AnswerLost, Trouble::Late] {
@@ -190,7 +189,7 @@ async fn what_the_bank_does_not_answer_is_undone_and_a_late_answer_revives_nothi
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn while_it_is_open_its_clock_is_shown_and_neither_account_is_closed() {
     let here = Banking::open().await;
     let (alice, card) = here.subscriber(1, true).await;
@@ -220,7 +219,7 @@ async fn while_it_is_open_its_clock_is_shown_and_neither_account_is_closed() {
     assert_eq!((&here.account(&alice).await["balance"], here.card()), (&json!("50.00"), (ON_CARD - 5_000, 0)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_password_is_counted_and_locks() {
     let here = Banking::open().await;
     let (alice, _) = here.subscriber(1, false).await;
@@ -236,7 +235,7 @@ async fn the_password_is_counted_and_locks() {
     assert_eq!(here.card(), (ON_CARD, 0));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
     let here = Banking::open().await;
     let alice = here.shop.account(1, 0).await;
@@ -278,7 +277,7 @@ async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
     assert_eq!(here.shop.trial.context.replica.read(|state| state.account(id).unwrap().open_orders), 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_journal_keeps_what_a_top_up_is_settled_by() {
     let here = Banking::open().await;
     let (account, _) = here.subscriber(1, false).await;

@@ -21,7 +21,7 @@ fn with(mut body: Value, field: &str, value: impl Into<Value>) -> Value {
     body
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn each_line_has_its_own_result_and_one_subscribers_are_decided_in_order() {
     let shop = Shop::open().await;
     let product = shop.product(Scope::Local).await;
@@ -60,7 +60,7 @@ async fn each_line_has_its_own_result_and_one_subscribers_are_decided_in_order()
     );
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_line_is_the_same_request_alone_and_in_any_batch() {
     let shop = Shop::open().await;
     let product = shop.product(Scope::Local).await;
@@ -85,7 +85,7 @@ async fn a_line_is_the_same_request_alone_and_in_any_batch() {
     assert_eq!(shop.trial.context.replica.read(|state| state.orders().count()), 2);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_thousand_are_taken_and_more_or_none_are_refused_whole() {
     let shop = Shop::open().await;
     let product = shop.product(Scope::Local).await;
@@ -103,7 +103,7 @@ async fn a_thousand_are_taken_and_more_or_none_are_refused_whole() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_line_for_another_provinces_product_is_passed_on_alone() {
     let shop = Shop::open().await;
     let national = purchase(1, "G20260101120000000-00-00001");
@@ -120,7 +120,7 @@ async fn a_line_for_another_provinces_product_is_passed_on_alone() {
     assert_eq!(words(&shop.post(PATH, "k", batch([("far", national)])).await), ["sp_suspended"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn when_time_is_over_a_line_under_way_is_unknown_and_one_not_begun_is_not_done() {
     let shop = Shop::open_with(|options| options.request_deadline = Duration::from_millis(50)).await;
     shop.elsewhere.replies(Reply::Never);
@@ -129,7 +129,7 @@ async fn when_time_is_over_a_line_under_way_is_unknown_and_one_not_begun_is_not_
     assert_eq!(words(&told), ["outcome_unknown", "busy"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_batch_is_no_way_around_the_rate_of_an_address() {
     let trial = Trial::start_with(|settings| {
         (settings.door.callers, settings.door.address_requests_per_second) = (Callers::Proved, 1)

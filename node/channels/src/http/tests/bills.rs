@@ -1,6 +1,5 @@
 //! Bills through the public API: asked at their SP, paid to the fen, once.
 
-use mpss_domain::StateVersion;
 use mpss_gateways::sp::{BillAnswer, BillStatus};
 use mpss_test_province::SpManner;
 
@@ -23,7 +22,6 @@ fn paying(last: u64, product: &str, number: &str, amount: &str) -> Value {
 impl Shop {
     /// A product that pays bills of up to 500 yuan.
     async fn grid(&self) -> String {
-        self.trial.until("the version of bills", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let sp =
             self.post("/v1/sps", "grid", json!({"name": "grid", "notice_url": "http://grid"})).await.is(201).json();
         let upload = json!({
@@ -47,7 +45,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_bill_is_shown_and_paid_to_the_fen() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
@@ -98,7 +96,7 @@ async fn a_bill_is_shown_and_paid_to_the_fen() {
     shop.post(&format!("/v1/orders/{id}/refunds"), "half", half).await.problem(422, "whole_pieces_only");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_an_sp_says_wrong_or_not_at_all_moves_nothing() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
@@ -154,7 +152,7 @@ fn without_password(last: u64, product: &str, number: &str, amount: &str) -> Val
     body
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_next_bill_of_a_customer_goes_without_the_password() {
     let shop = Shop::open().await;
     let account = shop.account(1, 1_000).await;
@@ -202,7 +200,7 @@ async fn the_next_bill_of_a_customer_goes_without_the_password() {
     assert_eq!((&shown["balance"], &shown["used_today"]), (&json!("480.00"), &json!("0.00")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_bills_may_come_to_is_data() {
     let shop = Shop::open().await;
     shop.account(1, 1_000).await;

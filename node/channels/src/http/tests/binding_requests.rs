@@ -2,7 +2,6 @@
 //! bank's door.
 
 use mpss_core::supervision::Tree;
-use mpss_domain::StateVersion;
 use mpss_gateways::bank::notices::HttpBankNotices;
 use mpss_simulators::bank::{
     BindingRequestAnswer, BindingRequestDesk, BindingRequestScenario, HeardBindingRequest, token_of,
@@ -24,6 +23,7 @@ struct Desk {
 
 impl Desk {
     async fn open() -> Self {
+        mpss_runtime::testing::advance_in_steps();
         let mut trial = Trial::start().await;
         trial.context.rails.bank_door_key = Some(KEY.as_slice().into());
         let [node, here] = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
@@ -32,7 +32,6 @@ impl Desk {
         let notices = HttpBankNotices::new(&url, KEY.to_vec(), Duration::from_millis(300));
         trial.context.rails.bank_notices = Some(Arc::new(notices.unwrap()));
         trial.home = Home::new(trial.context.clone());
-        trial.until("the version of wishes", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let actors = trial.actors().await;
         let bank = BindingRequestDesk::new(&node_url, KEY.to_vec()).unwrap();
         let shop = Shop::open_over(trial, |_| {});
@@ -75,7 +74,7 @@ fn binding_request(last: u64, card: &str) -> Value {
     json!({"msisdn": local(last).to_string(), "bank": "01020000", "card_number": card})
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_card_is_asked_for_bound_by_the_bank_and_confirmed() {
     let desk = Desk::open().await;
     let asked = desk.ask(1, "ask", CARD).await.is(202);
@@ -102,7 +101,7 @@ async fn a_card_is_asked_for_bound_by_the_bank_and_confirmed() {
     desk.ask(1, "again", CARD).await.problem(422, "account_exists");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_card_that_the_bank_does_not_bind_says_why_and_may_be_asked_for_again() {
     let desk = Desk::open().await;
     desk.bank.play(BindingRequestScenario { deaf: true, ..BindingRequestScenario::default() });
@@ -132,7 +131,7 @@ async fn a_card_that_the_bank_does_not_bind_says_why_and_may_be_asked_for_again(
     desk.until(again["wish_id"].as_str().unwrap(), "told").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_no_card_is_refused_and_never_repeated() {
     let desk = Desk::open().await;
     for (field, value, code) in [
@@ -163,7 +162,7 @@ async fn what_is_no_card_is_refused_and_never_repeated() {
     ask(&open, Asking::post("/v1/bindings", "n", &binding_request(1, CARD))).await.problem(422, "vault_closed");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn only_the_bank_answers_a_binding_request() {
     let desk = Desk::open().await;
     let path = "/v1/bank/wishes/Q20260101120000000-44-00001/refusal";

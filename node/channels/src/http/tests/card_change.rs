@@ -1,7 +1,5 @@
 //! The bank changes the card of a binding, through its door.
 
-use mpss_domain::StateVersion;
-
 use super::*;
 
 const KEY: [u8; 32] = [9; 32];
@@ -11,7 +9,6 @@ impl Shop {
     async fn of_bank() -> Self {
         let mut trial = Trial::start().await;
         trial.context.rails.bank_door_key = Some(KEY.as_slice().into());
-        trial.until("the version of cards", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         Self::open_over(trial, |_| {})
     }
 
@@ -41,7 +38,7 @@ fn bind(last: u64, last_four: &str) -> Value {
     body
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_bank_replaces_a_card_that_waits_and_one_that_is_bound() {
     let shop = Shop::of_bank().await;
     let bound = shop.bank("POST", "/v1/bank/bindings", "bind", bind(1, "1234")).await.is(201).json();
@@ -78,7 +75,7 @@ async fn the_bank_replaces_a_card_that_waits_and_one_that_is_bound() {
     shop.bank("PUT", &path, "c3", bound_card("5678", "real_time")).await.problem(422, "binding_ended");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_the_bank_has_frozen_the_bank_unfreezes() {
     let shop = Shop::of_bank().await;
     let bound = shop.bank("POST", "/v1/bank/bindings", "bind", bind(1, "1234")).await.is(201).json();
@@ -99,7 +96,7 @@ async fn what_the_bank_has_frozen_the_bank_unfreezes() {
     shop.post(&format!("{account}/unfreeze"), "u4", password).await.is(200);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn only_the_bank_changes_a_card_and_says_it_whole() {
     let shop = Shop::of_bank().await;
     let nobody = "/v1/bank/bindings/B20260101120000000-44-00001/card";

@@ -13,7 +13,7 @@ fn timeless(told: Told) -> Value {
     body
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_old_order_is_shown_repeated_and_refunded() {
     let shop = Shop::open_newest().await;
     shop.trial.until("a cold policy", mpss_domain::State::cold_policy).await;

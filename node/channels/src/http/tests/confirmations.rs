@@ -1,6 +1,6 @@
 //! Purchases that their subscriber is asked about by text, through the public API.
 
-use mpss_domain::{Effect, EffectId, SmsText, State, StateVersion};
+use mpss_domain::{Effect, EffectId, SmsText, State};
 
 use super::*;
 
@@ -26,7 +26,6 @@ pub(super) fn word(last: u64, code: &str, decision: &str) -> Value {
 
 impl Shop {
     async fn asks(&self, key: &str, last: u64, product: &str) -> String {
-        self.trial.until("the version of doors", |state| (state.version() >= StateVersion::DOORS).then_some(())).await;
         let order = self.post("/v1/orders", key, without_password(last, product)).await.is(201).json();
         assert_eq!(order["status"], "awaiting_confirmation", "{order}");
         order["order_id"].as_str().unwrap().to_owned()
@@ -41,7 +40,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_code_of_the_text_pays_once() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
@@ -64,7 +63,7 @@ async fn the_code_of_the_text_pays_once() {
     assert_eq!(shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_and_wrong_codes_move_nothing() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
@@ -87,7 +86,7 @@ async fn a_refusal_and_wrong_codes_move_nothing() {
     assert_eq!(shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "10.00");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_not_understood_is_refused_by_field() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;

@@ -26,7 +26,7 @@ fn operations(document: &Value) -> Vec<(String, &'static str, Value)> {
     found
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_described_is_served_and_nothing_else_is() {
     let shop = Shop::open().await;
     let served = shop.get("/openapi.json").await.is(200);
@@ -241,7 +241,7 @@ fn fields_are_described(name: &str, schema: &Value) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn answers_have_the_fields_that_are_described() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
@@ -311,7 +311,7 @@ pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str)
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_document_is_there_as_pages() {
     let shop = Shop::open().await;
     let page = async |path: &str| {
@@ -338,7 +338,7 @@ async fn the_document_is_there_as_pages() {
 }
 
 /// Whoever copies an example from the pages gets an answer about the business, not about its form.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn samples_of_requests_are_of_good_form() {
     let shop = Shop::open().await;
     shop.elsewhere.replies(Reply::Answers(200, Vec::new(), "{}".to_owned()));

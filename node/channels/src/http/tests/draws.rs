@@ -1,12 +1,11 @@
 //! Draws of a lottery, through the public API.
 
-use mpss_domain::{Command, StateVersion, Verb};
+use mpss_domain::{Command, Verb};
 
 use super::*;
 
 impl Shop {
     async fn lottery(&self) -> String {
-        self.trial.until("the version of draws", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let sp = json!({"name": "lottery", "notice_url": "http://lottery"});
         let sp = self.post("/v1/sps", "lottery", sp).await.is(201).json();
         let upload = json!({
@@ -26,7 +25,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn bets_are_for_the_draw_that_is_open() {
     let shop = Shop::open().await;
     shop.account(1, 100).await;
@@ -63,7 +62,7 @@ async fn bets_are_for_the_draw_that_is_open() {
     shop.get(&format!("/v1/products/{other}/draw")).await.problem(404, "draw_not_found");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_cancelled_draw_gives_every_bet_its_money_back() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;

@@ -175,22 +175,19 @@ fn check(told: &Told, question: bool) -> Result<(), TestCaseError> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn whatever_is_sent_is_refused_by_name_and_nothing_moves() {
-    let shop = Shop::open().await;
-    shop.account(1, 10).await;
-    let balance = shop.get("/v1/trial-balance").await.json();
-    let handle = tokio::runtime::Handle::current();
-    let router = shop.router.clone();
-    let fuzz = move || {
-        let mut runner = TestRunner::new(Config { cases: cases(), failure_persistence: None, ..Config::default() });
-        runner.run(&asking(), |asking| {
-            let question = asking.method == "GET";
-            check(&handle.block_on(ask(&router, asking)), question)
-        })
-    };
-    tokio::task::spawn_blocking(fuzz).await.unwrap().unwrap();
-    let after = shop.get("/v1/trial-balance").await.json();
+#[test]
+fn whatever_is_sent_is_refused_by_name_and_nothing_moves() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
+    let shop = runtime.block_on(Shop::open());
+    runtime.block_on(shop.account(1, 10));
+    let balance = runtime.block_on(shop.get("/v1/trial-balance")).json();
+    let mut runner = TestRunner::new(Config { cases: cases(), failure_persistence: None, ..Config::default() });
+    let result = runner.run(&asking(), |asking| {
+        let question = asking.method == "GET";
+        check(&runtime.block_on(shop.ask(asking)), question)
+    });
+    result.unwrap();
+    let after = runtime.block_on(shop.get("/v1/trial-balance")).json();
     assert_eq!((&after["accounts"], &after["debits"]), (&balance["accounts"], &balance["debits"]));
     assert_eq!(shop.trial.context.replica.read(|state| state.row_counts().accounts), 1);
 }

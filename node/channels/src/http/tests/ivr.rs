@@ -1,6 +1,6 @@
 //! Calls that voice gateways bring, step by step.
 
-use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Effect, EffectId, SmsText, State, StateVersion};
+use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Effect, EffectId, SmsText, State};
 use mpss_test_province::visitor;
 
 use super::*;
@@ -25,8 +25,6 @@ async fn shop_with(change: impl FnOnce(&mut mpss_config::Settings)) -> Shop {
     change(&mut settings);
     trial.context.settings = Arc::new(settings);
     let shop = Shop::open_over(trial, |_| {});
-    let newest = |state: &State| (state.version() == StateVersion::NEWEST).then_some(());
-    shop.trial.until("the newest rules", newest).await;
     shop
 }
 
@@ -111,7 +109,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn whoever_calls_asks_for_what_a_step_changes() {
     let shop = shop().await;
     shop.account(1, 50).await;
@@ -121,7 +119,7 @@ async fn whoever_calls_asks_for_what_a_step_changes() {
     assert_eq!(proposals, ["a subscriber, by calling number: FreezeAccount"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_caller_hears_the_balance_freezes_and_thaws_and_is_told_by_text() {
     let shop = shop().await;
     shop.account(1, 50).await;
@@ -149,7 +147,7 @@ async fn a_caller_hears_the_balance_freezes_and_thaws_and_is_told_by_text() {
     assert_eq!((says[0].as_str(), &answer["language"]), ("no_accounts", &json!("en-US")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_step_that_comes_again_gets_the_same_answer_and_does_nothing_again() {
     let shop = shop().await;
     shop.account(1, 50).await;
@@ -178,7 +176,7 @@ async fn a_step_that_comes_again_gets_the_same_answer_and_does_nothing_again() {
     assert_eq!(ask(&beside, asking).await.is(200).json()["prompts"][1]["id"], "status_frozen");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn wrong_passwords_count_and_lock_by_voice_too() {
     let shop = shop().await;
     shop.account(1, 50).await;
@@ -195,7 +193,7 @@ async fn wrong_passwords_count_and_lock_by_voice_too() {
     assert_eq!(shop.account_is(1), AccountStatus::Active);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_purchase_is_confirmed_by_the_code_of_the_text() {
     let shop = shop().await;
     let account = shop.account(1, 10).await;
@@ -224,7 +222,7 @@ async fn a_purchase_is_confirmed_by_the_code_of_the_text() {
     assert_eq!(shop.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "declined");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn states_that_are_forged_foreign_or_too_old_are_refused() {
     let shop = shop().await;
     shop.account(1, 50).await;
@@ -264,7 +262,7 @@ async fn states_that_are_forged_foreign_or_too_old_are_refused() {
     assert_eq!(shop.plays(&mut call, &[RIGHT]).await.0[0], "account_frozen", "the right one still does");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_not_understood_is_refused_by_field_and_without_the_keys() {
     let shop = shop().await;
     let call = shop.rings("c-1", local(1));
@@ -290,7 +288,7 @@ async fn what_is_not_understood_is_refused_by_field_and_without_the_keys() {
         .problem(400, "missing_idempotency_key");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn visitors_are_told_where_to_call_and_strangers_nothing() {
     let shop = shop().await;
     let (says, answer) = shop.plays(&mut shop.rings("c-1", visitor(1)), &["1"]).await;
@@ -303,7 +301,7 @@ async fn visitors_are_told_where_to_call_and_strangers_nothing() {
     assert_eq!((says[0].as_str(), &answer["language"]), ("home_elsewhere", &json!("en-US")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn calls_end_when_the_caller_hangs_up_or_after_so_many_steps() {
     let shop = shop_with(|settings| settings.ivr.call_steps_max = 4).await;
     shop.account(1, 50).await;
@@ -318,7 +316,7 @@ async fn calls_end_when_the_caller_hangs_up_or_after_so_many_steps() {
     assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None }, "what was entered in time is done");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_document_driven_gateway_gets_voicexml_and_submits_its_form() {
     let shop = shop().await;
     shop.account(1, 50).await;

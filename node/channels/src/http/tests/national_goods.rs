@@ -3,7 +3,7 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::national_goods::{GoodsChange, NationalProduct, NationalSp, TakeGoods};
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{LogTime, ProductId, SpId, StateVersion, Verb};
+use mpss_domain::{LogTime, ProductId, SpId, Verb};
 
 use super::*;
 
@@ -28,7 +28,6 @@ fn on_sale(serial: u16, title: &str) -> GoodsChange {
 /// A shop that knows two national products.
 async fn copies() -> Shop {
     let shop = Shop::open().await;
-    shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let id = SpId::issue(ISSUED, ProvinceId::NATIONAL, 1);
     let sp = GoodsChange::Sp(NationalSp { id, name: "airline".into(), suspended: false });
     let changes = vec![sp, on_sale(2, "flight"), on_sale(3, "train")];
@@ -45,7 +44,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_province_shows_national_goods_while_the_national_platform_is_down() {
     let shop = copies().await;
     shop.elsewhere.replies(Reply::Fails(PeerError::Unreachable));
@@ -59,7 +58,7 @@ async fn a_province_shows_national_goods_while_the_national_platform_is_down() {
     assert_eq!(shop.elsewhere.calls().len(), 1, "its silence is remembered for a moment");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_was_withdrawn_a_moment_ago_is_not_shown() {
     let shop = copies().await;
     let gone = ProductId::issue(ISSUED, ProvinceId::NATIONAL, 2).to_string();
@@ -74,7 +73,7 @@ async fn what_was_withdrawn_a_moment_ago_is_not_shown() {
     assert_eq!(shop.titles().await.0, ["flight again", "train"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_national_platform_that_hangs_holds_nobody_up_for_long() {
     let shop = copies().await;
     shop.elsewhere.replies(Reply::Never);
@@ -82,7 +81,7 @@ async fn a_national_platform_that_hangs_holds_nobody_up_for_long() {
     assert_eq!(told.unwrap().0, ["flight", "train"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn changes_are_asked_for_at_the_national_platform() {
     let shop = Shop::open().await;
     shop.get("/v1/national-goods?after=5").await.is(404);

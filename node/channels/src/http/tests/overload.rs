@@ -5,7 +5,7 @@ use mpss_test_province::visitor;
 
 use super::*;
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn more_than_the_bound_is_refused_at_once_and_health_still_answers() {
     let shop = Shop::open_with(|options| options.requests_in_flight_max = 1).await;
     shop.elsewhere.replies(Reply::Never);
@@ -24,7 +24,7 @@ async fn more_than_the_bound_is_refused_at_once_and_health_still_answers() {
     shop.get("/v1/cluster").await.is(200);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_change_that_takes_too_long_may_have_happened_a_question_did_not() {
     let shop = Shop::open_with(|options| {
         options.request_deadline = Duration::from_millis(40);
@@ -41,7 +41,7 @@ async fn a_change_that_takes_too_long_may_have_happened_a_question_did_not() {
     assert_eq!((told.header("mpss-not-done"), &told.json()["retryable"]), (None, &json!(true)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_body_that_does_not_come_changes_nothing() {
     let shop = Shop::open_with(|options| options.body_deadline = Duration::from_millis(20)).await;
     let never = Body::from_stream(futures::stream::pending::<Result<bytes::Bytes, std::io::Error>>());
@@ -50,7 +50,7 @@ async fn a_body_that_does_not_come_changes_nothing() {
     assert_eq!(response.status(), 408);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn one_subscriber_is_slowed_down_and_the_others_are_not() {
     let shop = Shop::open_with(|options| options.subscriber_requests_per_second = 1).await;
     let product = shop.product(Scope::Local).await;
@@ -69,7 +69,7 @@ async fn one_subscriber_is_slowed_down_and_the_others_are_not() {
     shop.post("/v1/orders", "other", purchase(2, &product)).await.problem(422, "account_not_found");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn waits_are_a_wish_that_never_outlives_its_bound() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
@@ -83,7 +83,7 @@ async fn waits_are_a_wish_that_never_outlives_its_bound() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_stopped_replica_says_so() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;

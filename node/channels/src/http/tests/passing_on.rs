@@ -64,7 +64,7 @@ fn elsewhere() -> Vec<(Asking, u8)> {
     ]
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn each_goes_where_it_belongs_as_it_came() {
     let shop = Shop::open().await;
     let headers = vec![
@@ -92,7 +92,7 @@ async fn each_goes_where_it_belongs_as_it_came() {
     assert_eq!(shop.trial.context.replica.read(|state| state.row_counts().orders), 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_was_passed_on_is_not_passed_on_again() {
     let shop = Shop::open().await;
     for (asking, _) in elsewhere() {
@@ -104,7 +104,7 @@ async fn what_was_passed_on_is_not_passed_on_again() {
     assert!(shop.elsewhere.calls().is_empty());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn certainly_not_done_and_not_known_are_never_confused() {
     let shop = Shop::open().await;
     for (error, sure) in [
@@ -127,7 +127,7 @@ async fn certainly_not_done_and_not_known_are_never_confused() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_order_is_taken_where_the_buyer_was_when_it_was_asked_elsewhere() {
     let shop = Shop::open().await;
     let roaming = shop.product(Scope::Roaming).await;
@@ -148,7 +148,7 @@ async fn an_order_is_taken_where_the_buyer_was_when_it_was_asked_elsewhere() {
     assert_ne!(here.json()["code"], "not_visible");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_visitors_order_is_taken_here_and_paid_at_home() {
     let shop = Shop::open().await;
     let roaming = shop.product(Scope::Roaming).await;

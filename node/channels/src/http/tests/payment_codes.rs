@@ -1,6 +1,5 @@
 //! One-time payment codes, through the public API.
 
-use mpss_domain::StateVersion;
 use mpss_secrets::code_digits::CodeDigits;
 
 use super::*;
@@ -8,7 +7,6 @@ use super::*;
 impl Shop {
     /// Something for two yuan that is paid per use.
     async fn rides(&self) -> String {
-        self.trial.until("the version of codes", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let sp = json!({"name": "metro", "notice_url": "http://metro"});
         let sp = self.post("/v1/sps", "metro", sp).await.is(201).json();
         let upload = json!({
@@ -45,7 +43,7 @@ fn digits(told: &Told) -> String {
     told.json()["payment_code"].as_str().unwrap().to_owned()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_code_pays_once_without_number_or_password() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
@@ -70,7 +68,7 @@ async fn a_code_pays_once_without_number_or_password() {
     assert_eq!(shop.balance(&account).await, "98.00");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn of_two_machines_at_once_one_is_paid() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
@@ -85,7 +83,7 @@ async fn of_two_machines_at_once_one_is_paid() {
     assert_eq!((taken, shop.balance(&account).await), (1, json!("98.00")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_no_code_is_refused_by_name() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
@@ -132,7 +130,7 @@ async fn what_is_no_code_is_refused_by_name() {
     ask(&closed, asking).await.problem(422, "vault_closed");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn no_code_is_ever_written_to_disk() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;

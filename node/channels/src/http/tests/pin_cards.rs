@@ -1,6 +1,5 @@
 //! PIN cards through the public API: a PIN is in a batch's body and in its buyer's answer, and nowhere in between.
 
-use mpss_domain::StateVersion;
 use mpss_secrets::card_cipher::CardCipher;
 
 use super::*;
@@ -26,9 +25,6 @@ fn batch() -> Value {
 impl Shop {
     /// A product of application card sale, on sale for one yuan.
     async fn card_product(&self) -> String {
-        self.trial
-            .until("the version of the vault", |state| (state.version() == StateVersion::NEWEST).then_some(()))
-            .await;
         let sp = json!({"name": "cards", "notice_url": "http://127.0.0.1:9/"});
         let sp = self.post("/v1/sps", "card-sp", sp).await.is(201).json();
         let upload = json!({
@@ -53,7 +49,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn cards_are_loaded_bought_and_shown_to_their_buyer() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
@@ -129,7 +125,7 @@ async fn cards_are_loaded_bought_and_shown_to_their_buyer() {
     assert_eq!(shop.counts(&product).await, [2, 0, 0, 0, 2, 0]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_no_batch_is_refused_by_its_field() {
     let shop = Shop::open().await;
     let product = shop.card_product().await;
@@ -179,7 +175,7 @@ async fn what_is_no_batch_is_refused_by_its_field() {
     assert_eq!(told.problem(400, "invalid_msisdn").as_deref(), Some("msisdn"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn without_the_key_nothing_is_loaded_and_nothing_counts_as_shown() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
@@ -202,7 +198,7 @@ async fn without_the_key_nothing_is_loaded_and_nothing_counts_as_shown() {
     assert_eq!(shown["cards"][0]["pin"], PIN[1]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn no_pin_is_ever_written_to_disk() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;

@@ -1,13 +1,10 @@
 //! Files of goods, line by line; and the rest of a product's life over HTTP.
 
-use mpss_domain::StateVersion;
-
 use super::*;
 
 /// A shop whose newest rules are in force, and an SP's id.
 async fn market() -> (Shop, String) {
     let shop = Shop::open().await;
-    shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let sp = shop.post("/v1/sps", "sp", json!({"name": "Lotto", "notice_url": "http://sp.example/"})).await.is(201);
     let sp = sp.json()["sp_id"].as_str().unwrap().to_owned();
     (shop, sp)
@@ -44,7 +41,7 @@ fn refused(lines: &[Value]) -> Vec<(u64, &str, &str)> {
         .collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn each_line_of_a_file_has_its_own_end() {
     let (shop, sp) = market().await;
     let elsewhere = sp.replace("-44-", "-51-");
@@ -129,7 +126,7 @@ async fn each_line_of_a_file_has_its_own_end() {
     assert_eq!(refused(&other), [(2, "goods_reference_used", "reference")]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_file_as_a_whole_is_refused_before_its_lines() {
     let (shop, sp) = market().await;
     let good = "reference,title,application,scope,price\nr1,a,lottery,local,1.00\n";
@@ -165,7 +162,7 @@ async fn a_file_as_a_whole_is_refused_before_its_lines() {
     assert_eq!((province.code(), &*passed.body), (51, good.as_bytes()));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_product_is_deleted_when_it_is_off_sale_and_is_gone_then() {
     let (shop, sp) = market().await;
     let body = json!({"sp_id": sp, "title": "a", "application": "lottery", "scope": "local", "price": "1.00"});

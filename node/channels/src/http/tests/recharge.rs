@@ -1,7 +1,6 @@
 //! Top-up by recharge card through the public API, the driver of calls and a simulated platform.
 
 use mpss_core::supervision::Tree;
-use mpss_domain::StateVersion;
 use mpss_gateways::recharge::RechargeRail;
 use mpss_simulators::manner::{Manner, Trouble};
 use mpss_simulators::recharge::{Card, RechargeSimulator, Standing};
@@ -31,9 +30,6 @@ impl Recharging {
         }
         let safe = trial.context.pins.clone().expect("a trial has a vault");
         trial.context.rails.recharge = Some(Arc::new(RechargeRail::new(Arc::new(platform.clone()), safe)));
-        trial
-            .until("the version of recharge cards", |state| (state.version() == StateVersion::NEWEST).then_some(()))
-            .await;
         let actors = trial.actors().await;
         Self { shop: Shop::open_over(trial, |_| {}), platform, _actors: actors }
     }
@@ -59,7 +55,7 @@ impl Recharging {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_card_is_checked_used_and_credited_once() {
     let here = Recharging::open().await;
     let (alice, bob) = (here.shop.account(1, 0).await, here.shop.account(2, 0).await);
@@ -92,7 +88,7 @@ async fn a_card_is_checked_used_and_credited_once() {
     assert!(books.to_string().contains("rail_clearing:recharge"), "{books}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_not_answered_is_asked_about_and_credited_once() {
     let here = Recharging::open().await;
     let alice = here.shop.account(1, 0).await;
@@ -115,7 +111,7 @@ async fn what_is_not_answered_is_asked_about_and_credited_once() {
     assert_eq!((here.balance(&alice).await, here.platform.book.lock().used_fen()), ("50.00".into(), 5_000));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn racing_requests_for_one_card_have_one_winner() {
     let here = Recharging::open().await;
     let mut accounts = Vec::new();
@@ -145,7 +141,7 @@ async fn racing_requests_for_one_card_have_one_winner() {
     assert_eq!((rich, here.platform.book.lock().used_fen()), (1, 5_000));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_the_platform_refuses_is_told_by_its_name_and_guessing_is_locked() {
     let here = Recharging::open().await;
     let alice = here.shop.account(1, 0).await;
@@ -187,7 +183,7 @@ async fn what_the_platform_refuses_is_told_by_its_name_and_guessing_is_locked() 
     assert_eq!(here.platform.book.lock().counts(), before);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_no_top_up_by_card_is_refused_by_its_field() {
     let here = Recharging::open().await;
     let alice = here.shop.account(1, 0).await;

@@ -8,7 +8,7 @@ const ACCOUNT: &str = "/v1/accounts/A20260101120000000-44-00001";
 const ORDER: &str = "/v1/orders/O20260101120000000-44-00001";
 const PRODUCT: &str = "/v1/products/G20260101120000000-44-00001";
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn each_field_of_each_request_is_checked_by_name() {
     let shop = Shop::open().await;
     let before = shop.trial.commands();
@@ -217,7 +217,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
     assert_eq!(shop.trial.commands(), before, "something moved");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn request_ids_and_media_types_are_checked() {
     let shop = Shop::open().await;
     let good = || Asking::post("/v1/sps", "key", &json!({"name": "n", "notice_url": "http://127.0.0.1:9/"}));
@@ -240,7 +240,7 @@ async fn request_ids_and_media_types_are_checked() {
     shop.ask(plan).await.problem(415, "unsupported_media_type");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn bodies_are_bounded() {
     let shop = Shop::open_with(|options| options.body_bytes_max = 1_000).await;
     let long = json!({"name": "n".repeat(2_000), "notice_url": "http://127.0.0.1:9/"});
@@ -254,7 +254,7 @@ async fn bodies_are_bounded() {
     shop.ask(plan).await.problem(400, "invalid_number_plan");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn paths_methods_and_parameters_are_checked() {
     let shop = Shop::open().await;
     for path in ["/v1", "/v1/orders/", "/v2/orders", "/v1/prizes", "/favicon.ico", "/v1/accounts/a/b", "/%ff"] {
@@ -305,7 +305,7 @@ async fn paths_methods_and_parameters_are_checked() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_a_path_names_and_is_not_there_is_404() {
     let shop = Shop::open().await;
     let password = json!({"payment_password": RIGHT});
@@ -336,7 +336,7 @@ async fn what_a_path_names_and_is_not_there_is_404() {
     shop.post("/v1/orders", "8", purchase(1, "G20260101120000000-44-00001")).await.problem(422, "product_not_found");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn rules_refuse_by_name_and_say_what_they_know() {
     let shop = Shop::open().await;
     let account = shop.account(1, 2).await;
@@ -375,7 +375,7 @@ async fn rules_refuse_by_name_and_say_what_they_know() {
     assert_eq!(told.json()["retryable"], true);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_catalogue_says_why_the_rest_is_hidden() {
     let shop = Shop::open().await;
     let (own, guests) = (shop.product(Scope::Local).await, shop.product(Scope::Roaming).await);
@@ -410,7 +410,7 @@ async fn the_catalogue_says_why_the_rest_is_hidden() {
     assert_eq!(silent.problem(422, "unknown_number").as_deref(), Some("msisdn"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_national_platform_that_is_down_hides_nothing_else() {
     let shop = Shop::open().await;
     let own = shop.product(Scope::Local).await;

@@ -19,7 +19,7 @@ async fn twice(shop: &Shop, status: u16, make: impl Fn() -> Asking, other: Optio
     first.json()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn every_change_can_be_asked_for_again_later() {
     let shop = Shop::open().await;
     let msisdn = local(1).to_string();
@@ -87,7 +87,7 @@ async fn every_change_can_be_asked_for_again_later() {
     twice(&shop, 200, || Asking::post(format!("/v1/accounts/{account}/close"), "close", &close), None).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_catalogue_and_the_rules_can_be_asked_for_again_too() {
     let shop = Shop::open().await;
     let admit = json!({"name": "sp", "notice_url": "http://127.0.0.1:9/"});
@@ -118,7 +118,7 @@ async fn the_catalogue_and_the_rules_can_be_asked_for_again_too() {
     twice(&shop, 201, || Asking::post("/v1/number-plan/portability", "port", &port), None).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn white_space_order_and_the_password_do_not_make_another_request() {
     let shop = Shop::open().await;
     let account = shop.account(1, 0).await;
@@ -137,7 +137,7 @@ async fn white_space_order_and_the_password_do_not_make_another_request() {
     assert_eq!(shop.ask(freeze("555555")).await.is(200).bytes, first.bytes);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_is_the_first_answer_as_well() {
     let shop = Shop::open().await;
     shop.account(1, 0).await;
@@ -156,7 +156,7 @@ async fn a_refusal_is_the_first_answer_as_well() {
     assert_eq!(again.header("idempotent-replayed"), Some("true"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_same_id_on_another_resource_is_another_request() {
     let shop = Shop::open().await;
     let account = shop.account(1, 0).await;

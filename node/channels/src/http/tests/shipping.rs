@@ -1,7 +1,5 @@
 //! Goods that are sent, through the public API: to somebody, on their way, there.
 
-use mpss_domain::StateVersion;
-
 use super::*;
 
 fn buying(last: u64, product: &str) -> Value {
@@ -15,7 +13,6 @@ fn buying(last: u64, product: &str) -> Value {
 impl Shop {
     /// A product that is sent to whoever buys it, of 30 yuan.
     async fn mall(&self) -> String {
-        self.trial.until("the version of goods", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let sp =
             self.post("/v1/sps", "mall", json!({"name": "mall", "notice_url": "http://mall"})).await.is(201).json();
         let upload = json!({
@@ -34,7 +31,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn goods_are_sent_to_somebody_and_are_there() {
     let shop = Shop::open().await;
     shop.account(1, 100).await;
@@ -75,7 +72,7 @@ async fn goods_are_sent_to_somebody_and_are_there() {
     assert!(!known, "whoever has received goods need not be known any more");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_recipient_is_whole_or_refused_by_its_field() {
     let shop = Shop::open().await;
     shop.account(1, 100).await;

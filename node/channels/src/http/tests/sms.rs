@@ -3,7 +3,7 @@
 use mpss_domain::command;
 use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
 use mpss_domain::sms::{PartNews, TextNews};
-use mpss_domain::{Effect, EffectId, StateVersion, Verb};
+use mpss_domain::{Effect, EffectId, Verb};
 
 use super::*;
 
@@ -17,8 +17,6 @@ async fn shop() -> Shop {
     settings.outbox.sms_door_key = hex::encode(KEY);
     trial.context.settings = Arc::new(settings);
     let shop = Shop::open_over(trial, |_| {});
-    let newest = |state: &mpss_domain::State| (state.version() == StateVersion::NEWEST).then_some(());
-    shop.trial.until("the newest rules", newest).await;
     shop
 }
 
@@ -36,7 +34,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_centre_brings_the_words_and_their_sender_asks_for_what_follows() {
     let shop = shop().await;
     let words = format!("KT {RIGHT}");
@@ -46,7 +44,7 @@ async fn the_centre_brings_the_words_and_their_sender_asks_for_what_follows() {
     assert_eq!(proposals, expected);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_centre_brings_what_subscribers_send_and_signs_it() {
     let shop = shop().await;
     let body = json!({"from": local(1).to_string(), "text": format!("KT {RIGHT}")});
@@ -68,7 +66,7 @@ async fn the_centre_brings_what_subscribers_send_and_signs_it() {
     assert_eq!(shop.ask(shop.words("k6", &nobody, &KEY)).await.problem(400, "invalid_msisdn").as_deref(), Some("from"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_audit_shows_what_became_of_each_text() {
     let shop = shop().await;
     for last in 1..=3 {

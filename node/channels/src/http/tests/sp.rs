@@ -1,8 +1,8 @@
 //! The doors of SPs: keys that the operator sets, signed requests, an SP's own orders, and what it reads by number.
 
 use axum::http::HeaderValue;
+use mpss_domain::Scope;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
-use mpss_domain::{Scope, StateVersion};
 use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signature, Signer, content_digest};
 
 use super::*;
@@ -37,7 +37,6 @@ fn setting(id: &str, key: &SignKey) -> Value {
 impl Shop {
     pub(super) async fn open_newest() -> Self {
         let shop = Self::open().await;
-        shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         shop
     }
 
@@ -112,7 +111,7 @@ fn kinds(events: &Value) -> Vec<(u64, String)> {
     events.iter().map(of).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn keys_are_set_listed_and_ended_and_no_secret_is_shown_or_kept() {
     let shop = Shop::open_newest().await;
     let partner = shop.partner(SpKeyAlgorithm::HmacSha256, 1).await;
@@ -181,7 +180,7 @@ async fn keys_are_set_listed_and_ended_and_no_secret_is_shown_or_kept() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_acts_on_its_own_orders_with_whatever_it_signs() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
@@ -240,7 +239,7 @@ async fn an_sp_acts_on_its_own_orders_with_whatever_it_signs() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn whatever_is_wrong_with_a_signature_is_named_and_nothing_happens() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
@@ -314,7 +313,7 @@ async fn whatever_is_wrong_with_a_signature_is_named_and_nothing_happens() {
     shop.ask(shop.sign(&second, Asking::get(format!("/v1/sp/orders/{order}")))).await.is(200);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_concerns_an_sp_is_read_on_from_any_number() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
@@ -360,7 +359,7 @@ async fn what_concerns_an_sp_is_read_on_from_any_number() {
     assert_eq!(kinds(&heard.json()), [(7, "deliver".to_owned())]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_reads_everything_that_is_decided() {
     let shop = Shop::open_newest().await;
     shop.account(1, 1_000).await;
@@ -374,7 +373,7 @@ async fn an_sp_reads_everything_that_is_decided() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_gives_prizes_for_bets_of_its_own() {
     let shop = Shop::open_newest().await;
     shop.account(1, 10).await;
@@ -406,11 +405,10 @@ async fn an_sp_gives_prizes_for_bets_of_its_own() {
     assert_eq!((kinds(&told), &told["events"][0]["award_id"]), (vec![(3, "award_accepted".to_owned())], &json!(id)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_that_asks_without_end_is_told_to_slow_down() {
     let trial = Trial::start_with(|settings| settings.sp.requests_per_second = 1).await;
     let shop = Shop::open_over(trial, |_| {});
-    shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 1).await;
     let other = shop.partner(SpKeyAlgorithm::Ed25519, 2).await;
     let mut taken = 0;
@@ -432,7 +430,7 @@ async fn an_sp_that_asks_without_end_is_told_to_slow_down() {
     shop.as_sp(&other, Asking::get("/v1/sp/events")).await.is(200);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_platforms_own_keys_are_shown_without_what_is_secret() {
     let shop = Shop::open_newest().await;
     assert_eq!(shop.get("/v1/keys").await.is(200).json(), json!({"keys": []}));
@@ -451,7 +449,7 @@ async fn the_platforms_own_keys_are_shown_without_what_is_secret() {
     assert_ne!(body["keys"][0]["key_id"], body["keys"][1]["key_id"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_an_sp_begins_waits_for_the_subscribers_word_and_its_end_is_told() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
@@ -519,7 +517,7 @@ fn of_file(told: &Told) -> (Vec<u64>, Vec<(u64, String, String)>) {
     (taken.iter().map(number).collect(), refused)
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_uploads_its_own_goods_and_nobody_elses() {
     let shop = Shop::open_newest().await;
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 1).await;
@@ -563,7 +561,7 @@ async fn an_sp_uploads_its_own_goods_and_nobody_elses() {
     shop.ask(send("unsigned")).await.problem(401, "signature_missing");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_sends_its_own_file_of_a_day_and_nobody_elses() {
     let shop = Shop::open_newest().await;
     let (own, other) = (shop.partner(SpKeyAlgorithm::Ed25519, 1).await, shop.partner(SpKeyAlgorithm::Ed25519, 2).await);

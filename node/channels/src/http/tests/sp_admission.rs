@@ -1,7 +1,5 @@
 //! SPs that come with documents.
 
-use mpss_domain::StateVersion;
-
 use super::*;
 
 /// No part of it stands in anything else.
@@ -19,10 +17,9 @@ fn application() -> Value {
     })
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_is_admitted_by_somebody_else_and_its_account_is_seen_by_nobody() {
     let shop = Shop::open().await;
-    shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let asked = shop.post("/v1/sp-applications", "ask", application()).await.is(201);
     let again = shop.post("/v1/sp-applications", "ask", application()).await.is(201);
     assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &asked.bytes));

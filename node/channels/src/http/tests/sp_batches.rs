@@ -1,6 +1,5 @@
 //! An SP's batches of charges and of awards.
 
-use mpss_domain::StateVersion;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 
 use super::batches::{batch, words};
@@ -10,7 +9,7 @@ fn charge(last: u64, product: &str) -> Value {
     json!({"msisdn": local(last).to_string(), "product_id": product, "quantity": 1})
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_charges_for_its_own_products_under_its_own_ids() {
     let shop = Shop::open_newest().await;
     shop.account(1, 10).await;
@@ -33,7 +32,7 @@ async fn an_sp_charges_for_its_own_products_under_its_own_ids() {
     assert_eq!(alone.json()["order_id"], told.json()["results"][0]["taken"]["order_id"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_bet_is_awarded_once_however_often_a_batch_names_it() {
     let shop = Shop::open_newest().await;
     shop.account(1, 10).await;
@@ -51,10 +50,9 @@ async fn a_bet_is_awarded_once_however_often_a_batch_names_it() {
     assert_eq!(known["award_id"], told.json()["results"][2]["taken"]["award_id"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn each_line_counts_against_the_sps_rate() {
     let shop = Shop::open_over(Trial::start_with(|settings| settings.sp.requests_per_second = 1).await, |_| {});
-    shop.trial.until("the newest rules", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 1).await;
     let lines = batch((0..200).map(|last| (format!("k{last}"), charge(last, &partner.product))));
     let words = words(&shop.as_sp(&partner, Asking::post("/v1/sp/charge-batches", "k", &lines)).await.is(200));

@@ -1,6 +1,5 @@
 //! Tickets through the public API: shown to their buyer, checked once at a gate.
 
-use mpss_domain::StateVersion;
 use mpss_secrets::ticket_signer::TicketSigner;
 
 use super::*;
@@ -8,9 +7,6 @@ use super::*;
 impl Shop {
     /// A concert on sale for two yuan, and an order of `quantity` tickets that is delivered.
     async fn tickets(&self, quantity: u32) -> String {
-        self.trial
-            .until("the version of tickets", |state| (state.version() == StateVersion::NEWEST).then_some(()))
-            .await;
         let sp = json!({"name": "hall", "notice_url": "http://127.0.0.1:9/"});
         let sp = self.post("/v1/sps", "hall-sp", sp).await.is(201).json();
         let upload = json!({
@@ -42,7 +38,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_ticket_lets_one_in_once() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
@@ -78,7 +74,7 @@ async fn a_ticket_lets_one_in_once() {
     shop.gate("gate-4", &tickets[1]["code"]).await.is(200);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_we_did_not_sign_lets_nobody_in() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;

@@ -2,7 +2,7 @@
 //! told.
 
 use mpss_core::supervision::Tree;
-use mpss_domain::{AccountKind, Operator, StateVersion, Verb, command};
+use mpss_domain::{AccountKind, Operator, Verb, command};
 use mpss_gateways::ismp::IsmpRail;
 use mpss_gateways::upp::HttpUppNotices;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
@@ -29,6 +29,7 @@ struct Platform {
 
 impl Platform {
     async fn open() -> Self {
+        mpss_runtime::testing::advance_in_steps();
         let mut trial = Trial::start().await;
         let ismp = IsmpSimulator::new(1);
         trial.context.rails.ismp = Some(Arc::new(IsmpRail::new(Arc::new(ismp.clone()))));
@@ -41,7 +42,6 @@ impl Platform {
         let accounts = HttpUppAccounts::new(&url, KEY.to_vec(), trial.context.seams.clock.clone()).unwrap();
         trial.context.rails.upp = Some(Arc::new(UppRail::new(Arc::new(accounts))));
         trial.home = Home::new(trial.context.clone());
-        trial.until("the version of the UPP", |state| (state.version() == StateVersion::NEWEST).then_some(())).await;
         let actors = trial.actors().await;
         let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap();
         let shop = Shop::open_over(trial, |_| {});
@@ -102,7 +102,7 @@ fn payment(last: u64, kind: &str, fen: i64) -> Value {
     })
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_order_is_paid_once_refunded_and_reversed_by_the_numbers_of_the_upp() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
@@ -143,7 +143,7 @@ async fn an_order_is_paid_once_refunded_and_reversed_by_the_numbers_of_the_upp()
     assert_eq!((elses.status, &elses.body["code"]), (404, &json!("upp_order_not_found")), "{elses:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_reversal_that_comes_first_forbids_the_payment() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
@@ -159,7 +159,7 @@ async fn a_reversal_that_comes_first_forbids_the_payment() {
     assert_eq!((here.balance(&alice).await, here.owed().await), ("100.00".into(), Value::Null));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_pending_ends_with_a_notice_that_comes_until_it_is_taken() {
     let here = Platform::open().await;
     here.shop.account(1, 0).await;
@@ -210,7 +210,7 @@ impl Platform {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_simulated_upp_delivers_as_its_scenario_says() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
@@ -249,7 +249,7 @@ async fn the_simulated_upp_delivers_as_its_scenario_says() {
     assert!(unknown.is_err_and(|what| what.contains("reversal")));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn only_what_the_upp_has_signed_is_heard() {
     let here = Platform::open().await;
     here.shop.account(1, 100).await;
@@ -293,7 +293,7 @@ async fn only_what_the_upp_has_signed_is_heard() {
     assert_eq!((told.status().as_u16(), &here.tester_sees().await["refused"]), (401, &json!(1)));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_no_request_of_the_upp_is_refused_by_its_field() {
     let here = Platform::open().await;
     here.shop.account(1, 100).await;
@@ -340,7 +340,7 @@ async fn what_is_no_request_of_the_upp_is_refused_by_its_field() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_belongs_to_another_province_is_passed_on_with_its_signature() {
     let here = Platform::open().await;
     let headers = vec![("content-type", "application/json"), ("location", "/v1/upp/payments/N1")];
@@ -372,7 +372,7 @@ async fn what_belongs_to_another_province_is_passed_on_with_its_signature() {
 }
 
 /// The UPP keeps virtual accounts that are opened from now on: asked over a socket, signed.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_virtual_account_that_the_upp_keeps_is_opened_and_paid_from() {
     let mut here = Platform::open().await;
     // Opened before: it stays here.
@@ -408,7 +408,7 @@ async fn a_virtual_account_that_the_upp_keeps_is_opened_and_paid_from() {
     here.shop.router = before;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_order_from_before_the_payer_went_to_another_operator_is_at_home() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
@@ -437,7 +437,7 @@ async fn an_order_from_before_the_payer_went_to_another_operator_is_at_home() {
     assert_eq!(here.shop.elsewhere.calls().pop().unwrap().0.code(), 51);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_order_from_before_the_payer_moved_is_with_the_home_of_then() {
     let here = Platform::open().await;
     // Numbers of 51 come to be ours.

@@ -4,7 +4,7 @@ use mpss_domain::command;
 
 use super::*;
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_charge_is_proposed_for_the_sp_that_has_proved_itself() {
     let shop = Shop::open().await;
     let (told, proposals) = proposals(shop.charges("R1", &format!("<amount>2.0</amount>{}", shop.code()))).await;
@@ -13,7 +13,7 @@ async fn a_charge_is_proposed_for_the_sp_that_has_proved_itself() {
     assert_eq!(proposals, [format!("SP {sp}, by digest: PlaceOrder")]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_charge_is_answered_in_the_names_it_came_in() {
     let shop = Shop::open().await;
     let mut reference = 0;
@@ -44,7 +44,7 @@ async fn a_charge_is_answered_in_the_names_it_came_in() {
     assert_eq!(shop.balance(), Money::yuan(50 - 2 * 6));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_same_reference_code_gets_the_same_answer() {
     let shop = Shop::open().await;
     let charge = format!("<amount>1</amount>{}", shop.code());
@@ -70,7 +70,7 @@ async fn the_same_reference_code_gets_the_same_answer() {
     assert_eq!(shop.balance(), Money::yuan(49));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn nobody_knows_is_no_failure_and_the_same_request_tells() {
     let shop = Shop::open().await;
     shop.subscriber.says(Says::Nothing);
@@ -82,7 +82,7 @@ async fn nobody_knows_is_no_failure_and_the_same_request_tells() {
     assert_eq!(shop.subscriber.asked.lock().len(), 1, "the subscriber is asked once");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_price_that_has_changed_does_not_change_what_was_asked() {
     let shop = Shop::open().await;
     let charge = format!("<amount>2</amount>{}", shop.code());
@@ -109,7 +109,7 @@ async fn a_price_that_has_changed_does_not_change_what_was_asked() {
     assert_eq!(shop.balance(), Money::yuan(48));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn every_refusal_has_its_code() {
     let shop = Shop::open().await;
     let mut reference = 0;
@@ -137,7 +137,7 @@ async fn every_refusal_has_its_code() {
     assert!(shop.charges("Y", &shop.code()).await.fault_line().starts_with("SVC0001 outcome_unknown"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_charged_must_be_named_and_add_up() {
     let shop = Shop::open().await;
     let other = "<code>G20200101000000000-44-00001</code>";
@@ -168,7 +168,7 @@ async fn what_is_charged_must_be_named_and_add_up() {
         .done("chargeAmount", &parlay_x());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn who_does_not_prove_itself_asks_nothing_and_nothing_is_taken_twice() {
     let shop = Shop::open().await;
     let names = Names::served(Family::ParlayX);

@@ -18,7 +18,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_charge_waits_for_the_subscribers_word() {
     let shop = Shop::open_served(|_| {}).await;
     let charge = format!("<amount>2</amount>{}", shop.code());
@@ -38,7 +38,7 @@ async fn a_charge_waits_for_the_subscribers_word() {
     assert_eq!(shop.balance(), Money::yuan(50));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_nobody_says_a_word_about_is_unknown_until_it_is_said() {
     let shop = Shop::open_served(|settings| settings.isag.patience_ms = 100).await;
     assert!(shop.charges("R1", &shop.code()).await.fault_line().starts_with("SVC0001 outcome_unknown"));
@@ -49,7 +49,7 @@ async fn what_nobody_says_a_word_about_is_unknown_until_it_is_said() {
     assert_eq!(shop.balance(), Money::yuan(49), "asked once, paid once");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_is_reserved_is_taken_in_part_or_let_go() {
     const HERE: Interface = Interface::ReserveAmountCharging;
     let shop = Shop::open_served(|_| {}).await;

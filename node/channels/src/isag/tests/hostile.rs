@@ -6,10 +6,10 @@ fn envelope(body: &str) -> String {
     format!("<e:Envelope xmlns:e='{ENVELOPE}'><e:Body>{body}</e:Body></e:Envelope>")
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn messages_that_mean_harm_are_refused_without_any() {
     let shop = Shop::open_with(|settings| settings.isag_texts.url = "http://127.0.0.1:1/".into()).await;
-    let before = shop.trial.context.replica.read(mpss_domain::State::digest);
+    let before = shop.trial.commands();
     let laughs: String =
         (1..10).map(|k| format!("<!ENTITY l{k} \"{}\">", format!("&l{};", k - 1).repeat(10))).collect();
     let messages: Vec<(Vec<u8>, &str)> = vec![
@@ -47,12 +47,12 @@ async fn messages_that_mean_harm_are_refused_without_any() {
         let told = shop.ask(request.body(Body::from(known.clone())).unwrap()).await;
         assert_eq!(told.fault().0, code, "{media}");
     }
-    assert_eq!(shop.trial.context.replica.read(mpss_domain::State::digest), before, "nothing moved");
+    assert_eq!(shop.trial.commands(), before, "nothing moved");
     assert!(shop.subscriber.asked.lock().is_empty());
     assert_eq!(shop.in_flight.count(), 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn messages_that_were_damaged_panic_nowhere() {
     let shop = Shop::open().await;
     let parts = parts("R1", "<amount>1</amount>");

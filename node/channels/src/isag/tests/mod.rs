@@ -227,8 +227,6 @@ impl Shop {
         let account = trial.open(local(1), Money::yuan(50)).await;
         let product = trial.product(Scope::Local).await;
         // The group is raised to the newest version with what is written to its log.
-        let doors = |state: &mpss_domain::State| (state.version() >= mpss_domain::StateVersion::DOORS).then_some(());
-        trial.until("the version of doors", doors).await;
         let sp = trial.context.replica.read(|state| state.product(product).unwrap().terms().sp);
         let mut context = trial.context.clone();
         let mut settings = (*context.settings).clone();

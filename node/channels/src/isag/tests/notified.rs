@@ -91,7 +91,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_receipt_finds_its_text_by_our_name_whatever_the_isag_calls_it() {
     let shop = told_by_the_isag().await;
     let local_name = Names::served_of(Interface::SmsNotification, Family::Ctcc).local(Interface::SmsNotification);
@@ -129,7 +129,7 @@ async fn a_receipt_finds_its_text_by_our_name_whatever_the_isag_calls_it() {
     assert_eq!(shop.trial.context.replica.read(State::check_all), Ok(()));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_receipt_of_nothing_of_ours_is_refused_and_changes_nothing() {
     let shop = told_by_the_isag().await;
     let (asked, name) = shop.next_text();
@@ -156,7 +156,7 @@ async fn a_receipt_of_nothing_of_ours_is_refused_and_changes_nothing() {
     assert_eq!(shop.trial.context.replica.read(State::text_totals).unmatched, 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_a_subscriber_sends_is_heard_once_under_the_isags_own_number() {
     let shop = told_by_the_isag().await;
     let local_name = Names::served_of(Interface::SmsNotification, Family::Ctcc).local(Interface::SmsNotification);
@@ -175,7 +175,7 @@ async fn what_a_subscriber_sends_is_heard_once_under_the_isags_own_number() {
     assert_eq!(shop.count(), before + 2);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn only_the_isag_is_believed_and_only_where_texts_go_by_way_of_it() {
     let shop = told_by_the_isag().await;
     let before = shop.count();

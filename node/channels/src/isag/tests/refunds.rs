@@ -23,7 +23,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_charge_that_has_left_memory_is_repeated_and_refunded_by_its_reference() {
     let shop = Shop::open().await;
     let actors = shop.trial.actors().await;
@@ -37,7 +37,7 @@ async fn a_charge_that_has_left_memory_is_repeated_and_refunded_by_its_reference
     actors.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_refund_names_what_it_gives_back() {
     let shop = Shop::open().await;
     let actors = shop.trial.actors().await;
@@ -62,7 +62,7 @@ async fn a_refund_names_what_it_gives_back() {
     actors.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn only_what_the_sp_has_charged_is_given_back_and_to_whom_it_was_charged() {
     let shop = Shop::open().await;
     let actors = shop.trial.actors().await;

@@ -19,7 +19,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_reservation_is_an_order_that_is_charged_or_released() {
     let shop = Shop::open().await;
     let told = shop.reserves("T1").await;
@@ -58,7 +58,7 @@ async fn a_reservation_is_an_order_that_is_charged_or_released() {
     assert_eq!(shop.asks(HERE, "chargeReservation", &other).await.fault_line(), "SVC0002 charge.code");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_reservation_is_only_its_sps_and_only_once() {
     let shop = Shop::open().await;
     let id = shop.reserves("T1").await.body().child("result").unwrap().word().unwrap().to_owned();
@@ -79,7 +79,7 @@ async fn a_reservation_is_only_its_sps_and_only_once() {
     assert!(shop.reserves("T3").await.fault_line().starts_with("SVC0001 outcome_unknown"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_reservation_without_a_name_is_refused_where_no_time_stamp_is_needed() {
     let shop = Shop::open_with(|settings| settings.isag.header_check = "none".into()).await;
     let user = format!("<endUserIdentifier>{}</endUserIdentifier>", local(1));

@@ -7,7 +7,7 @@ async fn get(shop: &Shop, path: &str, host: &str) -> Told {
     shop.ask(request.body(Body::empty()).unwrap()).await
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_description_names_the_host_that_was_asked() {
     let shop = Shop::open().await;
     for interface in Interface::ALL {
@@ -32,7 +32,7 @@ async fn the_description_names_the_host_that_was_asked() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn too_much_to_do_is_a_fault_and_nothing_happened() {
     let shop = Shop::open_with(|settings| settings.isag.requests_in_flight_max = 1).await;
     shop.subscriber.says(Says::Never);
@@ -41,7 +41,7 @@ async fn too_much_to_do_is_a_fault_and_nothing_happened() {
         let mut first = Box::pin(shop.charges("R1", &code));
         while shop.subscriber.asked.lock().is_empty() {
             assert!(futures::poll!(&mut first).is_pending());
-            tokio::task::yield_now().await;
+            tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }
         let told = shop.charges("R2", &code).await;
         assert_eq!((told.fault_line().as_str(), told.headers.contains_key("retry-after")), ("SVC1000", true));

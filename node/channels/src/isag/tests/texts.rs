@@ -57,7 +57,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_text_goes_to_each_number_once_with_the_name_of_the_sp_in_front() {
     let shop = Shop::open().await;
     let name = shop.trial.context.replica.read(|state| {
@@ -82,7 +82,7 @@ async fn a_text_goes_to_each_number_once_with_the_name_of_the_sp_in_front() {
     assert_eq!(shop.waiting().len(), 4);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_line_break_reaches_the_handset_as_one() {
     let shop = Shop::open().await;
     for (name, end) in [("T-1", "\n"), ("T-2", "\r\n"), ("T-3", "&#13;&#10;")] {
@@ -92,7 +92,7 @@ async fn a_line_break_reaches_the_handset_as_one() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn two_texts_of_one_second_need_no_transaction_id() {
     let shop = Shop::open().await;
     let (one, two) = (local(1).to_string(), local(2).to_string());
@@ -108,7 +108,7 @@ async fn two_texts_of_one_second_need_no_transaction_id() {
     assert_eq!(shop.waiting().len(), 3);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_became_of_a_text_is_told_to_its_sp_alone() {
     let shop = Shop::open().await;
     let (one, two) = (local(1).to_string(), local(2).to_string());
@@ -144,7 +144,7 @@ async fn what_became_of_a_text_is_told_to_its_sp_alone() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_may_not_be_sent_is_refused_and_nobody_is_told() {
     let shop = Shop::open().await;
     let (here, there) = (local(1).to_string(), visitor(1).to_string());
@@ -181,7 +181,7 @@ async fn what_may_not_be_sent_is_refused_and_nobody_is_told() {
     assert_eq!(shop.waiting(), []);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_sp_may_ask_so_often_only() {
     let shop = Shop::open_with(|settings| settings.isag.text_requests_per_second = 1).await;
     let here = local(1).to_string();

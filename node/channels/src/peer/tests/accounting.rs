@@ -15,7 +15,7 @@ impl Border {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn home_keeps_the_goods_names_its_days_and_shows_each_province_its_own_lines() {
     let border = Border::open().await;
     let day =

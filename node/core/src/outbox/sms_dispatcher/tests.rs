@@ -9,7 +9,7 @@ use std::time::Duration;
 use mpss_domain::command;
 use mpss_domain::sms::SmsStatus;
 use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
-use mpss_domain::{Effect, EffectId, Money, Msisdn, State, StateVersion, Verb};
+use mpss_domain::{Effect, EffectId, Money, Msisdn, State, Verb};
 use mpss_gateways::message_centre::{
     Acknowledge, Came, Cancelled, Handed, Inbound, Manner, MessageCentre, OpenCentre, ShortMessage, Submitted,
     WholeText, named,
@@ -231,8 +231,6 @@ impl Scene {
 
     async fn with_a_centre(manner: Manner, numbers: u64, next: &[Next]) -> Self {
         let trial = Trial::start().await;
-        let newest = |state: &State| (state.version() == StateVersion::NEWEST).then_some(());
-        trial.until("the newest rules", newest).await;
         for last in 1..=numbers {
             trial.open(local(last), Money::ZERO).await;
         }
@@ -262,7 +260,7 @@ impl Scene {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_text_is_sent_taken_and_delivered() {
     let scene = Scene::with(3, &[]).await;
     let _actors = scene.actors().await;
@@ -282,7 +280,7 @@ async fn a_text_is_sent_taken_and_delivered() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_lost_answer_is_not_sent_again_and_the_receipt_tells() {
     let mut scene = Scene::with(1, &[Next::TakesSilently]).await;
     scene.waits(300_000);
@@ -294,7 +292,7 @@ async fn a_lost_answer_is_not_sent_again_and_the_receipt_tells() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_was_never_taken_is_sent_again_once_that_is_certain() {
     let scene = Scene::with(1, &[Next::Loses]).await;
     let _actors = scene.actors().await;
@@ -304,7 +302,7 @@ async fn what_was_never_taken_is_sent_again_once_that_is_certain() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_the_centre_gives_back_is_sent_again() {
     // Taken, its answer lost, and the handset is off.
     let scene = Scene::with(1, &[Next::TakesSilently]).await;
@@ -319,7 +317,7 @@ async fn what_the_centre_gives_back_is_sent_again() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_centre_that_can_not_be_asked_leaves_it_unknown_and_never_twice() {
     let scene = Scene::with(1, &[Next::Loses]).await;
     *scene.centre.nothing.lock() = Some(Cancelled::Unsupported);
@@ -329,7 +327,7 @@ async fn a_centre_that_can_not_be_asked_leaves_it_unknown_and_never_twice() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_dies_leaves_what_is_in_doubt_to_the_next() {
     let mut scene = Scene::with(1, &[Next::TakesSilently]).await;
     scene.waits(300_000);
@@ -343,7 +341,7 @@ async fn a_leader_that_dies_leaves_what_is_in_doubt_to_the_next() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_busy_centre_is_asked_again_and_one_that_refuses_is_not() {
     let scene = Scene::with(2, &[Next::Busy, Next::Busy, Next::Busy]).await;
     let _actors = scene.actors().await;
@@ -356,7 +354,7 @@ async fn a_busy_centre_is_asked_again_and_one_that_refuses_is_not() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn texts_to_one_number_go_one_after_the_other() {
     let scene = Scene::with(1, &[Next::Loses]).await;
     for _ in 0..5 {
@@ -378,7 +376,7 @@ async fn texts_to_one_number_go_one_after_the_other() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_centre_is_asked_about_what_it_tells_nothing_of() {
     let scene = Scene::with(1, &[]).await;
     *scene.centre.states.lock() = Some(ReceiptFate::Delivered);
@@ -388,7 +386,7 @@ async fn the_centre_is_asked_about_what_it_tells_nothing_of() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn words_are_acknowledged_when_they_are_done() {
     let scene = Scene::with(0, &[]).await;
     let _actors = scene.actors().await;
@@ -401,7 +399,7 @@ async fn words_are_acknowledged_when_they_are_done() {
 /// A centre that is handed whole texts, and knows a name that it has had.
 const BY_NAME: Manner = Manner::Texts { known_again: true };
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_text_goes_whole_under_a_name_that_says_which_it_is() {
     let scene = Scene::with_a_centre(BY_NAME, 2, &[]).await;
     let _actors = scene.actors().await;
@@ -419,7 +417,7 @@ async fn a_text_goes_whole_under_a_name_that_says_which_it_is() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_lost_answer_is_asked_for_again_by_the_same_name_until_it_is_had() {
     // Taken, its answer lost; then lost, busy and refused: none of which says anything of the first time.
     let next = [Next::TakesSilently, Next::Loses, Next::Busy, Next::Refuses];
@@ -434,7 +432,7 @@ async fn a_lost_answer_is_asked_for_again_by_the_same_name_until_it_is_had() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_new_leader_asks_again_by_the_name_that_the_old_one_gave() {
     let mut scene = Scene::with_a_centre(BY_NAME, 1, &[Next::TakesSilently]).await;
     scene.waits(100);
@@ -447,7 +445,7 @@ async fn a_new_leader_asks_again_by_the_name_that_the_old_one_gave() {
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn where_names_are_not_known_again_a_lost_answer_is_waited_for_and_the_next_text_goes_on() {
     let scene = Scene::with_a_centre(Manner::Texts { known_again: false }, 1, &[Next::TakesSilently]).await;
     let _actors = scene.actors().await;
@@ -470,7 +468,7 @@ async fn where_names_are_not_known_again_a_lost_answer_is_waited_for_and_the_nex
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_receipt_that_nobody_knows_ends_no_text_whose_answer_may_still_come() {
     let scene = Scene::with(1, &[Next::Takes, Next::BusyLater]).await;
     let _actors = scene.actors().await;
@@ -495,7 +493,7 @@ async fn a_receipt_that_nobody_knows_ends_no_text_whose_answer_may_still_come() 
     scene.holds();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_receipt_finds_its_text_however_the_centre_writes_the_number() {
     let scene = Scene::with(3, &[]).await;
     let _actors = scene.actors().await;

@@ -47,7 +47,7 @@ impl Shop {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_large_adjustment_and_its_undoing_take_two_people_each() {
     let shop = Shop::open_desk().await;
     let ids = shop.park(&[100_000]).await;
@@ -85,7 +85,7 @@ async fn a_large_adjustment_and_its_undoing_take_two_people_each() {
     assert_eq!(column(&shop.get(&costs).await.rows(), "sum_fen"), ["100000"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_file_decides_its_good_lines_as_one_list_and_refuses_the_others_by_line() {
     let shop = Shop::open_desk().await;
     let ids = shop.park(&[2_000; 101]).await;

@@ -46,7 +46,7 @@ fn figures(row: &Value) -> [i64; 6] {
         .map(|name| row[name].as_i64().unwrap())
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another_account() {
     let shop = Shop::open_desk().await;
     let (partner, other) =

@@ -26,7 +26,7 @@ async fn door_of(shop: &Shop, name: &str, role: Role, sp: Option<&str>) -> Route
         .layer(Extension(Caller::new(Who::Staff(Box::new(rights), String::new()), Proof::Session)))
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
     let shop = Shop::open_desk().await;
     let (hua, lin) =
@@ -57,7 +57,7 @@ async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
     ask(&auditor, Asking::get("/v1/payout-files/I20260101120000000-44-00001")).await.problem(403, "not_permitted");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_people_of_an_sp_read_its_own_settlements_alone() {
     let shop = Shop::open_desk().await;
     let mut sps = Vec::new();

@@ -7,7 +7,7 @@ use super::*;
 const BANK: &str = "/v1/agreements/bank";
 const APPROVAL: &str = "/v1/agreements/bank/approval";
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_agreement_counts_once_another_person_has_approved_it() {
     let shop = Shop::open_desk().await;
     shop.send(APPROVAL, word("approve", "jin")).await.problem(404, "act_not_found");
@@ -39,7 +39,7 @@ async fn an_agreement_counts_once_another_person_has_approved_it() {
     assert_eq!(shop.get(BANK).await.json()["version"], 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn terms_that_can_not_be_used_are_refused_by_their_field() {
     let shop = Shop::open_desk().await;
     for (path, mut terms, status, code, field) in [
@@ -57,7 +57,7 @@ async fn terms_that_can_not_be_used_are_refused_by_their_field() {
     assert_eq!(shop.ask(change("PUT", BANK, json!({}))).await.problem(400, "missing_field").as_deref(), Some("by"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_policy_keeps_what_is_left_out_and_a_layout_is_taken_as_toml() {
     let shop = Shop::open_desk().await;
     let path = "/v1/accounting-policy";

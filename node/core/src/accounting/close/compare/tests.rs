@@ -71,7 +71,7 @@ fn closer(trial: &Trial, asked: Arc<Asked>) -> Closer {
     Closer { context: Context { dispatch, ..context.clone() }, term, bell: tokio::sync::watch::Sender::new(()) }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_one_side_has_alone_is_repaired_once_within_three_questions() {
     let trial = Trial::start().await;
     let day = trial.until("accounting", |state| state.version().has_accounting().then(|| state.open_day())).await;
