@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 use super::seeds::Seeds;
+use super::share::Share;
 use crate::scenario::{Scenario, named};
 
 /// A country from one seed: the product's own nodes in virtual time, with faults.
@@ -165,9 +166,6 @@ pub(super) struct Sweep {
     /// Processes at once; as many as there are processors when not given
     #[arg(long)]
     pub(super) jobs: Option<usize>,
-    /// Begin no more seeds after this many minutes of real time
-    #[arg(long)]
-    pub(super) minutes: Option<u64>,
     /// What must have been seen at least once, or the sweep is inconclusive: `all` or `nothing`
     #[arg(long, default_value = "all", value_parser = ["all", "nothing"])]
     pub(super) require: String,
@@ -207,6 +205,9 @@ pub(super) struct Hunt {
     /// Only these deliberate faults; all when not given
     #[arg(long, value_name = "NAME")]
     pub(super) mutant: Vec<String>,
+    /// Only every Nth deliberate fault, from the Ith on: 1/6 to 6/6 together cover all of them
+    #[arg(long, value_name = "I/N", default_value = "1/1", conflicts_with = "mutant")]
+    pub(super) share: Share,
     /// Processes at once; as many as there are processors when not given
     #[arg(long)]
     pub(super) jobs: Option<usize>,

@@ -19,8 +19,9 @@ pub(super) fn run(asked: &Hunt) -> Result<u8, String> {
     if let Some(unknown) = asked.mutant.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!("--mutant: {unknown:?} is none of {}", known.join(", ")));
     }
-    let wanted: Vec<_> = known
-        .into_iter()
+    let wanted: Vec<_> = asked
+        .share
+        .of(known)
         .filter(|name| asked.mutant.is_empty() || asked.mutant.iter().any(|asked| asked == name))
         .collect();
     // Most are found by their first seed, so a processor does more with another fault than with another seed.
@@ -37,7 +38,9 @@ pub(super) fn run(asked: &Hunt) -> Result<u8, String> {
             });
         }
     });
-    Ok(if escaped.into_inner() == 0 { PASSED } else { VIOLATED })
+    let escaped = escaped.into_inner();
+    println!("{} of {} deliberate faults found", wanted.len() - escaped, wanted.len());
+    Ok(if escaped == 0 { PASSED } else { VIOLATED })
 }
 
 /// Runs seeds with one fault until it is found: the line that tells of it, and whether it was.

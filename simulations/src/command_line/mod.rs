@@ -12,6 +12,7 @@ mod pinned;
 mod progress;
 mod run_one;
 mod seeds;
+mod share;
 mod shrink;
 mod sweep;
 mod twice;

@@ -1,7 +1,5 @@
 //! Many seeds, until one fails or all have passed; what they did together, and what they have not seen.
 
-use std::time::Duration;
-
 use super::apart::{self, Outcome};
 use super::arguments::Sweep;
 use super::progress::Progress;
@@ -35,7 +33,6 @@ pub(super) fn run(asked: &Sweep) -> Result<u8, String> {
     let mut progress = Progress::over(asked.seeds.count(), "seeds");
     let mut summary = SweepSummary::new(env!("CARGO_PKG_VERSION"), &scenario.name, &command, BEGIN_MS);
     let mut failed = None;
-    let limit = asked.minutes.map(|minutes| Duration::from_secs(minutes * 60));
     let work = |seed| apart::run(None, seed, &arguments);
     apart::run_all(&asked.seeds, asked.jobs, work, |Outcome { seed, record }| {
         match &record {
@@ -46,7 +43,7 @@ pub(super) fn run(asked: &Sweep) -> Result<u8, String> {
             failed = Some((seed, record));
         }
         progress.one_more("");
-        failed.is_none() && limit.is_none_or(|limit| progress.took() < limit)
+        failed.is_none()
     });
     summary.real_ms = u64::try_from(progress.took().as_millis()).unwrap_or(u64::MAX);
     if let Some(path) = &asked.json {
