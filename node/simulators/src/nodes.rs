@@ -1,6 +1,7 @@
 //! The way of a simulated peer to the nodes that it asks, signed.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use mpss_runtime::Clock;
@@ -30,13 +31,20 @@ impl Heard {
 }
 
 /// Nodes, any of which may be asked.
-#[derive(Debug)]
 pub(super) struct Nodes {
     client: reqwest::Client,
     urls: Vec<String>,
     /// Index of the node that answered last.
     last: AtomicUsize,
     key: Vec<u8>,
+    /// Dates the signatures; the machine's clock if unset.
+    clock: OnceLock<Arc<dyn Clock>>,
+}
+
+impl std::fmt::Debug for Nodes {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Nodes").field("urls", &self.urls).finish_non_exhaustive()
+    }
 }
 
 impl Nodes {
@@ -48,7 +56,12 @@ impl Nodes {
         let client =
             reqwest::Client::builder().tls_certs_only([]).no_proxy().tcp_nodelay(true).timeout(PATIENCE).build()?;
         let urls = urls.iter().map(|url| url.trim_end_matches('/').to_owned()).collect();
-        Ok(Self { client, urls, last: AtomicUsize::new(0), key })
+        Ok(Self { client, urls, last: AtomicUsize::new(0), key, clock: OnceLock::new() })
+    }
+
+    /// Dates signatures by `clock` from now on. Only the first call has an effect.
+    pub(super) fn follow(&self, clock: Arc<dyn Clock>) {
+        self.clock.get_or_init(|| clock);
     }
 
     /// HMAC key of its requests.
@@ -72,7 +85,8 @@ impl Nodes {
     }
 
     async fn ask_one(&self, url: &str, method: &str, target: &str, key: &str, body: Vec<u8>) -> Heard {
-        let signature = signed(&self.key, TokioClock::new().wall_ms(), method, target, &body);
+        let now_ms = self.clock.get().map_or_else(|| TokioClock::new().real_ms(), |clock| clock.real_ms());
+        let signature = signed(&self.key, now_ms, method, target, &body);
         let url = format!("{url}{target}");
         let request = if method == "GET" {
             self.client.get(url)

@@ -164,9 +164,10 @@ impl UppSimulator {
         Ok(Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), accounts, nodes: Arc::new(nodes) })
     }
 
-    /// The same, with books that are dated by this clock.
+    /// The same, with books and signatures that are dated by this clock.
     #[must_use]
     pub fn following(self, clock: Arc<dyn Clock>) -> Self {
+        self.nodes.follow(clock.clone());
         self.accounts.book.lock().books.follow(clock.clone());
         self.book.lock().books.follow(clock);
         self

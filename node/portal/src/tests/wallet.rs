@@ -47,7 +47,9 @@ async fn orders_and_entries_are_named_by_what_was_bought() {
     site.trial.propose(Verb::PublishProduct(command::PublishProduct { product: second })).await;
     let mut browser = site.signed_in(1).await;
     assert!(browser.get("/orders").await.text.contains("No orders yet"));
-    let (first, last) = (browser.buys(one).await, browser.buys(second).await);
+    let first = browser.buys(one).await;
+    site.trial.later(1_000).await;
+    let last = browser.buys(second).await;
     let orders = browser.get("/orders").await.text;
     let place = |path: &str| orders.find(path).unwrap_or_else(|| panic!("{path}: {orders}"));
     assert!(place(&last) < place(&first), "the newest first");

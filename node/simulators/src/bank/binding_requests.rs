@@ -104,6 +104,13 @@ impl BindingRequestDesk {
         Ok(Self { book: Arc::default(), nodes: Arc::new(Nodes::new(&[url.to_owned()], key)?) })
     }
 
+    /// Dates the signatures of its requests by `clock` instead of the machine's.
+    #[must_use]
+    pub fn following(self, clock: Arc<dyn mpss_runtime::Clock>) -> Self {
+        self.nodes.follow(clock);
+        self
+    }
+
     /// Sets the scenario for binding requests.
     pub fn play(&self, scenario: BindingRequestScenario) {
         self.book.lock().scenario = scenario;

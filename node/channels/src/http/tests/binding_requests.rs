@@ -33,7 +33,8 @@ impl Desk {
         trial.context.rails.bank_notices = Some(Arc::new(notices.unwrap()));
         trial.home = Home::new(trial.context.clone());
         let actors = trial.actors().await;
-        let bank = BindingRequestDesk::new(&node_url, KEY.to_vec()).unwrap();
+        let bank =
+            BindingRequestDesk::new(&node_url, KEY.to_vec()).unwrap().following(trial.context.seams.clock.clone());
         let shop = Shop::open_over(trial, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
         tokio::spawn(mpss_simulators::serve(node, shop.router.clone(), ended.clone()));

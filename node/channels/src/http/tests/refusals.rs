@@ -5,7 +5,8 @@ use mpss_test_province::visitor;
 use super::*;
 
 const ACCOUNT: &str = "/v1/accounts/A20260101120000000-44-00001";
-const ORDER: &str = "/v1/orders/O20260101120000000-44-00001";
+/// Of the day on which tests start: a request about an order older than the retention period is refused with 422.
+const ORDER: &str = "/v1/orders/O20261123090000000-44-00001";
 const PRODUCT: &str = "/v1/products/G20260101120000000-44-00001";
 
 #[tokio::test(start_paused = true)]

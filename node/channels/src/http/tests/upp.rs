@@ -43,7 +43,7 @@ impl Platform {
         trial.context.rails.upp = Some(Arc::new(UppRail::new(Arc::new(accounts))));
         trial.home = Home::new(trial.context.clone());
         let actors = trial.actors().await;
-        let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap();
+        let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap().following(trial.context.seams.clock.clone());
         let shop = Shop::open_over(trial, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
         tokio::spawn(mpss_simulators::serve(node, shop.router.clone(), ended.clone()));
