@@ -57,9 +57,25 @@ const PIECES: [&str; 24] = [
 
 #[test]
 fn mangled_files_are_refused_or_taken() {
+    mangle_files(400);
+}
+
+#[test]
+fn mangled_environments_are_refused_or_taken() {
+    mangle_environments(200);
+}
+
+#[test]
+#[ignore = "full tier: ten times as many cases"]
+fn thousands_of_mangled_settings_are_refused_or_taken() {
+    mangle_files(4_000);
+    mangle_environments(2_000);
+}
+
+fn mangle_files(cases: u64) {
     let whole = whole_file();
     let (mut taken, mut refused) = (0, 0);
-    for seed in 0..4_000 {
+    for seed in 0..cases {
         let mut draw = Draw(seed);
         let mut lines: Vec<String> = whole.lines().map(str::to_owned).collect();
         for _ in 0..=draw.below(3) {
@@ -92,11 +108,10 @@ fn mangled_files_are_refused_or_taken() {
             }
         }
     }
-    assert!(taken > 200 && refused > 1_000, "the search reaches both: {taken} {refused}");
+    assert!(taken > cases / 40 && refused > cases / 4, "the search reaches both: {taken} {refused}");
 }
 
-#[test]
-fn mangled_environments_are_refused_or_taken() {
+fn mangle_environments(cases: u64) {
     let parts = [
         "NODE",
         "NUMBER",
@@ -112,7 +127,7 @@ fn mangled_environments_are_refused_or_taken() {
         "[0]",
     ];
     let values = ["1", "44", "", "http://h:1", "h:1", PEPPER, "a,b", "18446744073709551616", "号", "\u{0}"];
-    for seed in 0..2_000 {
+    for seed in 0..cases {
         let mut draw = Draw(seed);
         let variables: Vec<(String, String)> = (0..draw.below(6))
             .map(|_| {

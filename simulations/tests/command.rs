@@ -3,28 +3,7 @@
 
 #![allow(clippy::expect_used, reason = "a test")]
 
-use std::process::{Command, Output};
-
-fn simulate(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpss-sim")).args(arguments).output().expect("the command starts")
-}
-
-fn passes(arguments: &[&str]) -> String {
-    let output = simulate(arguments);
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{text}\n{errors}");
-    text
-}
-
-/// How often something happened, by the words of a report: `crashes 3`.
-fn count(report: &str, of: &str) -> u64 {
-    let found = report.split([',', '\n']).map(str::trim).find_map(|part| {
-        let (name, times) = part.rsplit_once(' ')?;
-        (name.trim() == of || name.ends_with(&format!("  {of}"))).then(|| times.parse().ok())?
-    });
-    found.unwrap_or(0)
-}
+use crate::simulator::{count, passes, simulate};
 
 #[test]
 fn a_calm_country_loses_nothing_and_forgets_nothing() {
@@ -39,8 +18,8 @@ fn a_calm_country_loses_nothing_and_forgets_nothing() {
 
 #[test]
 fn one_seed_is_one_run() {
-    let report = passes(&["twice", "--seeds", "1..3", "--seconds", "20"]);
-    assert!(report.contains("3 seeds twice: 3 equal traces"), "{report}");
+    let report = passes(&["twice", "--seeds", "1..1", "--seconds", "20"]);
+    assert!(report.contains("1 seeds twice: 1 equal traces"), "{report}");
     let other = |seed| passes(&["run", "--seed", seed, "--seconds", "5"]);
     let trace = |report: String| report.lines().find(|line| line.starts_with("trace")).map(str::to_owned);
     assert_ne!(trace(other("4")), trace(other("5")), "another seed is another run");
@@ -53,61 +32,6 @@ fn what_the_program_says_in_its_own_log_changes_nothing() {
         report.lines().find(|line| line.starts_with("trace")).map(str::to_owned)
     };
     assert_eq!(run(&[]), run(&["--log", "info"]));
-}
-
-#[test]
-fn a_country_in_bad_weather_keeps_every_promise() {
-    // A few seeds that everybody has seen. Fresh ones are the gate's.
-    let report = passes(&["sweep", "--seeds", "1..6", "--seconds", "30", "--require", "nothing"]);
-    assert!(report.contains("6 seeds, 0 violations"), "{report}");
-    assert!(count(&report, "crashes") > 10, "{report}");
-}
-
-#[test]
-fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
-    let report = passes(&["sweep", "goods", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
-    assert!(report.contains("5 seeds, 0 violations"), "{report}");
-    // What each of the properties needs to have something to look at.
-    for happened in [
-        "cards shown",
-        "cards sold out",
-        "tickets let through",
-        "tickets told to be used",
-        "tickets told to be no good",
-        "out_of_stock",
-        "card_shown",
-        "not_the_buyer",
-        "batch_mismatch",
-        "ticket_used",
-    ] {
-        assert!(count(&report, happened) > 0, "{happened}: {report}");
-    }
-}
-
-#[test]
-fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
-    let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
-    assert!(report.contains("2 seeds, 0 violations"), "{report}");
-    // Two seeds, three provinces and the national platform, two days.
-    assert_eq!(count(&report, "days certified"), 2 * 4 * 2, "{report}");
-    for happened in [
-        "CDR files compared",
-        "errors planted in files",
-        "adjustments posted",
-        "settlements approved",
-        "crash_at_work",
-        "file_incomplete",
-        "decided_by_maker",
-        "adjustment_over",
-    ] {
-        assert!(count(&report, happened) > 0, "{happened}: {report}");
-    }
-}
-
-#[test]
-fn whatever_failed_once_is_looked_for_again() {
-    let report = passes(&["pinned"]);
-    assert!(report.contains(" pinned runs, 0 violations"), "{report}");
 }
 
 #[test]

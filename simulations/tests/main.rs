@@ -5,5 +5,5 @@
 mod chaos;
 mod command;
 mod edge;
-mod one_party_dead;
 mod reference;
+mod simulator;

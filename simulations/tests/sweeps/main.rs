@@ -1,0 +1,98 @@
+//! The gate's simulations: pinned runs and sweeps over fixed seeds. `.ci/run sweeps` runs them; `cargo test` does not.
+
+mod one_party_dead;
+#[path = "../simulator.rs"]
+mod simulator;
+
+use simulator::{count, passes};
+
+/// Sweeps seeds 1 to `last` of a scenario at its full length.
+fn sweep(scenario: &str, last: u64) {
+    let report = passes(&["sweep", scenario, "--seeds", &format!("1..{last}"), "--require", "nothing"]);
+    assert!(report.contains(&format!("\n{last} seeds, 0 violations")), "{report}");
+}
+
+#[test]
+fn every_fault_at_full_length_violates_no_property() {
+    sweep("everything", 4);
+}
+
+#[test]
+fn eviction_to_disk_violates_no_property() {
+    sweep("cold-rows", 3);
+}
+
+#[test]
+fn payment_by_external_rails_violates_no_property() {
+    sweep("rails", 5);
+}
+
+#[test]
+fn lying_province_violates_no_property() {
+    sweep("lying-province", 2);
+}
+
+#[test]
+fn stolen_certificate_violates_no_property() {
+    sweep("stolen-certificate", 1);
+}
+
+#[test]
+fn same_seed_twice_gives_equal_traces() {
+    let report = passes(&["twice", "--seeds", "2..3", "--seconds", "20"]);
+    assert!(report.contains("2 seeds twice: 2 equal traces"), "{report}");
+}
+
+#[test]
+fn a_country_in_bad_weather_keeps_every_promise() {
+    let report = passes(&["sweep", "--seeds", "1..8", "--seconds", "30", "--require", "nothing"]);
+    assert!(report.contains("8 seeds, 0 violations"), "{report}");
+    assert!(count(&report, "crashes") > 10, "{report}");
+}
+
+#[test]
+fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
+    let report = passes(&["sweep", "goods", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
+    assert!(report.contains("5 seeds, 0 violations"), "{report}");
+    // What each of the properties needs to have something to look at.
+    for happened in [
+        "cards shown",
+        "cards sold out",
+        "tickets let through",
+        "tickets told to be used",
+        "tickets told to be no good",
+        "out_of_stock",
+        "card_shown",
+        "not_the_buyer",
+        "batch_mismatch",
+        "ticket_used",
+    ] {
+        assert!(count(&report, happened) > 0, "{happened}: {report}");
+    }
+}
+
+#[test]
+fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
+    let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
+    assert!(report.contains("2 seeds, 0 violations"), "{report}");
+    // Two seeds, three provinces and the national platform, two days.
+    assert_eq!(count(&report, "days certified"), 2 * 4 * 2, "{report}");
+    for happened in [
+        "CDR files compared",
+        "errors planted in files",
+        "adjustments posted",
+        "settlements approved",
+        "crash_at_work",
+        "file_incomplete",
+        "decided_by_maker",
+        "adjustment_over",
+    ] {
+        assert!(count(&report, happened) > 0, "{happened}: {report}");
+    }
+}
+
+#[test]
+fn whatever_failed_once_is_looked_for_again() {
+    let report = passes(&["pinned"]);
+    assert!(report.contains(" pinned runs, 0 violations"), "{report}");
+}
