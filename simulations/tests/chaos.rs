@@ -1,5 +1,5 @@
 //! `mpss-sim chaos` as a tester types it: a mistake is named with its option and is no pass. What it does
-//! to real processes is in `tests/tests/chaos.rs`.
+//! to real processes is in `tests/tests/system/chaos.rs`.
 
 #![allow(clippy::expect_used, reason = "a test")]
 

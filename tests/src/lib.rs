@@ -15,7 +15,6 @@
 
 pub mod binary;
 pub mod decoders;
-pub mod raw_http;
 pub mod rolling;
 pub mod stage;
 

@@ -1,8 +1,6 @@
 //! Network partitions between provinces: what is begun is brought to its end when they are back, once, and whoever does
 //! not need them goes on.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::time::Duration;
 
 use mpss_tests::client::{Answer, Ask, yuan};

@@ -1,8 +1,6 @@
 //! The demonstration, as a person would run it: every step of its day is told, the books hold, and
 //! it fails when they are broken on purpose.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};

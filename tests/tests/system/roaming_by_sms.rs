@@ -1,7 +1,6 @@
 //! A visitor orders on a page of the province visited, without the payment password, is asked by text at home, and confirms by
 //! text: the order is taken in 44 and debited in 51 (product §5, 6.3.1 step 1 and 6.3.3).
 
-#![allow(clippy::expect_used, reason = "a test")]
 #![allow(clippy::print_stdout, reason = "the orders are what is to be shown")]
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 use mpss_tests::seeded::Seeded;
 use serde_json::{Value, json};
 
-use crate::BODY_BYTES_MAX;
-use crate::forms::Form;
-use crate::values::{bad_value, wrong_type};
+use super::BODY_BYTES_MAX;
+use super::forms::Form;
+use super::values::{bad_value, wrong_type};
 
 /// Requirements for a response.
 #[derive(Debug, Clone)]

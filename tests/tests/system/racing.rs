@@ -1,8 +1,6 @@
 //! Concurrency: requests that race each other at all nodes of a province at once overrun neither a price, nor a daily
 //! limit, nor a balance, nor the count of wrong passwords.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

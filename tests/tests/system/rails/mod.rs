@@ -14,26 +14,16 @@
 //! Each ends as the specification says, and the peer has taken exactly what that costs: when the cell ends, and
 //! once more when all is over, since a late answer revives nothing.
 
-#![allow(clippy::expect_used, reason = "a test")]
 #![allow(clippy::print_stdout, reason = "the table is what is to be shown")]
 
-#[path = "rails/case.rs"]
 mod case;
-#[path = "rails/cell.rs"]
 mod cell;
-#[path = "rails/gate.rs"]
 mod gate;
-#[path = "rails/outcome.rs"]
 mod outcome;
-#[path = "rails/payer.rs"]
 mod payer;
-#[path = "rails/play.rs"]
 mod play;
-#[path = "rails/recharge.rs"]
 mod recharge;
-#[path = "rails/shop.rs"]
 mod shop;
-#[path = "rails/upp.rs"]
 mod upp;
 
 use std::collections::BTreeMap;

@@ -4,7 +4,6 @@
 //! Six digits are soon found by chance among timestamps and identities, so what counts as found is told exactly: see
 //! [`Form`].
 
-#![allow(clippy::expect_used, reason = "a test")]
 #![allow(clippy::print_stdout, reason = "what was searched is what is to be shown")]
 
 use std::net::SocketAddr;

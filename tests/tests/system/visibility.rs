@@ -1,8 +1,6 @@
 //! Purchase visibility (product §1): the whole table home × location × scope by every path that shows or sells. What
 //! must come out is written here once more, by hand.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use mpss_tests::client::{Answer, Ask};
 use mpss_tests::country::{CountryPlan, NATIONAL};
 use mpss_tests::seeded::Seeded;

@@ -3,7 +3,7 @@
 use mpss_tests::seeded::Seeded;
 use serde_json::{Value, json};
 
-use crate::forms::{Field, Kind};
+use super::forms::{Field, Kind};
 
 /// A value of the right JSON type that the field can not hold, and the code that says so.
 pub(crate) fn bad_value(kind: Kind, seeded: &mut Seeded) -> (Value, &'static [&'static str]) {

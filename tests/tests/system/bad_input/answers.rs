@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 
-use mpss_tests::raw_http::{Connection, RawAnswer};
+use super::raw_http::{Connection, RawAnswer};
 
-use crate::wrong::{Must, Wrong};
+use super::wrong::{Must, Wrong};
 
 /// Difference between an answer and what is required, if any.
 fn differs(answer: &RawAnswer, must: &Must) -> Option<String> {

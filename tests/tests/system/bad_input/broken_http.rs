@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use super::raw_http::Connection;
 use futures::future::join_all;
 use mpss_tests::client::Ask;
-use mpss_tests::raw_http::Connection;
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::Trade;
 
-use crate::HEADER_DEADLINE;
-use crate::wrong::request;
+use super::HEADER_DEADLINE;
+use super::wrong::request;
 
 /// What breaks HTTP itself is answered with a 4xx or ended, never left hanging.
 pub(crate) async fn broken_http(trade: Trade<'_>) {

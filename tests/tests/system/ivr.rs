@@ -1,7 +1,6 @@
 //! A caller hears the balance, freezes the account, is refused when buying, thaws it and confirms an order by voice: a
 //! scripted gateway brings each step to a province of three replicas, whose leader is killed between two steps.
 
-#![allow(clippy::expect_used, reason = "a test")]
 #![allow(clippy::print_stdout, reason = "what was said is what is to be shown")]
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

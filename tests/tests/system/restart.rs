@@ -1,8 +1,6 @@
 //! Restart and recovery: all nodes at once by SIGKILL, one after the other by SIGTERM, one with a damaged disk, one
 //! replaced for good.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,8 +1,6 @@
 //! A province of one's own, as `mpss init` has one type it: settings, three nodes, the first sale; and what is said when a
 //! node is missing, a secret was pasted wrongly, or a file was copied and its number forgotten.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;

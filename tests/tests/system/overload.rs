@@ -1,7 +1,5 @@
 //! Overload: more than a node can do is answered early with "not now", and nothing of it is half done.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use mpss_tests::client::{Ask, Client};
 use mpss_tests::country::CountryPlan;
 use mpss_tests::seeded::Seeded;

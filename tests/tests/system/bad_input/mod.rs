@@ -3,12 +3,11 @@
 //!
 //! `MPSS_BAD_INPUT_SEED` repeats the choices, `MPSS_BAD_INPUT_REQUESTS` sets how many.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 mod answers;
 mod broken_http;
 mod forms;
 mod place;
+mod raw_http;
 mod values;
 mod wrong;
 

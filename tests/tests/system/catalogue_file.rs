@@ -1,8 +1,6 @@
 //! A file of ten thousand goods with planted errors (product §3, source §6.2): exactly those are refused, by line and
 //! column; sent again it makes nothing twice, whoever is asked and whoever dies meanwhile.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 

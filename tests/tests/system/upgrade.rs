@@ -4,8 +4,6 @@
 //! `MPSS_BIN_BEFORE` names a program from before; without it the nodes begin with this one, held at the
 //! first version.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

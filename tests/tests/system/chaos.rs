@@ -3,8 +3,6 @@
 //! Needs root and `strace`; without them it fails and says so, because a run without a fault would look
 //! like one that survived it. `MPSS_CHAOS_SEED` repeats the choices.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};

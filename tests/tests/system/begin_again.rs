@@ -1,7 +1,5 @@
 //! All machines of a province are lost, and it begins again from the backup of one of them, as the operator's manual has it.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;

@@ -1,8 +1,6 @@
 //! The number plan through the interface: the real national table against another reading of it, numbers that are
 //! nobody's, plans that are broken, a newer plan, ported numbers.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use futures::StreamExt;
 use mpss_tests::binary;
 use mpss_tests::client::{Answer, Ask};

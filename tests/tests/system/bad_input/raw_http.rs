@@ -13,32 +13,30 @@ const ANSWER_DEADLINE: Duration = Duration::from_secs(40);
 
 /// A connection to one node.
 #[derive(Debug)]
-pub struct Connection {
+pub(crate) struct Connection {
     stream: TcpStream,
     pending: Vec<u8>,
 }
 
 /// A response on a raw connection.
 #[derive(Debug, Clone, PartialEq)]
-pub struct RawAnswer {
+pub(crate) struct RawAnswer {
     /// HTTP status.
-    pub status: u16,
+    pub(crate) status: u16,
     /// Headers, names in lower case.
-    pub headers: Vec<(String, String)>,
+    pub(crate) headers: Vec<(String, String)>,
     /// The body, uncut.
-    pub body: Vec<u8>,
+    pub(crate) body: Vec<u8>,
 }
 
 impl RawAnswer {
     /// A header.
-    #[must_use]
-    pub fn header(&self, name: &str) -> Option<&str> {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(given, _)| given == name).map(|(_, value)| value.as_str())
     }
 
     /// The body as JSON; null when it is none.
-    #[must_use]
-    pub fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_slice(&self.body).unwrap_or(Value::Null)
     }
 }
@@ -48,7 +46,7 @@ impl Connection {
     ///
     /// # Errors
     /// When the node does not take the connection.
-    pub async fn open(address: std::net::SocketAddr) -> std::io::Result<Self> {
+    pub(crate) async fn open(address: std::net::SocketAddr) -> std::io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         Ok(Self { stream, pending: Vec::new() })
@@ -56,20 +54,15 @@ impl Connection {
 
     /// Sends bytes as they are. A connection that the node has closed takes none; what it answered
     /// before can still be read.
-    pub async fn send(&mut self, bytes: &[u8]) {
+    pub(crate) async fn send(&mut self, bytes: &[u8]) {
         let _ = self.stream.write_all(bytes).await;
-    }
-
-    /// Says that nothing more will be sent.
-    pub async fn finish(&mut self) {
-        let _ = self.stream.shutdown().await;
     }
 
     /// The next answer; `None` when the node has closed the connection without one.
     ///
     /// # Panics
     /// When an answer is no HTTP, or there is neither answer nor end within the deadline: the node hangs.
-    pub async fn answer(&mut self) -> Option<RawAnswer> {
+    pub(crate) async fn answer(&mut self) -> Option<RawAnswer> {
         let read = async {
             loop {
                 if let Some((answer, length)) = parse(&self.pending) {

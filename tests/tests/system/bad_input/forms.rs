@@ -3,7 +3,7 @@
 use mpss_tests::trade::PASSWORD;
 use serde_json::{Value, json};
 
-use crate::place::Place;
+use super::place::Place;
 
 /// What a field may hold, and so how it can be wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

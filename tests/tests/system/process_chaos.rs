@@ -3,8 +3,6 @@
 //!
 //! `MPSS_CHAOS_KILLS` sets how often (6 when not set), `MPSS_CHAOS_SEED` repeats the choices.
 
-#![allow(clippy::expect_used, reason = "a test")]
-
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};

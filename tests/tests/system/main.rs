@@ -1,0 +1,29 @@
+//! System tests: `mpss` processes on loopback sockets, driven through their public interfaces.
+//!
+//! `cargo test --workspace` neither builds nor runs this program. Select it by name:
+//!
+//! ```text
+//! cargo test --workspace --test system                 # the gate's tests
+//! cargo test --workspace --test system -- --ignored    # the full tier's tests
+//! ```
+
+#![allow(clippy::expect_used, reason = "a test")]
+
+mod bad_input;
+mod begin_again;
+mod catalogue_file;
+mod chaos;
+mod demo;
+mod first_province;
+mod ivr;
+mod number_plan;
+mod overload;
+mod process_chaos;
+mod racing;
+mod rails;
+mod restart;
+mod roaming_by_sms;
+mod sealed_password;
+mod unreachable;
+mod upgrade;
+mod visibility;
