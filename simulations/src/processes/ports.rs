@@ -1,71 +1,68 @@
-//! Ports that stay free while a node is down.
+//! Listen addresses that stay reserved while a node is down.
 //!
-//! A port handed out by the system (`bind` to 0) comes from the range that outgoing connections use
-//! too: while its node is dead, any connection may take it and the restart fails. Ports are taken
-//! from below that range instead.
+//! A port that is merely free can be taken by another process between the choice and the `bind`, or while its node
+//! restarts. Linux routes all of 127.0.0.0/8 to the loopback interface, so each process uses an IP address of its own,
+//! derived from its process id, and never hands out a port twice. This needs no lock files and no privileges.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::sync::{LazyLock, Mutex};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::ops::Range;
+use std::sync::atomic::{AtomicU16, Ordering};
 
-use super::seeded::Seeded;
+/// Below the ephemeral range, from which the kernel assigns ports to outgoing connections.
+const PORTS: Range<u16> = 10_000..20_000;
 
-const FIRST: u64 = 10_240;
-const TRIES_MAX: usize = 10_000;
+/// Returns the loopback address reserved for this process and its children.
+#[must_use]
+pub fn host() -> Ipv4Addr {
+    // Process ids have at most 22 bits, so this is an address in 127.64.0.0/10.
+    Ipv4Addr::from_bits(Ipv4Addr::new(127, 64, 0, 0).to_bits() | std::process::id())
+}
 
-/// Hands out loopback ports, none twice.
+/// Reserves an address for the lifetime of this process.
 ///
 /// # Panics
-/// When none is free.
+/// When all ports are used up.
 #[must_use]
 pub fn free() -> SocketAddr {
-    static TAKEN: LazyLock<Mutex<(Seeded, std::collections::BTreeSet<u16>)>> = LazyLock::new(|| {
-        // Other test processes on this machine start elsewhere.
-        let start = u64::from(std::process::id()) ^ std::time::UNIX_EPOCH.elapsed().map_or(0, |age| age.as_secs());
-        Mutex::new((Seeded::new(start), std::collections::BTreeSet::new()))
-    });
-    let mut taken = TAKEN.lock().expect("never poisoned: nothing below panics while it is held");
-    for _ in 0..TRIES_MAX {
-        let port = FIRST + taken.0.below(outgoing_first() - FIRST);
-        let port = u16::try_from(port).expect("below the outgoing range");
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        if !taken.1.contains(&port) && TcpListener::bind(address).is_ok() {
-            taken.1.insert(port);
-            return address;
-        }
-    }
-    drop(taken);
-    panic!("no free port below {}", outgoing_first())
+    free_in_a_row(1)
 }
 
-/// The first of `count` loopback ports in a row, all free: for nodes that `mpss init` gives their addresses.
+/// Reserves `count` consecutive ports for the lifetime of this process and returns the first address.
 ///
 /// # Panics
-/// After 100 draws without such a row.
+/// When all ports are used up.
 #[must_use]
-pub fn free_in_a_row(count: u16) -> u16 {
-    let is_free = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
-    let mut drawn = std::iter::repeat_with(|| free().port()).take(100);
-    drawn.find(|first| (*first..first + count).all(is_free)).expect("free ports in a row")
+pub fn free_in_a_row(count: u16) -> SocketAddr {
+    static NEXT: AtomicU16 = AtomicU16::new(PORTS.start);
+    loop {
+        let first = NEXT.fetch_add(count, Ordering::Relaxed);
+        assert!(first + count <= PORTS.end, "all ports in {PORTS:?} are used up");
+        // A server that listens on 0.0.0.0 occupies its port on every address.
+        if !(first..first + count).any(|port| is_listening((host(), port).into())) {
+            return (host(), first).into();
+        }
+    }
 }
 
-/// The first port of outgoing connections.
-fn outgoing_first() -> u64 {
-    const USUAL: u64 = 32_768;
-    std::fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range")
-        .ok()
-        .and_then(|text| text.split_whitespace().next()?.parse().ok())
-        .filter(|first| *first > FIRST + 5_000)
-        .unwrap_or(USUAL)
+/// Returns true if `address` accepts connections.
+#[must_use]
+pub fn is_listening(address: SocketAddr) -> bool {
+    TcpStream::connect(address).is_ok()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
     #[test]
-    fn no_port_is_handed_out_twice() {
-        let mut ports: Vec<_> = (0..50).map(|_| super::free().port()).collect();
-        ports.sort_unstable();
-        ports.dedup();
-        assert_eq!(ports.len(), 50);
-        assert!(ports.iter().all(|port| u64::from(*port) < super::outgoing_first()));
+    fn reserved_addresses_are_distinct_and_can_be_bound() {
+        let addresses: Vec<_> = (0..50).map(|_| free()).collect();
+        let _listeners: Vec<_> = addresses.iter().map(|address| TcpListener::bind(address).expect("free")).collect();
+        for address in addresses {
+            assert!(address.ip().is_loopback() && address.ip() != Ipv4Addr::LOCALHOST, "{address}");
+            assert!(is_listening(address));
+        }
     }
 }

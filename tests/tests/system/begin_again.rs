@@ -1,7 +1,7 @@
 //! All machines of a province are lost, and it begins again from the backup of one of them, as the operator's manual has it.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
 use std::time::Duration;
 
 use mpss_tests::client::Ask;
@@ -10,26 +10,20 @@ use mpss_tests::patience::until;
 use mpss_tests::process::Process;
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Goods, Record, Trade, purchase};
-use mpss_tests::{binary, number_table, ports, reaper};
+use mpss_tests::{binary, number_table, reaper};
+
+use crate::init::{get, init_province, printed, run};
 
 const SOON: Duration = Duration::from_mins(1);
 
-fn run(program: &Path, arguments: &[&str]) -> Output {
-    Command::new(program).args(arguments).output().expect("it runs")
-}
-
-fn told(output: &Output) -> String {
-    format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
-}
-
 fn done(output: &Output) -> String {
-    assert!(output.status.success(), "{}", told(output));
+    assert!(output.status.success(), "{}", printed(output));
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
 /// For what is run again until it succeeds.
 fn tried(output: &Output) -> Result<String, String> {
-    if output.status.success() { Ok(done(output)) } else { Err(told(output)) }
+    if output.status.success() { Ok(done(output)) } else { Err(printed(output)) }
 }
 
 struct Province {
@@ -55,10 +49,8 @@ impl Province {
     }
 
     async fn get(&self, path: &str) -> Result<serde_json::Value, String> {
-        let answer = reqwest::get(format!("{}{path}", self.url)).await.map_err(|error| error.to_string())?;
-        let status = answer.status();
-        let text = answer.text().await.map_err(|error| error.to_string())?;
-        if !status.is_success() {
+        let (status, text) = get(&format!("{}{path}", self.url)).await?;
+        if status != 200 {
             return Err(text);
         }
         serde_json::from_str(&text).map_err(|error| error.to_string())
@@ -100,10 +92,8 @@ async fn backed_up(backup: &str, least: u64) -> u64 {
 async fn a_province_begins_again_from_the_backup_of_one_node() {
     let folder = tempfile::tempdir().expect("a folder");
     reaper::folder(folder.path());
-    let port = ports::free_in_a_row(24);
-    let province = Province { folder: folder.path().join("province"), url: format!("http://127.0.0.1:{port}") };
-    let place = province.folder.to_str().expect("a plain path");
-    done(&run(binary::mpss(), &["init", place, "--port", &port.to_string()]));
+    let directory = folder.path().join("province");
+    let province = Province { url: format!("http://{}", init_province(&directory)), folder: directory };
     let backups = province.folder.join("backups");
     let own = std::fs::read_to_string(province.file("node-2.toml")).expect("settings");
     std::fs::write(province.file("node-2.toml"), format!("{own}\n[backup]\nfolder = {backups:?}\n")).expect("settings");
@@ -134,7 +124,7 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
     std::fs::write(&wrong, format!("{before}[password.peppers]\n1 = \"{}{}", "ab".repeat(16), &after[32..]))
         .expect("settings");
     private(&wrong);
-    let refused = told(&run(binary::mpss(), &["restore", "--from", &backup, "--config", &wrong]));
+    let refused = printed(&run(binary::mpss(), &["restore", "--from", &backup, "--config", &wrong]));
     assert!(refused.contains("password.peppers.1 is another secret"), "{refused}");
 
     for number in 1..=3 {
@@ -142,9 +132,9 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
         let entry = reached.to_string();
         let restored =
             run(binary::mpss(), &["restore", "--from", &backup, "--config", &settings, "--to-entry", &entry]);
-        assert!(done(&restored).contains("start them"), "{}", told(&restored));
+        assert!(done(&restored).contains("start them"), "{}", printed(&restored));
         let again = run(binary::mpss(), &["restore", "--from", &backup, "--config", &settings]);
-        assert!(told(&again).contains("not empty") && !again.status.success(), "{}", told(&again));
+        assert!(printed(&again).contains("not empty") && !again.status.success(), "{}", printed(&again));
     }
 
     let _nodes = province.start("log-again");
@@ -201,7 +191,7 @@ async fn what_only_another_province_still_knows_is_named() {
     let later = buy_both_ways("later").await;
 
     let compared = clearing();
-    let named = told(&compared);
+    let named = printed(&compared);
     assert_eq!(compared.status.code(), Some(1), "{named}");
     assert!(named.contains("44 and 51: 2 of 6 items open, net 0.00 yuan"), "{named}");
     for (order, status) in lost.iter().zip(["order_not_found", "delivered"]) {

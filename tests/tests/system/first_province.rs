@@ -2,22 +2,15 @@
 //! node is missing, a secret was pasted wrongly, or a file was copied and its number forgotten.
 
 use std::path::Path;
-use std::process::{Command, Output};
 use std::time::Duration;
 
 use mpss_tests::patience::until;
 use mpss_tests::process::Process;
-use mpss_tests::{binary, ports, reaper};
+use mpss_tests::{binary, reaper};
+
+use crate::init::{get, init_province, printed, run};
 
 const SOON: Duration = Duration::from_mins(1);
-
-fn run(program: &Path, arguments: &[&str]) -> Output {
-    Command::new(program).args(arguments).output().expect("it runs")
-}
-
-fn told(output: &Output) -> String {
-    format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
-}
 
 /// Settings with another pepper.
 fn reversed_pepper(file: &str) -> String {
@@ -32,9 +25,7 @@ async fn what_init_writes_is_a_province_that_sells() {
     reaper::folder(folder.path());
     let first = folder.path().join("first");
     let file = |name: &str| first.join(name).to_str().expect("a plain path").to_owned();
-    let port = ports::free_in_a_row(24);
-    let written = run(binary::mpss(), &["init", first.to_str().expect("a plain path"), "--port", &port.to_string()]);
-    assert!(written.status.success(), "{}", told(&written));
+    let address = init_province(&first);
     let node = |number: u32| {
         let settings = file(&format!("node-{number}.toml"));
         let name = format!("node {number}");
@@ -45,13 +36,14 @@ async fn what_init_writes_is_a_province_that_sells() {
             &folder.path().join(format!("log-{number}")),
         )
     };
-    let url = format!("http://127.0.0.1:{port}");
+    let url = format!("http://{address}");
 
     let one = node(1);
     one.start();
     until("the first node says for whom it waits", SOON, async || {
         let log = one.log();
-        let is_told = ["no leader: node 2 at http://127.0.0.1:", "node 3 at"].iter().all(|part| log.contains(part));
+        let is_told =
+            log.contains(&format!("no leader: node 2 at http://{}:", address.ip())) && log.contains("node 3 at");
         if is_told { Ok(()) } else { Err(log) }
     })
     .await;
@@ -61,17 +53,17 @@ async fn what_init_writes_is_a_province_that_sells() {
 
     let sell = async || {
         let sale = run(Path::new("sh"), &[&file("first-sale.sh")]);
-        if sale.status.success() { Ok(sale) } else { Err(told(&sale)) }
+        if sale.status.success() { Ok(sale) } else { Err(printed(&sale)) }
     };
     let sale = until("the first sale is made", SOON, &sell).await;
     let order = String::from_utf8_lossy(&sale.stdout).lines().last().unwrap_or_default().to_owned();
-    assert!(order.starts_with('O'), "{}", told(&sale));
+    assert!(order.starts_with('O'), "{}", printed(&sale));
     let again = until("it is asked for again", SOON, &sell).await;
     assert_eq!(again.stdout, sale.stdout, "the same requests have the same answers");
 
     let status = until("one address is enough to see the group", SOON, async || {
         let status = run(binary::mpss(), &["status", "--url", &url]);
-        if status.status.success() { Ok(told(&status)) } else { Err(told(&status)) }
+        if status.status.success() { Ok(printed(&status)) } else { Err(printed(&status)) }
     })
     .await;
     assert!(["44-1", "44-2", "44-3"].iter().all(|node| status.contains(node)), "{status}");
@@ -83,9 +75,9 @@ async fn what_init_writes_is_a_province_that_sells() {
     // Only nodes that know a leader are compared with.
     until("one of the other two leads", SOON, async || {
         let status = run(binary::mpss(), &["status", "--json", "--url", &url]);
-        let seen: serde_json::Value = serde_json::from_slice(&status.stdout).map_err(|_| told(&status))?;
+        let seen: serde_json::Value = serde_json::from_slice(&status.stdout).map_err(|_| printed(&status))?;
         let is_led = |node: usize| matches!(seen["nodes"][node]["leader"].as_u64(), Some(1 | 2));
-        if is_led(0) && is_led(1) { Ok(()) } else { Err(told(&status)) }
+        if is_led(0) && is_led(1) { Ok(()) } else { Err(printed(&status)) }
     })
     .await;
     let own = std::fs::read_to_string(file("node-3.toml")).expect("settings");
@@ -93,22 +85,19 @@ async fn what_init_writes_is_a_province_that_sells() {
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
     assert_eq!(refused.status.code(), Some(2));
     let why = "setting password.peppers.1 is another secret than that of node 1 and node 2";
-    assert!(told(&refused).contains(why), "{}", told(&refused));
+    assert!(printed(&refused).contains(why), "{}", printed(&refused));
     std::fs::write(file("node-3.toml"), own).expect("settings");
 
     let copied = std::fs::read_to_string(file("node-3.toml")).expect("settings").replace("number = 3", "number = 1");
     std::fs::write(file("node-3.toml"), copied).expect("settings");
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
     assert_eq!(refused.status.code(), Some(2));
-    assert!(told(&refused).contains("is the address of founder 3"), "{}", told(&refused));
+    assert!(printed(&refused).contains("is the address of founder 3"), "{}", printed(&refused));
     let status = run(binary::mpss(), &["status", "--url", &url]);
-    assert!(told(&status).contains("does not answer") && !status.status.success(), "{}", told(&status));
+    assert!(printed(&status).contains("does not answer") && !status.status.success(), "{}", printed(&status));
 
     // Its log is no older than that of the others, and yet it is gone; and with one of three nothing can be sold.
-    let asks = async |path: &str| {
-        let answer = reqwest::get(format!("{url}{path}")).await.map_err(|error| error.to_string())?;
-        Ok::<_, String>((answer.status().as_u16(), answer.text().await.map_err(|error| error.to_string())?))
-    };
+    let asks = async |path: &str| get(&format!("{url}{path}")).await;
     until("the group says who is gone", SOON, async || {
         let (_, cluster) = asks("/v1/cluster").await?;
         let (_, page) = asks("/").await?;
@@ -128,5 +117,5 @@ async fn what_init_writes_is_a_province_that_sells() {
     std::fs::write(file("node-2.toml"), reversed_pepper(&file("node-2.toml"))).expect("settings");
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-2.toml")]);
     let why = "setting password.peppers.1 is another secret than the one this province has used";
-    assert!(refused.status.code() == Some(2) && told(&refused).contains(why), "{}", told(&refused));
+    assert!(refused.status.code() == Some(2) && printed(&refused).contains(why), "{}", printed(&refused));
 }

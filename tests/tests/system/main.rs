@@ -15,6 +15,7 @@ mod catalogue_file;
 mod chaos;
 mod demo;
 mod first_province;
+mod init;
 mod ivr;
 mod number_plan;
 mod overload;

@@ -50,7 +50,10 @@ fn is_row(number: &str, row: &Row, answer: &Answer) -> Option<String> {
 async fn install(trade: Trade<'_>, key: &str, epoch: u64, lines: &[String]) -> Answer {
     let text = format!("first_prefix,last_prefix,province,operator\n{}\n", lines.join("\n"));
     let url = &trade.country.urls("44")[0];
-    let sent = reqwest::Client::new()
+    let sent = reqwest::Client::builder()
+        .no_proxy()
+        .build()
+        .expect("an HTTP client")
         .put(format!("{url}/v1/number-plan?epoch={epoch}"))
         .header("idempotency-key", key)
         .header("content-type", "text/csv")

@@ -6,7 +6,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::*;
-use crate::processes::patience;
+use crate::processes::{patience, ports};
 
 const BOUND: Duration = Duration::from_secs(20);
 
@@ -188,10 +188,7 @@ async fn a_reset_breaks_what_is_open_and_nothing_else() {
 
 #[tokio::test]
 async fn a_callee_that_is_gone_resets_its_caller() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let gone = listener.local_addr().unwrap();
-    drop(listener);
-    let (address, _link) = door(gone).await;
+    let (address, _link) = door(ports::free()).await;
     let asked = async { round_trip(&mut TcpStream::connect(address).await?, b"anyone?").await };
     assert!(asked.await.is_err());
 }

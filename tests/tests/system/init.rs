@@ -1,0 +1,43 @@
+//! Support for tests that start a province from the files that `mpss init` writes.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use mpss_tests::{binary, ports};
+
+/// Three nodes with four ports each, ten apart.
+const PORTS: u16 = 24;
+
+/// Runs a program to completion.
+pub(crate) fn run(program: &Path, arguments: &[&str]) -> Output {
+    Command::new(program).args(arguments).env("no_proxy", "*").output().expect("the program starts")
+}
+
+/// Returns standard output followed by standard error.
+pub(crate) fn printed(output: &Output) -> String {
+    format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+}
+
+/// Runs `mpss init` and returns the address of the first node's API.
+///
+/// The generated files are changed to use this process's own loopback address, where no other process takes the ports.
+pub(crate) fn init_province(directory: &Path) -> SocketAddr {
+    let address = ports::free_in_a_row(PORTS);
+    let port = address.port().to_string();
+    let output = run(binary::mpss(), &["init", directory.to_str().expect("a UTF-8 path"), "--port", &port]);
+    assert!(output.status.success(), "{}", printed(&output));
+    for name in ["node-1.toml", "node-2.toml", "node-3.toml", "first-sale.sh"] {
+        let path = directory.join(name);
+        let text = std::fs::read_to_string(&path).expect("init wrote the file");
+        std::fs::write(&path, text.replace("127.0.0.1", &address.ip().to_string())).expect("a writable file");
+    }
+    address
+}
+
+/// Sends a GET request, bypassing any proxy, and returns the status and the body.
+pub(crate) async fn get(url: &str) -> Result<(u16, String), String> {
+    let client = reqwest::Client::builder().no_proxy().build().expect("an HTTP client");
+    let response = client.get(url).send().await.map_err(|error| error.to_string())?;
+    Ok((response.status().as_u16(), response.text().await.map_err(|error| error.to_string())?))
+}
