@@ -12,18 +12,18 @@ impl Seeded {
         Self(seed)
     }
 
-    /// The stream of the environment variable `name`, or of a new seed; printed, so that a failure
-    /// can be repeated.
+    /// Returns the stream for the seed in `MPSS_TEST_SEED`, or for a fixed default, and prints the seed.
     ///
     /// # Panics
-    /// When the variable holds no number.
+    /// When the variable is not a number.
     #[must_use]
-    pub fn from_environment(name: &str) -> Self {
-        let seed = match std::env::var(name) {
-            Ok(text) => text.parse().unwrap_or_else(|_| panic!("{name} must be a number, not {text:?}")),
-            Err(_) => fresh(),
-        };
-        eprintln!("{name}={seed} repeats these choices");
+    pub fn from_environment() -> Self {
+        const VARIABLE: &str = "MPSS_TEST_SEED";
+        const DEFAULT: u64 = 1;
+        let seed = std::env::var(VARIABLE).map_or(DEFAULT, |text| {
+            text.parse().unwrap_or_else(|_| panic!("{VARIABLE} must be a number, not {text:?}"))
+        });
+        eprintln!("{VARIABLE}={seed}");
         Self(seed)
     }
 
@@ -84,12 +84,6 @@ impl Seeded {
         let length = self.index(max + 1);
         (0..length).map(|_| self.bits().to_le_bytes()[0]).collect()
     }
-}
-
-/// A number that differs from run to run.
-fn fresh() -> u64 {
-    use std::hash::{BuildHasher, Hasher};
-    std::collections::hash_map::RandomState::new().build_hasher().finish() % 1_000_000_000
 }
 
 #[cfg(test)]

@@ -39,7 +39,7 @@ fn every_folder_of_seeds_has_its_decoder() {
 
 #[test]
 fn damaged_seeds_and_noise_panic_nowhere() {
-    let seeded = Seeded::from_environment("MPSS_DECODER_SEED");
+    let seeded = Seeded::from_environment();
     for decoder in decoders::ALL {
         let mut seeded = seeded.fork(decoder.name);
         let seeds = decoders::seeds(decoder.name);

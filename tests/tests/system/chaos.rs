@@ -1,7 +1,7 @@
 //! A short chaos run over every fault there is: kills, stops, a bad network, full disks, failing syncs.
 //!
 //! Needs root and `strace`; without them it fails and says so, because a run without a fault would look
-//! like one that survived it. `MPSS_CHAOS_SEED` repeats the choices.
+//! like one that survived it. `MPSS_TEST_SEED` selects other random choices.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -31,7 +31,7 @@ static TURN: Mutex<()> = Mutex::new(());
 #[test]
 fn nothing_acknowledged_is_lost_in_any_weather() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-    let seed = Seeded::from_environment("MPSS_CHAOS_SEED").bits() % 1_000_000;
+    let seed = Seeded::from_environment().bits() % 1_000_000;
     let report = run(&plan(binary::mpss(), seed, 40, &Fault::ALL)).unwrap_or_else(|why| panic!("{why}"));
     let told = report.told();
     eprintln!("{told}");

@@ -72,7 +72,7 @@ fn lines() -> Vec<String> {
 }
 
 async fn numbers_of_the_plan(trade: Trade<'_>) {
-    let mut seeded = Seeded::from_environment("MPSS_NUMBERS_SEED");
+    let mut seeded = Seeded::from_environment();
     let rows = number_table::rows();
     let mut numbers: Vec<String> =
         (0..NUMBERS).map(|_| number_table::number_in(&rows[seeded.index(rows.len())], &mut seeded)).collect();

@@ -1,7 +1,7 @@
 //! Real processes under load while leaders and followers are killed: nothing acknowledged is lost,
 //! nothing is done twice, the books balance, clearing cancels out, every order comes to its end.
 //!
-//! `MPSS_CHAOS_KILLS` sets how often (6 when not set), `MPSS_CHAOS_SEED` repeats the choices.
+//! `MPSS_CHAOS_KILLS` sets how often (6 when not set), `MPSS_TEST_SEED` selects other random choices.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -241,7 +241,7 @@ fn print(outages: &mut [Duration]) {
 async fn chaos(trade: Trade<'_>) {
     let country = trade.country;
     let kills = std::env::var("MPSS_CHAOS_KILLS").map_or(KILLS_USUAL, |text| text.parse().expect("a number of kills"));
-    let mut seeded = Seeded::from_environment("MPSS_CHAOS_SEED");
+    let mut seeded = Seeded::from_environment();
     let market = set_up(trade, &mut seeded).await;
 
     let (stop, done) = (AtomicBool::new(false), AtomicU64::new(0));

@@ -18,7 +18,7 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
     let country = trade.country;
     let node = &country.nodes_of("44")[0];
     let pid = node.process.pid();
-    let mut seeded = Seeded::from_environment("MPSS_BAD_INPUT_SEED");
+    let mut seeded = Seeded::from_environment();
     let books = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body["accounts"].clone();
     let order = "POST /v1/orders HTTP/1.1\r\nhost: n\r\nidempotency-key: h\r\ncontent-type: application/json\r\n";
     let many: String = (0..2_000).fold(String::new(), |mut text, number| {

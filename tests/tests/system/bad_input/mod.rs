@@ -1,7 +1,7 @@
 //! Bad input at the public API: every request here is wrong in one way that is known, so every answer must be a refusal
 //! that says so (4xx, problem+json, code, number, the field to blame), and nothing moves, panics or hangs.
 //!
-//! `MPSS_BAD_INPUT_SEED` repeats the choices, `MPSS_BAD_INPUT_REQUESTS` sets how many.
+//! `MPSS_TEST_SEED` selects other random choices, `MPSS_BAD_INPUT_REQUESTS` sets how many.
 
 mod answers;
 mod broken_http;
@@ -41,7 +41,7 @@ static STAGE: Stage = Stage::new(|| {
 
 async fn requests(trade: Trade<'_>) {
     let count = std::env::var("MPSS_BAD_INPUT_REQUESTS").map_or(REQUESTS_USUAL, |text| text.parse().expect("a count"));
-    let mut seeded = Seeded::from_environment("MPSS_BAD_INPUT_SEED");
+    let mut seeded = Seeded::from_environment();
     let country = trade.country;
     let place = set_up(trade).await;
     let before = everything(trade, &place).await;
