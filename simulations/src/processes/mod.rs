@@ -8,11 +8,12 @@
 //!
 //! Nothing here waits for a fixed time: everything asks again, with a growing pause, until what it
 //! waits for has happened or its bound is over. Unlike the rest of this crate nothing is virtual: the
-//! clocks are the machine's own.
+//! clocks are the machine's own, apart from the fixed start of business time in [`clock`].
 
 pub mod attempts;
 pub mod books;
 pub mod client;
+pub mod clock;
 pub mod country;
 pub mod deliveries;
 pub mod number_table;

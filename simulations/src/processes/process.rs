@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal};
 
-use super::{patience, reaper};
+use super::{clock, patience, reaper};
 
 /// Lines of a log shown when something goes wrong.
 const LOG_LINES_SHOWN: usize = 40;
@@ -35,7 +35,10 @@ impl Process {
             name: name.into(),
             program: program.into(),
             arguments: arguments.iter().map(|argument| (*argument).to_owned()).collect(),
-            environment: vec![("RUST_BACKTRACE".into(), "1".into())],
+            environment: vec![
+                ("RUST_BACKTRACE".into(), "1".into()),
+                (clock::OFFSET_VARIABLE.into(), clock::offset_ms().to_string()),
+            ],
             log: log.into(),
             installed: Mutex::new(None),
             child: Mutex::new(None),

@@ -13,11 +13,14 @@ use mpss_tests::{binary, reaper};
 use reqwest::header::{ACCEPT_LANGUAGE, COOKIE, LOCATION, SET_COOKIE};
 use serde_json::{Value, json};
 
+/// Business time at which every demo and sandbox starts, far from the day cut.
+const STARTS_AT: &str = "2026-11-23T12:00:00+08:00";
+
 fn run(mpss: &Path, arguments: &[&str]) -> Output {
     let data = tempfile::tempdir().expect("a folder");
     reaper::folder(data.path());
     let child = Command::new(mpss)
-        .args(["demo", "--once", "--data-dir", data.path().to_str().expect("a plain path")])
+        .args(["demo", "--once", "--starts-at", STARTS_AT, "--data-dir", data.path().to_str().expect("a plain path")])
         .args(arguments)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -158,7 +161,7 @@ async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
     let folder = tempfile::tempdir().expect("a folder");
     reaper::folder(folder.path());
     let data = folder.path().join("nation");
-    let arguments = ["demo", "--data-dir", data.to_str().expect("a plain path")];
+    let arguments = ["demo", "--starts-at", STARTS_AT, "--data-dir", data.to_str().expect("a plain path")];
     let demo = Process::new("mpss demo", binary::mpss(), &arguments, &folder.path().join("printed"));
     demo.start();
     let page = until("the demo names its page", Duration::from_mins(3), async || {
@@ -220,7 +223,7 @@ impl Driven {
         let folder = tempfile::tempdir().expect("a folder");
         reaper::folder(folder.path());
         let [file, data] = ["ready.json", "nation"].map(|name| folder.path().join(name).display().to_string());
-        let mut arguments = vec![subcommand, "--starts-at", "2026-11-23T12:00:00+08:00", "--ready-file", &file];
+        let mut arguments = vec![subcommand, "--starts-at", STARTS_AT, "--ready-file", &file];
         if subcommand == "demo" {
             arguments.extend(["--data-dir", &data]);
         }

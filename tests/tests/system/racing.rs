@@ -14,7 +14,7 @@ use serde_json::json;
 
 const REQUESTS: usize = 1_000;
 const CONNECTIONS: usize = 50;
-/// How long a race may take; no business day may end in it.
+/// How long a race may take.
 const RACE_BOUND: Duration = Duration::from_secs(120);
 
 static STAGE: Stage = Stage::new(|| {
@@ -143,7 +143,6 @@ fn a_thousand_refunds_of_a_visitors_order_give_back_the_price_and_no_fen_more() 
 /// A thousand purchases of 1.00 by one buyer.
 async fn purchases(trade: Trade<'_>, name: &str, fen: i64, daily: i64, (fits, code): (usize, &str)) {
     const PRICE: i64 = 100;
-    patience::no_midnight_within(RACE_BOUND).await;
     let (product, _, _) = shop(trade, name, "local", PRICE, ("44", 0)).await;
     let buyer = number_table::subscriber_of("44", &mut Seeded::new(2).fork(name));
     let account = trade.open("44", &buyer, Some((PRICE, daily))).await;
@@ -213,7 +212,6 @@ fn guessing_in_parallel_at_many_nodes_is_not_faster() {
         const GUESSES: usize = 100;
         const EARLY: usize = 2;
         const LEFT: usize = 5 - EARLY;
-        patience::no_midnight_within(RACE_BOUND).await;
         let (product, buyer, account) = shop(trade, "guesses", "local", 100, ("44", 100_000)).await;
         // Five in a day are five: a right password in between does not start the count anew.
         let guess = |key: String, password: &str| {
