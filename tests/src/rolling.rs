@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::client::{Answer, Ask, Client};
+use crate::fixture::TIMEOUT;
 use crate::seeded::Seeded;
 use crate::trade::{Errand, Goods, Kind, Trade, purchase};
 use crate::{number_table, patience};
@@ -12,8 +13,6 @@ use crate::{number_table, patience};
 const BUYERS: usize = 8;
 /// How often each of them buys, at most: the door slows down who asks more often.
 const PACE: Duration = Duration::from_millis(60);
-/// Purchases go on within this, whatever happens to the nodes.
-const BOUGHT_BOUND: Duration = Duration::from_secs(60);
 
 /// A product and who buys it, all of Guangdong.
 #[derive(Debug)]
@@ -38,7 +37,7 @@ pub async fn open_shop(trade: Trade<'_>, name: &str, title: &str) -> Shop {
 /// Waits until so many purchases more were acknowledged.
 pub async fn bought(trade: Trade<'_>, more: usize) {
     let from = trade.record.rows().orders.len();
-    patience::until("purchases go on", BOUGHT_BOUND, async || {
+    patience::until("purchases go on", TIMEOUT, async || {
         let is = trade.record.rows().orders.len() - from;
         if is >= more { Ok(()) } else { Err(format!("{is} of {more}")) }
     })

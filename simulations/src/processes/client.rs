@@ -161,7 +161,6 @@ impl Client {
             .tls_certs_only([])
             .no_proxy()
             .tcp_nodelay(true)
-            .connect_timeout(Duration::from_secs(2))
             .timeout(try_deadline)
             .build()
             .expect("an HTTP client without TLS");

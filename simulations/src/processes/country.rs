@@ -18,7 +18,7 @@ use super::{patience, ports, reaper};
 /// The national platform.
 pub const NATIONAL: &str = "00";
 /// How long a node may take until it is ready; a loaded two-core machine starts twelve at once.
-const READY_BOUND: Duration = Duration::from_secs(90);
+const READY_BOUND: Duration = Duration::from_secs(180);
 
 /// Configuration of a country of processes.
 #[derive(Debug, Clone)]
@@ -44,6 +44,10 @@ impl CountryPlan {
             first_program: None,
             rails: false,
         }
+        // Longer than the defaults, because all nodes and their clients share the same processors.
+        .setting("replication", "heartbeat_ms = 100")
+        .setting("replication", "election_min_ms = 400")
+        .setting("replication", "election_max_ms = 800")
     }
 
     /// An ISMP, a bank, a recharge platform and a UPP, which asks the national platform, stand outside, and every
@@ -70,10 +74,13 @@ impl CountryPlan {
         self
     }
 
-    /// A setting of every node, as TOML: `("door", "requests_in_flight_max = 10")`.
+    /// Adds a setting to every node, as one line of TOML: `("door", "requests_in_flight_max = 10")`. Replaces an
+    /// earlier value of the same key.
     #[must_use]
     pub fn setting(mut self, section: &str, line: &str) -> Self {
-        self.settings.entry(section.into()).or_default().push(line.into());
+        let lines = self.settings.entry(section.into()).or_default();
+        lines.retain(|earlier| earlier.split('=').next() != line.split('=').next());
+        lines.push(line.into());
         self
     }
 
@@ -154,6 +161,7 @@ pub struct Country {
 
 #[derive(Debug)]
 struct Simulator {
+    address: SocketAddr,
     url: String,
     process: Process,
 }
@@ -183,10 +191,10 @@ impl Country {
             }
             None => tempfile::Builder::new().prefix("mpss-country-").tempdir().expect("a temporary folder").keep(),
         };
-        if keeps {
-            eprintln!("kept: {}", folder.display());
-        } else {
+        if !keeps {
             reaper::folder(&folder);
+        } else if plan.folder.is_none() {
+            eprintln!("kept: {}", folder.display());
         }
         let simulator = |kind| Simulator::start(kind, &plan.program, &folder);
         let (sp, sms) = (simulator("sp"), simulator("sms"));
@@ -216,6 +224,13 @@ impl Country {
             outside.start_upp(&self.urls(NATIONAL), &self.settings_of(&national[0]));
         }
         self.all_ready().await;
+        let external = self.outside.iter().flat_map(Outside::addresses);
+        for address in external.chain([self.sp.address, self.sms.address]) {
+            patience::until(&format!("the simulator at {address} listens"), READY_BOUND, async || {
+                ports::is_listening(address).then_some(()).ok_or("connection refused")
+            })
+            .await;
+        }
     }
 
     /// Folder of settings, data and logs.
@@ -482,9 +497,6 @@ impl Country {
             }
         }
         add("door".into(), vec!["callers = \"loopback\"".to_owned()]);
-        // All nodes wait for the same processors, and so do those who test them.
-        let timers = ["heartbeat_ms = 100", "election_min_ms = 400", "election_max_ms = 800"];
-        add("replication".into(), timers.map(str::to_owned).to_vec());
         let pepper = format!("{:02x}", node.province.parse::<u8>().expect("two digits")).repeat(32);
         add("password.peppers".into(), vec![format!("1 = \"{pepper}\"")]);
         let seal = format!("{:02x}", node.province.parse::<u8>().expect("two digits")).repeat(31);
@@ -516,7 +528,7 @@ impl Simulator {
         let log = folder.join(format!("{kind}.log"));
         let process = Process::new(kind, program, &["simulate", kind, "--listen", &listen], &log);
         process.start();
-        Self { url: format!("http://{address}"), process }
+        Self { address, url: format!("http://{address}"), process }
     }
 }
 

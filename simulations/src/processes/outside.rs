@@ -99,6 +99,12 @@ impl Outside {
         self.upp_process.set(process).expect("it is started once");
     }
 
+    /// Returns the listen addresses of all simulators.
+    #[must_use]
+    pub const fn addresses(&self) -> [SocketAddr; 5] {
+        [self.ismp, self.bank, self.bank_testers, self.recharge, self.upp]
+    }
+
     /// The way to them, as a province's nodes are told: lines of settings, each with its section.
     #[must_use]
     pub fn settings_of(&self, province: &str) -> Vec<(&'static str, String)> {

@@ -13,7 +13,7 @@ use super::country::{Country, NATIONAL};
 /// Every subscriber's payment password, unless a test sets another.
 pub const PASSWORD: &str = "482913";
 /// How long a caller keeps trying before it calls an outcome unknown.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Everything that the platform has acknowledged.
 #[derive(Debug, Default)]
@@ -249,10 +249,10 @@ pub struct Goods<'a> {
 }
 
 impl<'a> Goods<'a> {
-    /// A product with a usual delivery deadline.
+    /// A product whose delivery deadline is too long to expire on a busy machine.
     #[must_use]
     pub const fn new(sp_id: &'a str, title: &'a str, scope: &'a str, price: i64) -> Self {
-        Self { sp_id, title, scope, price, delivery_deadline_ms: 60_000 }
+        Self { sp_id, title, scope, price, delivery_deadline_ms: 600_000 }
     }
 }
 
@@ -313,6 +313,22 @@ impl<'a> Trade<'a> {
             Err(_) => self.record.rows().unknown.push((province.into(), errand)),
         }
         answer
+    }
+
+    /// Sets how long an order waits for its payment before it is reversed, in ms. Applies to later orders only.
+    ///
+    /// # Panics
+    /// When the policy is refused.
+    pub async fn set_payment_timeout(&self, province: &str, timeout_ms: u64) {
+        const TAKEOVER_MS: u64 = 5_000;
+        let mut policy = self.must(province, &Ask::get("/v1/policy".into())).await.body;
+        let version = policy["version"].as_u64().expect("a version") + 1;
+        policy["version"] = version.into();
+        policy["payment_takeover_ms"] = TAKEOVER_MS.min(timeout_ms / 3).into();
+        policy["payment_bound_ms"] = timeout_ms.into();
+        policy.as_object_mut().expect("an object").remove("log_index");
+        let key = Some(format!("policy-{province}-{version}"));
+        self.must(province, &Ask { key, ..Ask::put("/v1/policy".into(), policy) }).await;
     }
 
     /// Admits an SP whose notices go to the simulator.

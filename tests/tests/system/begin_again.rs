@@ -2,19 +2,16 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
-use std::time::Duration;
 
 use mpss_tests::client::Ask;
-use mpss_tests::country::{Country, CountryPlan};
+use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_country};
 use mpss_tests::patience::until;
 use mpss_tests::process::Process;
 use mpss_tests::seeded::Seeded;
-use mpss_tests::trade::{Goods, Record, Trade, purchase};
-use mpss_tests::{binary, number_table, reaper};
+use mpss_tests::trade::{Goods, Trade, purchase};
+use mpss_tests::{binary, number_table};
 
 use crate::init::{get, init_province, printed, run};
-
-const SOON: Duration = Duration::from_mins(1);
 
 fn done(output: &Output) -> String {
     assert!(output.status.success(), "{}", printed(output));
@@ -58,7 +55,8 @@ impl Province {
 
     /// Makes the first sale, or asks for it again: the account, and the order.
     async fn sell(&self) -> (String, String) {
-        let sale = until("a sale", SOON, async || tried(&run(Path::new("sh"), &[&self.file("first-sale.sh")]))).await;
+        let sale =
+            until("a sale", TIMEOUT, async || tried(&run(Path::new("sh"), &[&self.file("first-sale.sh")]))).await;
         let told = |kind| sale.lines().rfind(|line| line.starts_with(kind)).expect("its number").to_owned();
         (told('A'), told('O'))
     }
@@ -80,7 +78,7 @@ fn only_backup(folder: &Path) -> Result<String, String> {
 
 /// Waits until a backup, which is empty in its first second, has log entry `least`; gives its last one.
 async fn backed_up(backup: &str, least: u64) -> u64 {
-    until("the entry in the backup", SOON, async || {
+    until("the entry in the backup", TIMEOUT, async || {
         let checked = tried(&run(binary::mpss(), &["backup", "verify", "--from", backup]))?;
         let entry = checked.trim().rsplit(' ').next().and_then(|entry| entry.parse::<u64>().ok());
         entry.filter(|entry| *entry >= least).ok_or(checked)
@@ -90,8 +88,7 @@ async fn backed_up(backup: &str, least: u64) -> u64 {
 
 #[tokio::test]
 async fn a_province_begins_again_from_the_backup_of_one_node() {
-    let folder = tempfile::tempdir().expect("a folder");
-    reaper::folder(folder.path());
+    let folder = TestDir::create();
     let directory = folder.path().join("province");
     let province = Province { url: format!("http://{}", init_province(&directory)), folder: directory };
     let backups = province.folder.join("backups");
@@ -107,12 +104,12 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
         let paid = entries.iter().find(|entry| entry["kind"] == "purchase");
         paid.cloned().ok_or_else(|| statement.to_string())
     };
-    let statement = until("the purchase in the statement", SOON, async || paid().await).await;
-    let backup = until("a backup", SOON, async || only_backup(&backups)).await;
+    let statement = until("the purchase in the statement", TIMEOUT, async || paid().await).await;
+    let backup = until("a backup", TIMEOUT, async || only_backup(&backups)).await;
     let sold = statement["log_index"].as_u64().expect("the entry of the purchase");
     let reached = backed_up(&backup, sold).await;
     let known = Path::new(&backup).join("secrets.json");
-    until("the secrets are known in the backup", SOON, async || known.exists().then_some(()).ok_or("not yet")).await;
+    until("the secrets are known in the backup", TIMEOUT, async || known.exists().then_some(()).ok_or("not yet")).await;
 
     for (node, number) in nodes.iter().zip(1..) {
         node.kill();
@@ -138,17 +135,20 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
     }
 
     let _nodes = province.start("log-again");
-    let now = until("the statement is there again", SOON, async || paid().await).await;
+    let now = until("the statement is there again", TIMEOUT, async || paid().await).await;
     assert_eq!(now, statement, "the history came with it");
     assert_eq!(province.sell().await, (account.clone(), order), "the same requests have the same answers");
-    until("all three are well", SOON, async || tried(&run(binary::mpss(), &["status", "--url", &province.url]))).await;
+    until("all three are well", TIMEOUT, async || tried(&run(binary::mpss(), &["status", "--url", &province.url])))
+        .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn what_only_another_province_still_knows_is_named() {
-    let country = Country::start(CountryPlan::new(binary::mpss(), &["44", "51"], 1)).await;
-    let record = Record::default();
-    let trade = Trade::new(&country, &record);
+#[test]
+fn what_only_another_province_still_knows_is_named() {
+    with_country(plan(&["44", "51"], 1), restore_to_an_earlier_entry);
+}
+
+async fn restore_to_an_earlier_entry(trade: Trade<'_>) {
+    let country = trade.country;
     let mut seeded = Seeded::new(5);
     let mut shops = Vec::new();
     for (serving, home) in [("44", "51"), ("51", "44")] {
@@ -163,7 +163,7 @@ async fn what_only_another_province_still_knows_is_named() {
         for (serving, visitor, product) in &shops {
             let ask = purchase(&format!("{turn}-{serving}"), visitor, product, Some(serving));
             let order = trade.must(serving, &ask).await.body["order_id"].as_str().expect("an order").to_owned();
-            until("it is delivered", SOON, async || {
+            until("it is delivered", TIMEOUT, async || {
                 let seen = trade.order(serving, &order, 1).await?.body;
                 if seen["status"] == "delivered" { Ok(()) } else { Err(seen.to_string()) }
             })

@@ -5,21 +5,14 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use mpss_tests::client::Ask;
-use mpss_tests::country::{CountryPlan, NATIONAL, Node};
-use mpss_tests::stage::Stage;
+use mpss_tests::country::{NATIONAL, Node};
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::trade::{Goods, Trade};
-use mpss_tests::{binary, books, patience};
+use mpss_tests::{books, patience};
 use serde_json::{Value, json};
 
 const LINES: u64 = 10_000;
 const PLANTED: u64 = 37;
-const BOUND: Duration = Duration::from_secs(120);
-
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44"], 3)
-        .replicas(NATIONAL, 1)
-        .setting("door", "subscriber_requests_per_second = 0")
-});
 
 /// Every kind of error: the code and the column that must be blamed, and the line. `{r}` stands for a reference of its
 /// own, `{sp}` for the SP, `{idle}` for one that is suspended.
@@ -108,7 +101,7 @@ impl Told {
 /// Sends a file and listens until it is over or the node is gone; `on_line` sees how many lines were told so far.
 async fn send(node: &Node, key: &str, file: &File, mut on_line: impl FnMut(usize)) -> Told {
     let mut told = Told::default();
-    let client = reqwest::Client::builder().no_proxy().timeout(BOUND).build().expect("a client");
+    let client = reqwest::Client::builder().no_proxy().timeout(TIMEOUT).build().expect("a client");
     let request = client.post(format!("{}/v1/product-files?by=lucy", node.url()));
     let request = request.header("content-type", "text/csv").header("idempotency-key", key).body(file.text.clone());
     let Ok(mut response) = request.send().await else { return told };
@@ -160,24 +153,17 @@ async fn count_of(trade: Trade<'_>, sp: &str) -> usize {
     }
 }
 
-/// An SP, and one that is suspended. The province decides by the newest rules then.
+/// An SP, and one that is suspended.
 async fn sps(trade: Trade<'_>, name: &str) -> (String, String) {
     let (sp, idle) = (trade.admit_sp("44", name).await, trade.admit_sp("44", &format!("idle-{name}")).await);
     let suspend = Ask::post(format!("/v1/sps/{idle}/suspend"), format!("suspend-{name}"), json!({}));
     trade.must("44", &suspend).await;
-    patience::until("the newest rules are in force", BOUND, async || {
-        let path = "/v1/sp-applications/L20260101120000000-44-00001/review";
-        let body = json!({"decision": "approve", "risk_grade": "a", "reviewed_by": "rita"});
-        let answer = trade.ask("44", &Ask::post(path, format!("rules-{name}"), body)).await?;
-        if answer.code() == "not_yet" { Err(answer.body.to_string()) } else { Ok(()) }
-    })
-    .await;
     (sp, idle)
 }
 
 #[test]
 fn exactly_the_planted_lines_are_refused_and_again_the_same() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         let (sp, idle) = sps(trade, "planted").await;
         let file = file(&sp, &idle);
         assert_eq!(file.wrong.len() as u64, PLANTED);
@@ -210,7 +196,7 @@ fn exactly_the_planted_lines_are_refused_and_again_the_same() {
 
 #[test]
 fn a_file_goes_on_when_the_leader_dies_in_the_middle() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         for (round, to_leader) in [true, false].into_iter().enumerate() {
             let name = format!("dying-{round}");
             let (sp, idle) = sps(trade, &name).await;
@@ -251,7 +237,7 @@ fn a_file_goes_on_when_the_leader_dies_in_the_middle() {
 
 #[test]
 fn national_goods_are_shown_while_the_national_platform_is_down() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         let sp = trade.admit_sp(NATIONAL, "airline").await;
         let flight = trade.publish(NATIONAL, &Goods::new(&sp, "flight", "national", 100)).await;
         let train = trade.publish(NATIONAL, &Goods::new(&sp, "train", "national", 100)).await;
@@ -264,7 +250,7 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         };
         let until = async |what: &str, expected: Vec<String>| {
             for node in trade.country.nodes_of("44") {
-                patience::until(what, BOUND, async || {
+                patience::until(what, TIMEOUT, async || {
                     let shown = shown(&node).await?;
                     if shown == expected { Ok(()) } else { Err(format!("{shown:?}")) }
                 })
@@ -273,7 +259,7 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         };
         until("both are shown", vec![flight.clone(), train.clone()]).await;
         let national = trade.country.nodes_of(NATIONAL).remove(0);
-        patience::until("the province has copies", BOUND, async || {
+        patience::until("the province has copies", TIMEOUT, async || {
             // It counts changes from when every replica can keep copies, which may be after the goods were published.
             let newest = trade.ask(NATIONAL, &Ask::get("/v1/national-goods".into())).await?.body["newest"].clone();
             let body = trade.ask("44", &Ask::get("/v1/catalogue?msisdn=18900000001".into())).await?.body;

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use mpss_tests::client::{Answer, Ask, Client};
+use mpss_tests::fixture::{TIMEOUT, TestDir};
 use mpss_tests::patience::until;
 use mpss_tests::process::Process;
 use mpss_tests::{binary, reaper};
@@ -17,8 +18,7 @@ use serde_json::{Value, json};
 const STARTS_AT: &str = "2026-11-23T12:00:00+08:00";
 
 fn run(mpss: &Path, arguments: &[&str]) -> Output {
-    let data = tempfile::tempdir().expect("a folder");
-    reaper::folder(data.path());
+    let data = TestDir::create();
     let child = Command::new(mpss)
         .args(["demo", "--once", "--starts-at", STARTS_AT, "--data-dir", data.path().to_str().expect("a plain path")])
         .args(arguments)
@@ -158,8 +158,7 @@ fn after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
 
 #[tokio::test]
 async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
-    let folder = tempfile::tempdir().expect("a folder");
-    reaper::folder(folder.path());
+    let folder = TestDir::create();
     let data = folder.path().join("nation");
     let arguments = ["demo", "--starts-at", STARTS_AT, "--data-dir", data.to_str().expect("a plain path")];
     let demo = Process::new("mpss demo", binary::mpss(), &arguments, &folder.path().join("printed"));
@@ -198,7 +197,7 @@ async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
             let page = seen().await;
             if all.iter().all(|words| page.contains(words)) { Ok(()) } else { Err(page) }
         };
-        until(what, Duration::from_mins(1), look).await;
+        until(what, TIMEOUT, look).await;
     };
     let balanced = "Debits equal credits in each province";
     shows("people buy, and the books balance", &["sold in", "¥", balanced]).await;
@@ -206,13 +205,13 @@ async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
     shows("another leads, and the killed one comes back", &["took over after", "it is back", balanced]).await;
 
     demo.terminate();
-    assert!(demo.ended(Duration::from_secs(30)).await.success(), "{}", demo.log_tail());
+    assert!(demo.ended(TIMEOUT).await.success(), "{}", demo.log_tail());
 }
 
 /// A demo or a sandbox that began at noon of 2026-11-23, as a tester drives it.
 struct Driven {
     _process: Process,
-    _folder: tempfile::TempDir,
+    _folder: TestDir,
     ready: Value,
     client: Client,
     keys: AtomicU32,
@@ -220,8 +219,7 @@ struct Driven {
 
 impl Driven {
     async fn start(subcommand: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        reaper::folder(folder.path());
+        let folder = TestDir::create();
         let [file, data] = ["ready.json", "nation"].map(|name| folder.path().join(name).display().to_string());
         let mut arguments = vec![subcommand, "--starts-at", STARTS_AT, "--ready-file", &file];
         if subcommand == "demo" {
@@ -244,13 +242,13 @@ impl Driven {
 
     async fn done(&self, doors: &[String], path: &str, body: Value) -> Answer {
         let ask = Ask::post(path, format!("key-{}", self.keys.fetch_add(1, Ordering::Relaxed)), body);
-        let answer = self.client.ask(doors, &ask, Duration::from_mins(2)).await.expect("an answer");
+        let answer = self.client.ask(doors, &ask, TIMEOUT).await.expect("an answer");
         assert!(answer.is_success(), "{path}: {}", answer.body);
         answer
     }
 
     async fn set_clock(&self, body: Value) -> Answer {
-        let client = Client::with_deadline(Duration::from_mins(2));
+        let client = Client::with_deadline(TIMEOUT);
         client.once(self.simulator("clock"), &Ask::put("/simulator/clock".to_owned(), body)).await.expect("an answer")
     }
 
@@ -278,7 +276,7 @@ async fn a_tester_moves_the_day_stops_a_node_and_reads_the_books_of_the_sp() {
         let shown = sandbox.client.once(&doors[0], &Ask::get(format!("/v1/orders/{order}"))).await?;
         if shown.body["status"] == "delivered" { Ok(()) } else { Err(shown.body.to_string()) }
     };
-    until("a notice that is signed by the real clock is taken", Duration::from_mins(1), delivered).await;
+    until("a notice that is signed by the real clock is taken", TIMEOUT, delivered).await;
 
     sandbox.done(&clock, "/simulator/nodes/44-1/stop", json!({})).await;
     assert!(sandbox.client.once(&doors[0], &Ask::get("/healthz".to_owned())).await.is_err());

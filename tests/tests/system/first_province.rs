@@ -2,15 +2,13 @@
 //! node is missing, a secret was pasted wrongly, or a file was copied and its number forgotten.
 
 use std::path::Path;
-use std::time::Duration;
 
+use mpss_tests::binary;
+use mpss_tests::fixture::{TIMEOUT, TestDir};
 use mpss_tests::patience::until;
 use mpss_tests::process::Process;
-use mpss_tests::{binary, reaper};
 
 use crate::init::{get, init_province, printed, run};
-
-const SOON: Duration = Duration::from_mins(1);
 
 /// Settings with another pepper.
 fn reversed_pepper(file: &str) -> String {
@@ -21,8 +19,7 @@ fn reversed_pepper(file: &str) -> String {
 
 #[tokio::test]
 async fn what_init_writes_is_a_province_that_sells() {
-    let folder = tempfile::tempdir().expect("a folder");
-    reaper::folder(folder.path());
+    let folder = TestDir::create();
     let first = folder.path().join("first");
     let file = |name: &str| first.join(name).to_str().expect("a plain path").to_owned();
     let address = init_province(&first);
@@ -40,7 +37,7 @@ async fn what_init_writes_is_a_province_that_sells() {
 
     let one = node(1);
     one.start();
-    until("the first node says for whom it waits", SOON, async || {
+    until("the first node says for whom it waits", TIMEOUT, async || {
         let log = one.log();
         let is_told =
             log.contains(&format!("no leader: node 2 at http://{}:", address.ip())) && log.contains("node 3 at");
@@ -55,13 +52,13 @@ async fn what_init_writes_is_a_province_that_sells() {
         let sale = run(Path::new("sh"), &[&file("first-sale.sh")]);
         if sale.status.success() { Ok(sale) } else { Err(printed(&sale)) }
     };
-    let sale = until("the first sale is made", SOON, &sell).await;
+    let sale = until("the first sale is made", TIMEOUT, &sell).await;
     let order = String::from_utf8_lossy(&sale.stdout).lines().last().unwrap_or_default().to_owned();
     assert!(order.starts_with('O'), "{}", printed(&sale));
-    let again = until("it is asked for again", SOON, &sell).await;
+    let again = until("it is asked for again", TIMEOUT, &sell).await;
     assert_eq!(again.stdout, sale.stdout, "the same requests have the same answers");
 
-    let status = until("one address is enough to see the group", SOON, async || {
+    let status = until("one address is enough to see the group", TIMEOUT, async || {
         let status = run(binary::mpss(), &["status", "--url", &url]);
         if status.status.success() { Ok(printed(&status)) } else { Err(printed(&status)) }
     })
@@ -69,11 +66,11 @@ async fn what_init_writes_is_a_province_that_sells() {
     assert!(["44-1", "44-2", "44-3"].iter().all(|node| status.contains(node)), "{status}");
 
     let known = first.join("node-2/secrets.json");
-    until("node 2 has compared its secrets", SOON, async || known.exists().then_some(()).ok_or("not yet")).await;
+    until("node 2 has compared its secrets", TIMEOUT, async || known.exists().then_some(()).ok_or("not yet")).await;
 
     three.kill();
     // Only nodes that know a leader are compared with.
-    until("one of the other two leads", SOON, async || {
+    until("one of the other two leads", TIMEOUT, async || {
         let status = run(binary::mpss(), &["status", "--json", "--url", &url]);
         let seen: serde_json::Value = serde_json::from_slice(&status.stdout).map_err(|_| printed(&status))?;
         let is_led = |node: usize| matches!(seen["nodes"][node]["leader"].as_u64(), Some(1 | 2));
@@ -98,7 +95,7 @@ async fn what_init_writes_is_a_province_that_sells() {
 
     // Its log is no older than that of the others, and yet it is gone; and with one of three nothing can be sold.
     let asks = async |path: &str| get(&format!("{url}{path}")).await;
-    until("the group says who is gone", SOON, async || {
+    until("the group says who is gone", TIMEOUT, async || {
         let (_, cluster) = asks("/v1/cluster").await?;
         let (_, page) = asks("/").await?;
         if cluster.contains("unreachable") && page.contains("unreachable") { Ok(()) } else { Err(cluster) }
@@ -108,9 +105,9 @@ async fn what_init_writes_is_a_province_that_sells() {
         let (status, why) = asks("/readyz").await?;
         if status == wanted { Ok(()) } else { Err(why) }
     };
-    until("two of three go on", SOON, async || readiness_is(200).await).await;
+    until("two of three go on", TIMEOUT, async || readiness_is(200).await).await;
     two.kill();
-    until("a node without a quorum is not ready", SOON, async || readiness_is(503).await).await;
+    until("a node without a quorum is not ready", TIMEOUT, async || readiness_is(503).await).await;
 
     // When all nodes have the same wrong secret, nobody is left to compare with.
     one.kill();

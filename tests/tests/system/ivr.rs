@@ -3,29 +3,27 @@
 
 #![allow(clippy::print_stdout, reason = "what was said is what is to be shown")]
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use mpss_tests::client::{Answer, Ask, yuan};
 use mpss_tests::country::CountryPlan;
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
-use mpss_tests::{binary, books, number_table, patience};
+use mpss_tests::{books, number_table, patience};
 use serde_json::{Value, json};
 
 const PRICE: i64 = 1_250;
 const MONEY: i64 = 10_000;
-const BOUND: Duration = Duration::from_secs(60);
 
 /// HMAC key of the gateway.
 const GATEWAY_KEY: [u8; 32] = [0x7c; 32];
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44"], 3)
+fn country() -> CountryPlan {
+    plan(&["44"], 3)
         .setting("ivr", &format!("state_key = \"{}\"", "6e".repeat(32)))
         .setting("ivr_gateways.gz_1", &format!("key = \"{}\"", "7c".repeat(32)))
-        .setting("door", "subscriber_requests_per_second = 0")
-});
+}
 
 /// A call as the gateway holds it.
 struct Caller<'a> {
@@ -82,7 +80,7 @@ impl<'a> Caller<'a> {
 
 /// The code of the text that asks the subscriber.
 async fn code_sent_to(trade: Trade<'_>, msisdn: &str) -> String {
-    patience::until("the subscriber is asked by text", BOUND, async || {
+    patience::until("the subscriber is asked by text", TIMEOUT, async || {
         let inbox = trade.country.texts_of(msisdn).await;
         let texts = inbox["texts"].as_array().cloned().unwrap_or_default();
         texts.iter().rev().find_map(|text| code_in(text["text"].as_str()?)).ok_or_else(|| inbox.to_string())
@@ -99,7 +97,7 @@ fn code_in(text: &str) -> Option<String> {
 
 /// How often words were told to a number by text, once they were.
 async fn told_by_text(trade: Trade<'_>, msisdn: &str, words: &str) {
-    patience::until(&format!("{words} is told by text"), BOUND, async || {
+    patience::until(&format!("{words} is told by text"), TIMEOUT, async || {
         let inbox = trade.country.texts_of(msisdn).await.to_string();
         if inbox.matches(words).count() == 1 { Ok(()) } else { Err(inbox) }
     })
@@ -108,7 +106,7 @@ async fn told_by_text(trade: Trade<'_>, msisdn: &str, words: &str) {
 
 #[test]
 fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
-    STAGE.play(async |trade| {
+    with_country(country(), async |trade| {
         let sp = trade.admit_sp("44", "by-voice").await;
         let product = trade.publish("44", &Goods::new(&sp, "a film", "local", PRICE)).await;
         let caller = number_table::subscriber_of("44", &mut Seeded::new(6).fork("voice"));
@@ -151,12 +149,7 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
             "channel": "ivr",
         });
         let ask = Ask::post("/v1/orders", "order", body);
-        let taken = patience::until("nobody says `not_yet` any more", BOUND, async || {
-            let errand = Errand { ask: ask.clone(), kind: Kind::Purchase { sp_accepts: true } };
-            let answer = trade.run("44", errand).await?;
-            if answer.code() == "not_yet" { Err(answer.body.to_string()) } else { Ok(answer) }
-        })
-        .await;
+        let taken = trade.run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } }).await.expect("answered");
         assert_eq!((taken.status, taken.text("status").as_str()), (201, "awaiting_confirmation"), "{}", taken.body);
         let order = taken.text("order_id");
         let code = code_sent_to(trade, &caller).await;
@@ -172,7 +165,7 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
         assert_eq!(call.goes_on(&agreed)[..3], ["purchase_agreed", "name", "amount"], "{}", agreed.body);
         leader.process.start();
         trade.country.ready(&leader).await;
-        let delivered = patience::until(&format!("{order} is delivered"), BOUND, async || {
+        let delivered = patience::until(&format!("{order} is delivered"), TIMEOUT, async || {
             let answer = trade.order("44", &order, 1).await?;
             if answer.body["status"] == "delivered" { Ok(answer.body) } else { Err(answer.body.to_string()) }
         })

@@ -2,20 +2,15 @@
 //! nobody's, plans that are broken, a newer plan, ported numbers.
 
 use futures::StreamExt;
-use mpss_tests::binary;
 use mpss_tests::client::{Answer, Ask};
-use mpss_tests::country::CountryPlan;
+use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::number_table::{self, Row};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Goods, Trade};
 use serde_json::json;
 
 const NUMBERS: usize = 10_000;
 const ASKED_AT_ONCE: usize = 16;
-
-static STAGE: Stage =
-    Stage::new(|| CountryPlan::new(binary::mpss(), &["44"], 1).setting("door", "subscriber_requests_per_second = 0"));
 
 async fn look_up(trade: Trade<'_>, msisdn: &str) -> Answer {
     let ask = Ask::get(format!("/v1/number-plan/{msisdn}"));
@@ -221,25 +216,25 @@ async fn carried_number(trade: Trade<'_>) {
 
 #[test]
 fn ten_thousand_numbers_belong_where_the_table_says() {
-    STAGE.play(numbers_of_the_plan);
+    with_country(plan(&["44"], 1), numbers_of_the_plan);
 }
 
 #[test]
 fn numbers_outside_the_plan_are_refused_by_name() {
-    STAGE.play(numbers_outside);
+    with_country(plan(&["44"], 1), numbers_outside);
 }
 
 #[test]
 fn a_broken_plan_is_refused_with_its_line() {
-    STAGE.play(broken_plans);
+    with_country(plan(&["44"], 1), broken_plans);
 }
 
 #[test]
 fn a_newer_plan_is_put_in_force_while_running() {
-    STAGE.play(newer_plan);
+    with_country(plan(&["44"], 1), newer_plan);
 }
 
 #[test]
 fn a_carried_number_changes_operator_and_not_home() {
-    STAGE.play(carried_number);
+    with_country(plan(&["44"], 1), carried_number);
 }

@@ -2,26 +2,25 @@
 
 use mpss_tests::client::{Ask, Client};
 use mpss_tests::country::CountryPlan;
+use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Goods, Kind, purchase};
-use mpss_tests::{binary, books, number_table};
+use mpss_tests::{books, number_table};
 
 const IN_FLIGHT_MAX: usize = 4;
 const REQUESTS_PER_SECOND: usize = 20;
 const CALLERS: usize = 120;
 const PURCHASES: usize = 10;
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44"], 3)
-        .replicas("00", 1)
+fn country() -> CountryPlan {
+    plan(&["44"], 3)
         .setting("door", &format!("requests_in_flight_max = {IN_FLIGHT_MAX}"))
         .setting("door", &format!("subscriber_requests_per_second = {REQUESTS_PER_SECOND}"))
-});
+}
 
 #[test]
 fn too_much_is_refused_early_and_nothing_is_half_done() {
-    STAGE.play(async |trade| {
+    with_country(country(), async |trade| {
         let sp = trade.admit_sp("44", "sp").await;
         let product = trade.publish("44", &Goods::new(&sp, "thing", "local", 100)).await;
         let buyers = number_table::subscribers_of("44", CALLERS, &mut Seeded::new(11));
@@ -70,7 +69,7 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
 
 #[test]
 fn one_subscriber_can_not_take_everybody_elses_turn() {
-    STAGE.play(async |trade| {
+    with_country(country(), async |trade| {
         let numbers = number_table::subscribers_of("44", 2, &mut Seeded::new(12));
         for number in &numbers {
             trade.open_with("44", number, 0).await;

@@ -11,10 +11,10 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use mpss_tests::client::Client;
 use mpss_tests::country::{CountryPlan, NATIONAL};
+use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Errand, Goods, Kind, Trade, purchase};
-use mpss_tests::{binary, books, deliveries, number_table, patience};
+use mpss_tests::{books, deliveries, number_table, patience};
 
 const PROVINCES: [&str; 3] = ["11", "44", "51"];
 const KILLS_USUAL: u64 = 6;
@@ -32,9 +32,9 @@ const OUTAGE_BOUND: Duration = Duration::from_secs(10);
 /// The goal for 99 of 100 outages.
 const OUTAGE_GOAL: Duration = Duration::from_secs(2);
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &PROVINCES, 3).setting("door", "subscriber_requests_per_second = 0")
-});
+fn country() -> CountryPlan {
+    plan(&PROVINCES, 3).replicas(NATIONAL, 3)
+}
 
 /// Product and buyers.
 struct Market {
@@ -276,5 +276,5 @@ async fn chaos(trade: Trade<'_>) {
 
 #[test]
 fn nothing_acknowledged_is_lost_when_nodes_are_killed() {
-    STAGE.play(chaos);
+    with_country(country(), chaos);
 }

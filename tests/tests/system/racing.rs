@@ -2,27 +2,21 @@
 //! limit, nor a balance, nor the count of wrong passwords.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use mpss_tests::client::{Answer, Ask, Client, yuan};
 use mpss_tests::country::CountryPlan;
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
-use mpss_tests::{binary, books, number_table, patience};
+use mpss_tests::{books, number_table, patience};
 use serde_json::json;
 
 const REQUESTS: usize = 1_000;
 const CONNECTIONS: usize = 50;
-/// How long a race may take.
-const RACE_BOUND: Duration = Duration::from_secs(120);
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44", "51"], 3)
-        .replicas("51", 1)
-        .replicas("00", 1)
-        .setting("door", "subscriber_requests_per_second = 0")
-});
+fn two_provinces() -> CountryPlan {
+    plan(&["44", "51"], 1).replicas("44", 3)
+}
 
 /// Sends every request once, over [`CONNECTIONS`] connections that go to all nodes of the province,
 /// and gives back every answer in the order of the requests.
@@ -38,7 +32,7 @@ async fn race(trade: Trade<'_>, province: &str, asks: Vec<Ask>) -> Vec<Answer> {
         async move {
             let mut answers = Vec::new();
             for (place, ask) in mine {
-                let answer = client.ask(&urls, &ask, RACE_BOUND).await.expect("answered");
+                let answer = client.ask(&urls, &ask, TIMEOUT).await.expect("answered");
                 answers.push((place, answer));
             }
             answers
@@ -88,7 +82,7 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
         .expect("answered")
         .text("order_id");
     let settled = async |what: &str, settled: &dyn Fn(&serde_json::Value) -> bool| {
-        patience::until(what, RACE_BOUND, async || {
+        patience::until(what, TIMEOUT, async || {
             let answer = trade.order("44", &order, 5).await?;
             if settled(&answer.body) { Ok(answer.body) } else { Err(answer.body.to_string()) }
         })
@@ -132,12 +126,12 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
 
 #[test]
 fn a_thousand_refunds_give_back_the_price_and_no_fen_more() {
-    STAGE.play(async |trade| refunds(trade, "local", "44", "44").await);
+    with_country(plan(&["44"], 3), async |trade| refunds(trade, "local", "44", "44").await);
 }
 
 #[test]
 fn a_thousand_refunds_of_a_visitors_order_give_back_the_price_and_no_fen_more() {
-    STAGE.play(async |trade| refunds(trade, "roaming", "51", "44").await);
+    with_country(two_provinces(), async |trade| refunds(trade, "roaming", "51", "44").await);
 }
 
 /// A thousand purchases of 1.00 by one buyer.
@@ -164,17 +158,21 @@ async fn purchases(trade: Trade<'_>, name: &str, fen: i64, daily: i64, (fits, co
 
 #[test]
 fn a_thousand_purchases_use_a_daily_limit_up_exactly() {
-    STAGE.play(async |trade| purchases(trade, "daily-limit", 200_000, 40_000, (400, "daily_limit_exceeded")).await);
+    with_country(plan(&["44"], 3), async |trade| {
+        purchases(trade, "daily-limit", 200_000, 40_000, (400, "daily_limit_exceeded")).await
+    });
 }
 
 #[test]
 fn a_thousand_purchases_use_a_balance_up_exactly() {
-    STAGE.play(async |trade| purchases(trade, "balance", 30_000, 400_000, (300, "insufficient_funds")).await);
+    with_country(plan(&["44"], 3), async |trade| {
+        purchases(trade, "balance", 30_000, 400_000, (300, "insufficient_funds")).await
+    });
 }
 
 #[test]
 fn one_request_id_sent_from_everywhere_has_one_effect() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         const KEYS: usize = 40;
         const TIMES: usize = 25;
         let (product, buyer, account) = shop(trade, "one-request-id", "local", 100, ("44", 100_000)).await;
@@ -198,7 +196,7 @@ fn one_request_id_sent_from_everywhere_has_one_effect() {
         // The same id with other content, at every node: refused, and nothing moves.
         let other = purchase("same-0", &buyer, &product, Some("51"));
         for url in trade.country.urls("44") {
-            let answer = trade.client.ask(&[url], &other, RACE_BOUND).await.expect("answered");
+            let answer = trade.client.ask(&[url], &other, TIMEOUT).await.expect("answered");
             assert_eq!((answer.status, answer.code()), (422, "duplicate_request"), "{}", answer.body);
         }
         assert_eq!(trade.balance("44", &account).await, 100_000 - spent);
@@ -208,7 +206,7 @@ fn one_request_id_sent_from_everywhere_has_one_effect() {
 
 #[test]
 fn guessing_in_parallel_at_many_nodes_is_not_faster() {
-    STAGE.play(async |trade| {
+    with_country(two_provinces(), async |trade| {
         const GUESSES: usize = 100;
         const EARLY: usize = 2;
         const LEFT: usize = 5 - EARLY;

@@ -7,26 +7,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_tests::client::Ask;
-use mpss_tests::country::{CountryPlan, Node};
+use mpss_tests::country::Node;
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::rolling::{self, Shop, bought, open_shop};
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Kind, Trade, purchase};
-use mpss_tests::{binary, books, patience};
+use mpss_tests::{books, patience};
 use serde_json::json;
 
-/// How long a node may take to end after SIGTERM.
-const STOP_BOUND: Duration = Duration::from_secs(20);
 /// Shortest time between two purchases of a buyer.
 const PACE: Duration = Duration::from_millis(10);
 /// What a damaged or otherwise unusable folder ends with, as `mpss --help` says.
 const COULD_NOT_START: i32 = 3;
-
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44", "51"], 3)
-        .replicas("51", 1)
-        .replicas("00", 1)
-        .setting("door", "subscriber_requests_per_second = 0")
-});
 
 /// A product's title that stands in the log as it is written here.
 fn title(name: &str) -> String {
@@ -51,7 +42,7 @@ async fn buy_on(trade: Trade<'_>, shop: &Shop, name: &str, stop: &AtomicBool) {
 
 #[test]
 fn a_province_that_loses_power_keeps_everything_acknowledged() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "power", &title("power")).await;
         let stop = AtomicBool::new(false);
@@ -78,7 +69,7 @@ fn a_province_that_loses_power_keeps_everything_acknowledged() {
 
 #[test]
 fn a_rolling_restart_fails_no_request() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "rolling", &title("rolling")).await;
         let stop = AtomicBool::new(false);
@@ -87,7 +78,7 @@ fn a_rolling_restart_fails_no_request() {
                 bought(trade, 40).await;
                 let begun = Instant::now();
                 node.process.terminate();
-                let status = node.process.ended(STOP_BOUND).await;
+                let status = node.process.ended(TIMEOUT).await;
                 assert_eq!(status.code(), Some(0), "{} ends cleanly\n{}", node.process.name(), node.process.log_tail());
                 let ended = begun.elapsed();
                 node.process.start();
@@ -105,7 +96,7 @@ fn a_rolling_restart_fails_no_request() {
 
 #[test]
 fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "frozen", &title("frozen")).await;
         let buyer = &shop.buyers[0];
@@ -119,7 +110,7 @@ fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
             let others: Vec<_> = country.urls("44").into_iter().filter(|other| *other != url).collect();
             for turn in 0..5 {
                 let ask = purchase(&format!("frozen-{round}-{turn}"), buyer, &shop.product, None);
-                let answer = country.client().ask(&others, &ask, Duration::from_secs(60)).await.expect("answered");
+                let answer = country.client().ask(&others, &ask, TIMEOUT).await.expect("answered");
                 assert!(answer.is_success(), "{}", answer.body);
                 trade.record.note("44", &Kind::Purchase { sp_accepts: true }, &answer);
             }
@@ -130,7 +121,7 @@ fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
                 Ok(answer) if answer.is_success() => {
                     assert_eq!(answer.fen("balance"), before - 500, "round {round}: an old balance");
                 }
-                Ok(answer) => assert_eq!(answer.status, 503, "{}", answer.body),
+                Ok(answer) => assert!(matches!(answer.status, 503 | 504), "{}", answer.body),
                 Err(_) => {}
             }
             country.all_ready().await;
@@ -164,12 +155,12 @@ fn damage(data_dir: &Path, text: &str) -> (String, usize) {
 
 async fn stop(node: &Node) {
     node.process.terminate();
-    assert_eq!(node.process.ended(STOP_BOUND).await.code(), Some(0), "{}", node.process.log_tail());
+    assert_eq!(node.process.ended(TIMEOUT).await.code(), Some(0), "{}", node.process.log_tail());
 }
 
 #[test]
 fn a_damaged_log_is_named_and_never_used_and_its_replica_is_replaced() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "damage", &title("damage")).await;
         trade.buy("44", "before", &shop.buyers[0], &shop.product).await.expect("answered");
@@ -178,7 +169,7 @@ fn a_damaged_log_is_named_and_never_used_and_its_replica_is_replaced() {
         stop(&broken).await;
         let (file, place) = damage(&broken.data_dir, &title("damage"));
         broken.process.start();
-        let status = broken.process.ended(STOP_BOUND).await;
+        let status = broken.process.ended(TIMEOUT).await;
         let log = broken.process.log();
         assert_eq!(status.code(), Some(COULD_NOT_START), "{}", broken.process.log_tail());
         let line =

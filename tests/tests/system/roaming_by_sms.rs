@@ -3,28 +3,25 @@
 
 #![allow(clippy::print_stdout, reason = "the orders are what is to be shown")]
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use mpss_tests::client::{Answer, Ask, yuan};
 use mpss_tests::country::CountryPlan;
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Errand, Goods, Kind, Trade};
-use mpss_tests::{binary, books, number_table, patience};
+use mpss_tests::{books, number_table, patience};
 use serde_json::{Value, json};
 
 const PRICE: i64 = 1_250;
 const MONEY: i64 = 10_000;
-const BOUND: Duration = Duration::from_secs(60);
 
 /// HMAC key of the SMS centre.
 const DOOR_KEY: [u8; 32] = [0x5b; 32];
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44", "51"], 3)
-        .setting("outbox", &format!("sms_door_key = \"{}\"", "5b".repeat(32)))
-        .setting("door", "subscriber_requests_per_second = 0")
-});
+fn country() -> CountryPlan {
+    plan(&["44", "51"], 3).setting("outbox", &format!("sms_door_key = \"{}\"", "5b".repeat(32)))
+}
 
 /// The order of a visitor who gives no password.
 fn on_the_web(key: &str, visitor: &str, product: &str) -> Errand {
@@ -48,7 +45,7 @@ async fn sends(trade: Trade<'_>, key: &str, from: &str, text: &str) -> Answer {
 
 /// The code of the newest text that asks the visitor, once there is one that is not `before`.
 async fn code_sent_to(trade: Trade<'_>, msisdn: &str, before: Option<&str>) -> String {
-    patience::until("the visitor is asked by text", BOUND, async || {
+    patience::until("the visitor is asked by text", TIMEOUT, async || {
         let inbox = trade.country.texts_of(msisdn).await;
         let texts = inbox["texts"].as_array().cloned().unwrap_or_default();
         let asked = texts.iter().rev().filter_map(|text| code_in(text["text"].as_str()?));
@@ -65,7 +62,7 @@ fn code_in(text: &str) -> Option<String> {
 }
 
 async fn until_order(trade: Trade<'_>, order: &str, status: &str) -> Value {
-    patience::until(&format!("{order} is {status}"), BOUND, async || {
+    patience::until(&format!("{order} is {status}"), TIMEOUT, async || {
         let answer = trade.order("44", order, 1).await?;
         if answer.body["status"] == status { Ok(answer.body) } else { Err(answer.body.to_string()) }
     })
@@ -74,17 +71,13 @@ async fn until_order(trade: Trade<'_>, order: &str, status: &str) -> Value {
 
 #[test]
 fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
-    STAGE.play(async |trade| {
+    with_country(country(), async |trade| {
         let sp = trade.admit_sp("44", "lounge").await;
         let product = trade.publish("44", &Goods::new(&sp, "a lounge", "roaming", PRICE)).await;
         let visitor = number_table::subscriber_of("51", &mut Seeded::new(5).fork("roaming by sms"));
         let account = trade.open_with("51", &visitor, MONEY).await;
 
-        let taken = patience::until("nobody says `not_yet` any more", BOUND, async || {
-            let answer = trade.run("44", on_the_web("order", &visitor, &product)).await?;
-            if answer.code() == "not_yet" { Err(answer.body.to_string()) } else { Ok(answer) }
-        })
-        .await;
+        let taken = trade.run("44", on_the_web("order", &visitor, &product)).await.expect("answered");
         assert_eq!((taken.status, taken.text("status").as_str()), (201, "awaiting_confirmation"), "{}", taken.body);
         let order = taken.text("order_id");
         let code = code_sent_to(trade, &visitor, None).await;

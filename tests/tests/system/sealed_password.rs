@@ -9,13 +9,13 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use mpss_tests::client::{Answer, Ask, yuan};
-use mpss_tests::country::{Country, CountryPlan, NATIONAL, SeenAt};
+use mpss_tests::country::{Country, NATIONAL, SeenAt};
+use mpss_tests::fixture::{TIMEOUT, TestDir, plan, prepare};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, Record, Trade};
-use mpss_tests::{binary, number_table, patience};
+use mpss_tests::{number_table, patience};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -26,7 +26,6 @@ const PASSWORDS: [&str; 8] = ["838291", "190573", "746028", "502917", "369184", 
 const NEVER_TYPED: [&str; 8] = ["838219", "190537", "746082", "502971", "369148", "617450", "284763", "951026"];
 const PRICE: i64 = 1_250;
 const MONEY: i64 = 100_000;
-const BOUND: Duration = Duration::from_secs(60);
 
 /// Encoding of digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -156,7 +155,7 @@ async fn open(trade: Trade<'_>, msisdn: &str, password: &str) {
 }
 
 async fn bought(trade: Trade<'_>, serving: &str, ask: Ask) -> Answer {
-    let answer = patience::until("the order is taken", BOUND, async || {
+    let answer = patience::until("the order is taken", TIMEOUT, async || {
         let answer = trade.run(serving, Errand { ask: ask.clone(), kind: Kind::Purchase { sp_accepts: true } }).await?;
         // Until every replica of the home province takes sealed passwords, its key is not given out.
         if answer.code() == "seal_key_unavailable" { Err(answer.body.to_string()) } else { Ok(answer) }
@@ -166,12 +165,11 @@ async fn bought(trade: Trade<'_>, serving: &str, ask: Ask) -> Answer {
     answer
 }
 
-async fn country(wire: &Wire) -> Country {
-    let plan = CountryPlan::new(binary::mpss(), &["44", "51"], 1)
-        .replicas(NATIONAL, 1)
-        .setting("door", "subscriber_requests_per_second = 0")
+async fn country(directory: &Path, wire: &Wire) -> Country {
+    let plan = plan(&["44", "51"], 1)
+        .folder(directory)
         .setting("telemetry", "log = \"trace\"")
-        .setting("replication", "snapshot_log_bytes = 1048576\nsegment_bytes = 1048576")
+        .setting("replication", "snapshot_log_bytes = 1048576")
         .setting("seal", "clear = \"refused\"");
     let country = Country::placed(plan);
     let mut doors = std::collections::BTreeMap::new();
@@ -192,10 +190,11 @@ async fn country(wire: &Wire) -> Country {
 fn a_password_typed_in_another_province_is_nowhere_in_the_clear() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
-        let wire = Wire::default();
-        let country = country(&wire).await;
+        let (directory, wire) = (TestDir::create(), Wire::default());
+        let country = country(directory.path(), &wire).await;
         let record = Record::default();
         let trade = Trade::new(&country, &record);
+        prepare(trade).await;
         let sp = trade.admit_sp("44", "sealed").await;
         let product = trade.publish("44", &Goods::new(&sp, "for visitors", "roaming", PRICE)).await;
         let national_sp = trade.admit_sp(NATIONAL, "sealed").await;
@@ -208,7 +207,7 @@ fn a_password_typed_in_another_province_is_nowhere_in_the_clear() {
             let here = json!({ "location": "44" });
             let ask = order_of(&format!("roaming-{number}"), &msisdn, &product, password, &here);
             let order = bought(trade, "44", ask).await.text("order_id");
-            patience::until("it is delivered", BOUND, async || {
+            patience::until("it is delivered", TIMEOUT, async || {
                 let order = trade.order("44", &order, 1).await?;
                 if order.text("status") == "delivered" { Ok(()) } else { Err(order.body.to_string()) }
             })
@@ -228,7 +227,7 @@ fn a_password_typed_in_another_province_is_nowhere_in_the_clear() {
         for province in ["44", NATIONAL] {
             for node in country.nodes_of(province) {
                 node.process.terminate();
-                assert_eq!(node.process.ended(BOUND).await.code(), Some(0));
+                assert_eq!(node.process.ended(TIMEOUT).await.code(), Some(0));
                 let log = node.process.log();
                 assert!(log.contains("TRACE"), "{} writes everything it knows", node.name());
                 holds_none(&format!("what {} wrote of itself", node.name()), log.as_bytes());

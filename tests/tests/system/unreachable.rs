@@ -1,26 +1,18 @@
 //! Network partitions between provinces: what is begun is brought to its end when they are back, once, and whoever does
 //! not need them goes on.
 
-use std::time::Duration;
-
 use mpss_tests::client::{Answer, Ask, yuan};
-use mpss_tests::country::{CountryPlan, NATIONAL, Node};
+use mpss_tests::country::{NATIONAL, Node};
+use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Errand, Goods, Kind, Trade, purchase};
-use mpss_tests::{binary, books, number_table, patience};
+use mpss_tests::{books, number_table, patience};
 use serde_json::{Value, json};
 
 const PRICE: i64 = 100;
 const MONEY: i64 = 10_000;
-/// Short enough for a test; the usual bound is half a minute.
-const PAYMENT_TAKEOVER_MS: u64 = 1_000;
-const PAYMENT_BOUND_MS: u64 = 3_000;
-const BOUND: Duration = Duration::from_secs(60);
-
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44", "51"], 1).setting("door", "subscriber_requests_per_second = 0")
-});
+/// Payment timeout while the home province is frozen, in ms.
+const SHORT_PAYMENT_TIMEOUT_MS: u64 = 3_000;
 
 /// A visitor from 51, what 44 sells to visitors and to its own, and what the nation sells.
 struct Scene {
@@ -32,9 +24,6 @@ struct Scene {
 }
 
 async fn set_up(trade: Trade<'_>, name: &str) -> Scene {
-    for province in ["44", "51", NATIONAL] {
-        shorten_bounds(trade, province, name).await;
-    }
     let sp = trade.admit_sp("44", &format!("sp-{name}")).await;
     let sp_of_all = trade.admit_sp(NATIONAL, &format!("sp-{name}")).await;
     let mut seeded = Seeded::new(9).fork(name);
@@ -50,19 +39,6 @@ async fn set_up(trade: Trade<'_>, name: &str) -> Scene {
     }
 }
 
-async fn shorten_bounds(trade: Trade<'_>, province: &str, name: &str) {
-    let mut policy = trade.must(province, &Ask::get("/v1/policy".into())).await.body;
-    if policy["payment_bound_ms"] == PAYMENT_BOUND_MS {
-        return;
-    }
-    policy["version"] = (policy["version"].as_u64().expect("a version") + 1).into();
-    policy["payment_takeover_ms"] = PAYMENT_TAKEOVER_MS.into();
-    policy["payment_bound_ms"] = PAYMENT_BOUND_MS.into();
-    policy.as_object_mut().expect("an object").remove("log_index");
-    let ask = Ask { key: Some(format!("policy-{name}-{province}")), ..Ask::put("/v1/policy".into(), policy) };
-    trade.must(province, &ask).await;
-}
-
 fn only_node(trade: Trade<'_>, province: &str) -> std::sync::Arc<Node> {
     trade.country.nodes_of(province).remove(0)
 }
@@ -74,7 +50,7 @@ async fn visitor_buys(trade: Trade<'_>, scene: &Scene, key: &str) -> Result<Answ
 }
 
 async fn until_order(trade: Trade<'_>, order: &str, what: &str, is: impl Fn(&Value) -> bool) -> Value {
-    patience::until(&format!("{order} is {what}"), BOUND, async || {
+    patience::until(&format!("{order} is {what}"), TIMEOUT, async || {
         let answer = trade.order("44", order, 1).await?;
         if is(&answer.body) { Ok(answer.body) } else { Err(answer.body.to_string()) }
     })
@@ -83,16 +59,20 @@ async fn until_order(trade: Trade<'_>, order: &str, what: &str, is: impl Fn(&Val
 
 #[test]
 fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44", "51"], 1), async |trade| {
         let scene = set_up(trade, "still").await;
         let home = only_node(trade, "51");
         // From now on 44 has the key that passwords for 51 are sealed with; without it nothing would be begun.
-        assert!(visitor_buys(trade, &scene, "still-before").await.expect("answered").is_success());
+        let first = visitor_buys(trade, &scene, "still-before").await.expect("answered").text("order_id");
+        until_order(trade, &first, "delivered", |order| order["status"] == "delivered").await;
+        trade.set_payment_timeout("44", SHORT_PAYMENT_TIMEOUT_MS).await;
         for round in 0..3 {
             // It takes the request and answers nothing: whether it debits, nobody can know.
             home.process.freeze();
             let answer = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("answered");
-            assert_eq!((answer.status, answer.text("status").as_str()), (201, "paying"), "{}", answer.body);
+            // The payment timeout may expire before the response is sent.
+            let is_open = matches!(answer.text("status").as_str(), "paying" | "reversing");
+            assert!(answer.status == 201 && is_open, "{} {}", answer.status, answer.body);
             let order = answer.text("order_id");
             let reversing = until_order(trade, &order, "reversing", |order| order["status"] == "reversing").await;
             let asked = reversing["timeline"].as_array().expect("a timeline").iter();
@@ -105,6 +85,7 @@ fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
             let again = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("answered");
             assert_eq!((again.text("order_id"), again.replayed), (order, true));
         }
+        trade.set_payment_timeout("44", PAYMENT_TIMEOUT_MS).await;
         let account = trade.record.rows().wallets[&scene.visitor].account_id.clone();
         assert_eq!(trade.balance("51", &account).await, MONEY - PRICE);
         assert!(visitor_buys(trade, &scene, "still-after").await.expect("answered").is_success());
@@ -114,8 +95,9 @@ fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
 
 #[test]
 fn a_home_that_is_gone_costs_nobody_anything() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44", "51"], 1), async |trade| {
         let scene = set_up(trade, "gone").await;
+        trade.set_payment_timeout("44", LOST_PAYMENT_TIMEOUT_MS).await;
         let home = only_node(trade, "51");
         home.process.kill();
         let url = trade.country.urls("44").remove(0);
@@ -142,7 +124,7 @@ fn a_home_that_is_gone_costs_nobody_anything() {
 
 #[test]
 fn without_the_national_platform_provinces_go_on() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44", "51"], 1).setting("dispatch", "circuit_failures = 5"), async |trade| {
         let scene = set_up(trade, "alone").await;
         let national = only_node(trade, NATIONAL);
         national.process.kill();
@@ -169,7 +151,7 @@ fn without_the_national_platform_provinces_go_on() {
 
 #[test]
 fn refunds_reversals_and_transfers_wait_for_a_province_that_is_down() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44", "51"], 1), async |trade| {
         let scene = set_up(trade, "later").await;
         let home = only_node(trade, "51");
         let mut orders = Vec::new();
@@ -203,13 +185,13 @@ fn refunds_reversals_and_transfers_wait_for_a_province_that_is_down() {
 
 #[test]
 fn a_transfer_that_can_not_be_credited_comes_back() {
-    STAGE.play(async |trade| {
+    with_country(plan(&["44", "51"], 1), async |trade| {
         let scene = set_up(trade, "back").await;
         let nobody = number_table::subscriber_of("51", &mut Seeded::new(10));
         let sent = trade.transfer("44", "back", (&scene.local, &nobody), 70).await.expect("answered");
         assert!(sent.is_success(), "{}", sent.body);
         let id = sent.text("transfer_id");
-        patience::until("the money is back", BOUND, async || {
+        patience::until("the money is back", TIMEOUT, async || {
             let now = trade.must("44", &Ask::get(format!("/v1/transfers/{id}"))).await.body;
             if now["status"] == "returned" { Ok(()) } else { Err(now.to_string()) }
         })

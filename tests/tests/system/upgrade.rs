@@ -6,20 +6,15 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use mpss_tests::client::Ask;
 use mpss_tests::country::{CountryPlan, Node};
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::rolling::{self, bought, open_shop};
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::Trade;
-use mpss_tests::{binary, books, patience};
+use mpss_tests::{books, patience};
 use serde_json::Value;
 
-/// How long a node may take to end after SIGTERM.
-const STOP_BOUND: Duration = Duration::from_secs(20);
-/// How long a group may take to agree on a version.
-const RAISED_BOUND: Duration = Duration::from_secs(60);
 /// State version that this program raises a group to.
 const NEWEST: u64 = mpss_domain::StateVersion::NEWEST.0 as u64;
 const HELD: &str = "state_version_max = 1";
@@ -30,15 +25,12 @@ fn program_before() -> Option<PathBuf> {
     std::env::var_os("MPSS_BIN_BEFORE").map(PathBuf::from)
 }
 
-static STAGE: Stage = Stage::new(|| {
-    let plan = CountryPlan::new(binary::mpss(), &["44"], 3)
-        .replicas("00", 1)
-        .setting("door", "subscriber_requests_per_second = 0");
+fn country() -> CountryPlan {
     match program_before() {
-        Some(program) => plan.first_program(program),
-        None => plan.setting("replication", HELD),
+        Some(program) => plan(&["44"], 3).first_program(program),
+        None => plan(&["44"], 3).setting("replication", HELD),
     }
-});
+}
 
 /// Group status as the node itself reports it.
 async fn group_at(trade: Trade<'_>, node: &Node) -> Result<Value, String> {
@@ -55,13 +47,13 @@ async fn version_at(trade: Trade<'_>, node: &Node) -> Result<u64, String> {
 
 async fn stop(node: &Node) {
     node.process.terminate();
-    let status = node.process.ended(STOP_BOUND).await;
+    let status = node.process.ended(TIMEOUT).await;
     assert_eq!(status.code(), Some(0), "{} ends cleanly\n{}", node.process.name(), node.process.log_tail());
 }
 
 #[test]
 fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
-    STAGE.play(async |trade| {
+    with_country(country(), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "upgrade", "title-of-upgrade").await;
         let stop_buying = AtomicBool::new(false);
@@ -82,7 +74,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
                 country.ready(node).await;
             }
             for node in &nodes {
-                patience::until(&format!("{} is at version {NEWEST}", node.process.name()), RAISED_BOUND, async || {
+                patience::until(&format!("{} is at version {NEWEST}", node.process.name()), TIMEOUT, async || {
                     let version = version_at(trade, node).await?;
                     if version == NEWEST { Ok(()) } else { Err(format!("it is at {version}")) }
                 })
@@ -112,7 +104,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
             None => country.with_setting(&back, "replication", HELD),
         }
         back.process.start();
-        let status = back.process.ended(STOP_BOUND).await;
+        let status = back.process.ended(TIMEOUT).await;
         let log = back.process.log();
         assert!(
             status.code().is_some_and(|code| COULD_NOT_GO_ON.contains(&code)),

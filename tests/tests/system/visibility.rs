@@ -3,20 +3,18 @@
 
 use mpss_tests::client::{Answer, Ask};
 use mpss_tests::country::{CountryPlan, NATIONAL};
+use mpss_tests::fixture::{plan, with_country};
+use mpss_tests::number_table;
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::{Goods, Trade, purchase};
-use mpss_tests::{binary, number_table};
 
 const PROVINCES: [&str; 3] = ["11", "44", "51"];
 /// Where a subscriber may be: the provinces of this country and one that runs no node here.
 const LOCATIONS: [&str; 4] = ["11", "44", "51", "31"];
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &PROVINCES, 1)
-        .replicas("44", 3)
-        .setting("door", "subscriber_requests_per_second = 0")
-});
+fn country() -> CountryPlan {
+    plan(&PROVINCES, 1).replicas("44", 3)
+}
 
 /// One row of the table's margin: a product.
 #[derive(Debug)]
@@ -170,7 +168,7 @@ async fn catalogue(trade: Trade<'_>, url: &str, query: &str) -> Catalogue {
 
 #[test]
 fn the_whole_table_by_every_path_that_shows_or_sells() {
-    STAGE.play(async |trade| {
+    with_country(country(), async |trade| {
         let table = set_up(trade).await;
         every_catalogue(trade, &table).await;
         every_order(trade, &table).await;

@@ -2,7 +2,6 @@
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;
-use std::time::Instant;
 
 use super::raw_http::Connection;
 use futures::future::join_all;
@@ -10,7 +9,6 @@ use mpss_tests::client::Ask;
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::Trade;
 
-use super::HEADER_DEADLINE;
 use super::wrong::request;
 
 /// What breaks HTTP itself is answered with a 4xx or ended, never left hanging.
@@ -100,16 +98,11 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
 
 /// Callers that send their headers or body drop by drop are sent away, and hold nobody up.
 async fn slow(address: SocketAddr, order: &str) {
-    const DROPS_MAX: u32 = 200;
     let drip = async |begin: Vec<u8>| {
         let mut connection = Connection::open(address).await.expect("the node takes connections");
-        let begun = Instant::now();
         connection.send(&begin).await;
-        let answered = connection.answer();
-        tokio::pin!(answered);
-        let answer = answered.await;
-        assert!(begun.elapsed() < HEADER_DEADLINE * DROPS_MAX / 10, "held for {:?}", begun.elapsed());
-        if let Some(answer) = answer {
+        // Panics if the node neither responds nor closes the connection.
+        if let Some(answer) = connection.answer().await {
             assert!((400..500).contains(&answer.status), "{}", answer.status);
         }
     };

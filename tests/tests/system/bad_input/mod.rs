@@ -12,13 +12,12 @@ mod values;
 mod wrong;
 
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures::future::join_all;
-use mpss_tests::binary;
 use mpss_tests::country::CountryPlan;
+use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::stage::Stage;
 use mpss_tests::trade::Trade;
 
 use answers::lane;
@@ -29,15 +28,11 @@ use wrong::wrong;
 
 const REQUESTS_USUAL: usize = 30_000;
 const LANES: usize = 8;
-const HEADER_DEADLINE: Duration = Duration::from_secs(1);
 const BODY_BYTES_MAX: usize = 65_536;
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44"], 1)
-        .setting("door", "subscriber_requests_per_second = 0")
-        .setting("door", &format!("header_deadline_ms = {}", HEADER_DEADLINE.as_millis()))
-        .setting("door", &format!("body_bytes_max = {BODY_BYTES_MAX}"))
-});
+fn country() -> CountryPlan {
+    plan(&["44"], 1).setting("door", &format!("body_bytes_max = {BODY_BYTES_MAX}"))
+}
 
 async fn requests(trade: Trade<'_>) {
     let count = std::env::var("MPSS_BAD_INPUT_REQUESTS").map_or(REQUESTS_USUAL, |text| text.parse().expect("a count"));
@@ -64,10 +59,10 @@ async fn requests(trade: Trade<'_>) {
 
 #[test]
 fn every_wrong_request_is_refused_by_name_and_nothing_moves() {
-    STAGE.play(requests);
+    with_country(country(), requests);
 }
 
 #[test]
 fn what_is_no_http_is_sent_away() {
-    STAGE.play(broken_http);
+    with_country(country().setting("door", "header_deadline_ms = 5000"), broken_http);
 }

@@ -1,8 +1,7 @@
 //! Test data that the requests refer to, and the check that none of it moved.
 
-use std::time::Duration;
-
 use mpss_tests::client::Ask;
+use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::number_table;
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Goods, PASSWORD, Trade};
@@ -26,7 +25,7 @@ pub(crate) async fn set_up(trade: Trade<'_>) -> Place {
     let account = trade.open_with("44", &buyer, 100_000).await;
     trade.open("44", &payee, None).await;
     let order = trade.buy("44", "the-order", &buyer, &product).await.expect("answered").text("order_id");
-    mpss_tests::patience::until("delivered", Duration::from_secs(30), async || {
+    mpss_tests::patience::until("delivered", TIMEOUT, async || {
         let status = trade.order("44", &order, 5).await?.text("status");
         if status == "delivered" { Ok(()) } else { Err(status) }
     })
@@ -70,5 +69,7 @@ pub(crate) async fn unharmed(trade: Trade<'_>, place: &Place, before: &Value, pi
     assert_eq!(everything(trade, place).await, *before, "something moved");
     let log = node.process.log();
     assert!(!log.contains("panicked"), "a panic:\n{}", node.process.log_tail());
-    assert!(!log.contains(PASSWORD), "a payment password is in the log");
+    // The same digits can occur by chance in a timestamp or an id.
+    let is_word = |(at, _): (usize, _)| !log[..at].ends_with(|before: char| before == '.' || before.is_ascii_digit());
+    assert!(!log.match_indices(PASSWORD).any(is_word), "a payment password is in the log");
 }

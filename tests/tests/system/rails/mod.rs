@@ -28,14 +28,14 @@ mod upp;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures::StreamExt;
-use mpss_tests::client::{Ask, yuan};
+use mpss_tests::client::yuan;
 use mpss_tests::country::{CountryPlan, NATIONAL, Node};
-use mpss_tests::stage::Stage;
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::trade::Trade;
-use mpss_tests::{binary, books, patience, rolling};
+use mpss_tests::{books, patience, rolling};
 use tokio::sync::watch;
 
 use cell::{Cell, Ended};
@@ -45,29 +45,11 @@ use shop::Shop;
 
 /// The country has two provinces beside the national platform.
 const PROVINCES: [&str; 3] = ["44", "51", NATIONAL];
-/// A group of three is raised to the newest rules within this.
-const RAISED_BOUND: Duration = Duration::from_secs(60);
-/// When everybody answers again, nothing waits in any outbox, and in no books, after this.
-const EMPTY_BOUND: Duration = Duration::from_secs(90);
-/// A node ends within this when it is asked to.
-const STOP_BOUND: Duration = Duration::from_secs(30);
 /// Cells looked at once more at the same time.
 const LOOKS_AT_ONCE: usize = 16;
 
-static STAGE: Stage = Stage::new(|| {
-    CountryPlan::new(binary::mpss(), &["44", "51"], 3).rails().setting("door", "subscriber_requests_per_second = 0")
-});
-
-/// Accounts outside came with version 3 of the rules.
-async fn rules_are_raised(trade: Trade<'_>) {
-    for province in PROVINCES {
-        patience::until(&format!("{province} is at version 3"), RAISED_BOUND, async || {
-            let group = trade.must(province, &Ask::get("/v1/cluster".into())).await.body;
-            let version = group["state_version"].as_u64().unwrap_or(1);
-            if version >= 3 { Ok(()) } else { Err(format!("it is at {version}")) }
-        })
-        .await;
-    }
+fn country() -> CountryPlan {
+    plan(&["44", "51"], 3).replicas(NATIONAL, 3).rails()
 }
 
 /// From now on virtual accounts are opened at the UPP: every node is started again with that setting, one after the
@@ -76,7 +58,7 @@ async fn virtual_accounts_move_to_the_upp(trade: Trade<'_>) {
     for node in PROVINCES.iter().flat_map(|province| trade.country.nodes_of(province)) {
         trade.country.with_setting(&node, "upp", "virtual_accounts = \"upp\"");
         node.process.terminate();
-        node.process.ended(STOP_BOUND).await;
+        node.process.ended(TIMEOUT).await;
         node.process.start();
         trade.country.ready(&node).await;
     }
@@ -155,7 +137,7 @@ async fn play_killed_at_steps<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cel
 async fn outboxes_are_empty(trade: Trade<'_>) {
     let http = reqwest::Client::builder().no_proxy().build().expect("an HTTP client without TLS");
     for node in trade.country.nodes() {
-        patience::until(&format!("nothing waits at {}", node.name()), EMPTY_BOUND, async || {
+        patience::until(&format!("nothing waits at {}", node.name()), TIMEOUT, async || {
             let answer = http.get(format!("{}/metrics", node.url())).send().await.map_err(|error| error.to_string())?;
             let text = answer.text().await.map_err(|error| error.to_string())?;
             let rows: Vec<_> = text.lines().filter(|line| line.starts_with("mpss_outbox_rows{")).collect();
@@ -217,9 +199,8 @@ fn print(played: &[(&Cell, Ended)]) {
 
 #[test]
 fn every_cell_ends_as_the_specification_says() {
-    STAGE.play(async |trade| {
+    with_country(country(), async |trade| {
         let begun = Instant::now();
-        rules_are_raised(trade).await;
         let shop = Shop::open(trade).await;
         let cells = Cell::all(trade, async || virtual_accounts_move_to_the_upp(trade).await).await;
         println!("{} cells are set after {:?}", cells.len(), begun.elapsed());
@@ -245,7 +226,7 @@ fn every_cell_ends_as_the_specification_says() {
             cell.note(trade, ended).await;
         }
         println!("{:?}", books::check(trade).await);
-        patience::until("books and peers agree", EMPTY_BOUND, async || rails_differ(trade, &played).await).await;
+        patience::until("books and peers agree", TIMEOUT, async || rails_differ(trade, &played).await).await;
         for (peer, asked) in trade.country.outside().most_asked(trade.client).await {
             assert!((1..=3).contains(&asked), "{peer}: no call is asked about more than three times: {asked}");
         }

@@ -1,0 +1,113 @@
+//! Per-test fixtures: a private country, and a directory that is kept when the test fails.
+
+use std::panic::AssertUnwindSafe;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures::FutureExt;
+
+use crate::client::Ask;
+use crate::country::{Country, CountryPlan, NATIONAL};
+use crate::trade::{Record, Trade};
+use crate::{binary, patience};
+
+/// Timeout for an event that must happen. It detects a hang and says nothing about speed.
+pub const TIMEOUT: Duration = Duration::from_secs(120);
+/// Payment timeout of a test country, in ms. With the default of 30 s a busy machine reverses orders.
+pub const PAYMENT_TIMEOUT_MS: u64 = 600_000;
+/// Payment timeout while nodes are killed, in ms. A payment request that is lost between two provinces is not sent again,
+/// so only the timeout ends its order. A test that uses this value must accept a reversal of any unpaid order.
+pub const LOST_PAYMENT_TIMEOUT_MS: u64 = 10_000;
+
+/// Returns a plan with `replicas` nodes in each of `provinces` and one national node.
+///
+/// Rate limits are off and timeouts are long, so that a busy machine changes no outcome. A test of a limit or a timeout
+/// overrides that setting.
+#[must_use]
+pub fn plan(provinces: &[&str], replicas: u64) -> CountryPlan {
+    CountryPlan::new(binary::mpss(), provinces, replicas)
+        .replicas(NATIONAL, 1)
+        .setting("door", "subscriber_requests_per_second = 0")
+        .setting("door", "header_deadline_ms = 15000")
+        .setting("replication", "propose_deadline_ms = 12000")
+        .setting("replication", "heartbeat_ms = 400")
+        .setting("replication", "election_min_ms = 1500")
+        .setting("replication", "election_max_ms = 2500")
+        // Slow responses must not open the circuit breaker, which reverses new orders for that province.
+        .setting("dispatch", "circuit_failures = 1000")
+        // Segments are preallocated; the default is 64 MiB.
+        .setting("replication", "segment_bytes = 1048576")
+}
+
+/// Starts a country, runs `test` against it, and stops it.
+///
+/// # Panics
+/// When the country does not start or `test` panics. The end of each node's log is printed and all files are kept.
+pub fn with_country(plan: CountryPlan, test: impl AsyncFnOnce(Trade<'_>)) {
+    let directory = TestDir::create();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let country = Country::placed(plan.folder(directory.path()));
+    let record = Record::default();
+    let run = Box::pin(async {
+        country.found(&|_, node| node.listens()).await;
+        let trade = Trade::new(&country, &record);
+        prepare(trade).await;
+        test(trade).await;
+    });
+    if let Err(panic) = runtime.block_on(AssertUnwindSafe(run).catch_unwind()) {
+        eprintln!("{}", country.logs());
+        std::panic::resume_unwind(panic);
+    }
+}
+
+/// Waits until each leader has raised the state version as far as it can, then sets [`PAYMENT_TIMEOUT_MS`].
+///
+/// A new group is ready before its version is raised, and refuses newer commands until then.
+///
+/// # Panics
+/// When a version is not raised within [`TIMEOUT`].
+pub async fn prepare(trade: Trade<'_>) {
+    for province in trade.country.provinces() {
+        patience::until(&format!("{province} has raised its state version"), TIMEOUT, async || {
+            let group = trade.ask(&province, &Ask::get("/v1/cluster".into())).await?.body;
+            let replicas = group["replicas"].as_array().into_iter().flatten();
+            let supported = replicas.filter_map(|replica| replica["newest_state_version"].as_u64()).min();
+            if group["state_version"].as_u64() == supported { Ok(()) } else { Err(group.to_string()) }
+        })
+        .await;
+        trade.set_payment_timeout(&province, PAYMENT_TIMEOUT_MS).await;
+    }
+}
+
+/// A temporary directory that is removed on drop, unless the test is failing or `MPSS_KEEP` is set.
+#[derive(Debug)]
+pub struct TestDir(PathBuf);
+
+impl TestDir {
+    /// Creates the directory and prints its path, so that it can be found even if the test is killed.
+    ///
+    /// # Panics
+    /// When the directory cannot be created.
+    #[must_use]
+    pub fn create() -> Self {
+        let path = tempfile::Builder::new().prefix("mpss-test-").tempdir().expect("a temporary directory").keep();
+        eprintln!("logs and data: {}", path.display());
+        Self(path)
+    }
+
+    /// Returns the directory's path.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for TestDir {
+    fn drop(&mut self) {
+        if std::thread::panicking() || std::env::var_os("MPSS_KEEP").is_some() {
+            eprintln!("logs and data are kept in {}", self.0.display());
+        } else {
+            let _ = std::fs::remove_dir_all(&self.0);
+        }
+    }
+}
