@@ -84,6 +84,8 @@ impl Arguments {
             mpss: program::find(self.mpss.as_deref(), "--mpss")?,
             seed: self.seed,
             seconds: self.seconds,
+            seconds_max: self.seconds.saturating_mul(3),
+            orders_min: 0,
             provinces,
             replicas: self.replicas,
             faults: Fault::list(&self.faults)?,

@@ -38,8 +38,6 @@ const DISK_BYTES_PER_SECOND: u64 = 256 << 10;
 const SEGMENT_BYTES: u64 = 128 << 10;
 /// Small, so that snapshots are taken and the log is let go while faults strike.
 const SNAPSHOT_LOG_BYTES: u64 = 1 << 20;
-/// How many times as long as asked for faults strike at most, until each was seen to hit.
-const LONGER_MAX: u32 = 3;
 /// Timeout for every node to be ready again after the last fault.
 const REST_BOUND: Duration = Duration::from_secs(60);
 /// Refresh interval of the progress line.
@@ -52,8 +50,12 @@ pub struct ChaosPlan {
     pub mpss: PathBuf,
     /// The seed of every choice.
     pub seed: u64,
-    /// Duration of fault injection, in seconds; longer, within a bound, until each fault took effect.
+    /// Duration of fault injection, in seconds; longer until each fault took effect and `orders_min` is reached.
     pub seconds: u64,
+    /// Upper limit of that duration, in seconds.
+    pub seconds_max: u64,
+    /// Number of acknowledged orders below which the run continues.
+    pub orders_min: usize,
     /// Provinces, without the national platform.
     pub provinces: Vec<String>,
     /// Replicas of each.
@@ -258,8 +260,10 @@ impl Chaos<'_> {
         let timing = async {
             let (begun, asked_for) = (Instant::now(), Duration::from_secs(plan.seconds));
             let is_over = || {
-                let last = begun.elapsed() >= asked_for * LONGER_MAX;
-                last || stop_living.load(Ordering::Relaxed) || (begun.elapsed() >= asked_for && all_hit(&blows, scars))
+                let last = begun.elapsed() >= Duration::from_secs(plan.seconds_max);
+                let has_orders = trade.record.rows().orders.len() >= plan.orders_min;
+                last || stop_living.load(Ordering::Relaxed)
+                    || (begun.elapsed() >= asked_for && has_orders && all_hit(&blows, scars))
             };
             while !is_over() {
                 tokio::time::sleep(PROGRESS_INTERVAL).await;

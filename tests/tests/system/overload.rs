@@ -1,64 +1,66 @@
 //! Overload: more than a node can do is answered early with "not now", and nothing of it is half done.
 
 use mpss_tests::client::{Ask, Client};
-use mpss_tests::country::CountryPlan;
 use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::seeded::Seeded;
-use mpss_tests::trade::{Goods, Kind, purchase};
+use mpss_tests::trade::{Errand, Goods, Kind, purchase};
 use mpss_tests::{books, number_table};
 
 const IN_FLIGHT_MAX: usize = 4;
-const REQUESTS_PER_SECOND: usize = 20;
-const CALLERS: usize = 120;
-const PURCHASES: usize = 10;
-
-fn country() -> CountryPlan {
-    plan(&["44"], 3)
-        .setting("door", &format!("requests_in_flight_max = {IN_FLIGHT_MAX}"))
-        .setting("door", &format!("subscriber_requests_per_second = {REQUESTS_PER_SECOND}"))
-}
+const REQUESTS_PER_SECOND: usize = 1;
+const CALLERS: usize = 60;
+/// Bursts are sent until this many purchases were accepted and this many were rejected as busy.
+const RESPONSES_MIN: usize = 50;
+/// A limit that has not rejected anything after this many bursts does not work.
+const BURSTS_MAX: usize = 200;
 
 #[test]
 fn too_much_is_refused_early_and_nothing_is_half_done() {
-    with_country(country(), async |trade| {
+    let plan = plan(&["44"], 3).setting("door", &format!("requests_in_flight_max = {IN_FLIGHT_MAX}"));
+    with_country(plan, async |trade| {
         let sp = trade.admit_sp("44", "sp").await;
         let product = trade.publish("44", &Goods::new(&sp, "thing", "local", 100)).await;
         let buyers = number_table::subscribers_of("44", CALLERS, &mut Seeded::new(11));
         for buyer in &buyers {
-            trade.open_with("44", buyer, 10_000).await;
+            trade.open_with("44", buyer, 100_000).await;
         }
         let urls = trade.country.urls("44");
         let clients: Vec<Client> = (0..CALLERS).map(|_| trade.client.another()).collect();
-        let storm = buyers.iter().zip(&clients).enumerate().map(|(number, (buyer, client))| {
-            let (urls, product) = (&urls, &product);
-            async move {
-                let (mut done, mut busy) = (0, 0);
-                for turn in 0..PURCHASES {
-                    let ask = purchase(&format!("storm-{buyer}-{turn}"), buyer, product, None);
-                    let answer = client.once(&urls[number % urls.len()], &ask).await.expect("an answer, early");
-                    match answer.status {
-                        201 => {
-                            done += 1;
-                            trade.record.note("44", &Kind::Purchase { sp_accepts: true }, &answer);
-                        }
-                        429 | 503 => {
-                            busy += 1;
-                            assert!(answer.retry_after.is_some(), "it does not say when: {}", answer.body);
-                            assert_eq!(answer.body["retryable"], true, "{}", answer.body);
-                        }
-                        _ => panic!("{} {}", answer.status, answer.body),
-                    }
-                }
-                (done, busy)
+        let (mut done, mut busy, mut unknown) = (0, 0, 0);
+        for burst in 0.. {
+            if done >= RESPONSES_MIN && busy >= RESPONSES_MIN {
+                break;
             }
-        });
-        let told = futures::future::join_all(storm).await;
-        let (done, busy) = told.iter().fold((0, 0), |sum: (usize, usize), one| (sum.0 + one.0, sum.1 + one.1));
+            assert!(burst < BURSTS_MAX, "{done} done, {busy} busy");
+            let requests = buyers.iter().zip(&clients).zip(urls.iter().cycle()).map(async |((buyer, client), url)| {
+                let ask = purchase(&format!("storm-{buyer}-{burst}"), buyer, &product, None);
+                let answer = client.once(url, &ask).await.expect("a response");
+                (Errand { ask, kind: Kind::Purchase { sp_accepts: true } }, answer)
+            });
+            for (errand, answer) in futures::future::join_all(requests).await {
+                match answer.status {
+                    201 => {
+                        done += 1;
+                        trade.record.note("44", &errand.kind, &answer);
+                    }
+                    429 | 503 => {
+                        busy += 1;
+                        assert!(answer.retry_after.is_some(), "it does not say when: {}", answer.body);
+                        assert_eq!(answer.body["retryable"], true, "{}", answer.body);
+                    }
+                    // The leader changed. The reconciliation repeats the request to learn its outcome.
+                    504 => {
+                        unknown += 1;
+                        trade.record.rows().unknown.push(("44".into(), errand));
+                    }
+                    _ => panic!("{} {}", answer.status, answer.body),
+                }
+            }
+        }
         eprintln!("{CALLERS} callers at once: {done} purchases done, {busy} told to come later");
-        assert!(done > 0 && busy > 0, "{done} done, {busy} busy");
         // What was refused did not happen: the books hold what was acknowledged and nothing else.
         let findings = books::check(trade).await;
-        assert_eq!(findings.orders, done);
+        assert_eq!(findings.orders, done + unknown);
         // Whoever comes again with the same request id is served now.
         let ask = purchase(&format!("storm-{}-0", buyers[0]), &buyers[0], &product, None);
         let answer = trade.ask("44", &ask).await.expect("answered");
@@ -69,7 +71,8 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
 
 #[test]
 fn one_subscriber_can_not_take_everybody_elses_turn() {
-    with_country(country(), async |trade| {
+    let plan = plan(&["44"], 1).setting("door", &format!("subscriber_requests_per_second = {REQUESTS_PER_SECOND}"));
+    with_country(plan, async |trade| {
         let numbers = number_table::subscribers_of("44", 2, &mut Seeded::new(12));
         for number in &numbers {
             trade.open_with("44", number, 0).await;
@@ -81,16 +84,18 @@ fn one_subscriber_can_not_take_everybody_elses_turn() {
             let body = serde_json::json!({ "payment_password": "000000", "daily_limit": "1.00" });
             Ask::patch(format!("/v1/accounts/{}", account(who)), key, body)
         };
-        let mut refused = 0;
-        for turn in 0..REQUESTS_PER_SECOND * 5 {
-            let answer = trade.client.once(&url, &ask(format!("greedy-{turn}"), greedy)).await.expect("answered");
-            if answer.status == 429 {
-                refused += 1;
-                assert_eq!(answer.code(), "too_many_requests");
-                assert!(answer.retry_after.is_some());
+        for burst in 0.. {
+            assert!(burst < BURSTS_MAX, "no request was rate limited");
+            let requests = (0..CALLERS).map(async |turn| {
+                trade.client.once(&url, &ask(format!("greedy-{burst}-{turn}"), greedy)).await.expect("answered")
+            });
+            let answers = futures::future::join_all(requests).await;
+            if let Some(limited) = answers.iter().find(|answer| answer.status == 429) {
+                assert_eq!(limited.code(), "too_many_requests");
+                assert!(limited.retry_after.is_some());
+                break;
             }
         }
-        assert!(refused > 0, "{} requests in a row were all let in", REQUESTS_PER_SECOND * 5);
         let answer = trade.client.once(&url, &ask("modest".into(), modest)).await.expect("answered");
         assert_eq!(answer.code(), "wrong_password", "{}", answer.body);
     });
