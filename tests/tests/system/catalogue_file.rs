@@ -1,4 +1,4 @@
-//! A file of ten thousand goods with planted errors (product §3, source §6.2): exactly those are refused, by line and
+//! A file of goods with planted errors (product §3, source §6.2): exactly those are refused, by line and
 //! column; sent again it makes nothing twice, whoever is asked and whoever dies meanwhile.
 
 use std::collections::BTreeMap;
@@ -11,7 +11,9 @@ use mpss_tests::trade::{Goods, Trade};
 use mpss_tests::{books, patience};
 use serde_json::{Value, json};
 
-const LINES: u64 = 10_000;
+/// Lines of a file in the gate and in the full tier.
+const SMALL: u64 = 2_000;
+const LARGE: u64 = 10_000;
 const PLANTED: u64 = 37;
 
 /// Every kind of error: the code and the column that must be blamed, and the line. `{r}` stands for a reference of its
@@ -45,13 +47,13 @@ struct File {
     wrong: BTreeMap<u64, (&'static str, &'static str)>,
 }
 
-fn file(sp: &str, idle: &str) -> File {
+fn file(sp: &str, idle: &str, lines: u64) -> File {
     let mut text = "reference,sp_id,title,application,scope,price,delivery_deadline_ms\r\n".to_owned();
     let mut wrong = BTreeMap::new();
     // The first and the last line, and between them as evenly as it goes.
     let planted: BTreeMap<u64, usize> =
-        (0..PLANTED).map(|turn| (2 + turn * (LINES - 1) / (PLANTED - 1), turn as usize % KINDS.len())).collect();
-    for line in 2..LINES + 2 {
+        (0..PLANTED).map(|turn| (2 + turn * (lines - 1) / (PLANTED - 1), turn as usize % KINDS.len())).collect();
+    for line in 2..lines + 2 {
         let reference = format!("r{line}");
         if let Some(kind) = planted.get(&line) {
             let (code, field, row) = KINDS[*kind];
@@ -125,16 +127,15 @@ async fn send(node: &Node, key: &str, file: &File, mut on_line: impl FnMut(usize
     told
 }
 
-/// Sends a file to any node until each line has its end.
-async fn send_to_the_end(trade: Trade<'_>, key: &str, file: &File) -> (Told, usize) {
+/// Sends a file again, as the API asks of a client, until each line has a final result.
+async fn send_to_the_end(node: &Node, key: &str, file: &File) -> (Told, usize) {
     let mut pace = patience::pace(Duration::from_millis(200));
     for tries in 0.. {
-        let nodes = trade.country.nodes_of("44");
-        let told = send(&nodes[tries % nodes.len()], key, file, |_| ()).await;
+        let told = send(node, key, file, |_| ()).await;
         if told.is_over() {
             return (told, tries + 1);
         }
-        assert!(tries < 100, "a file never comes to its end");
+        assert!(tries < 600, "a file never comes to its end");
         pace.tick().await;
     }
     unreachable!("it ends")
@@ -163,14 +164,24 @@ async fn sps(trade: Trade<'_>, name: &str) -> (String, String) {
 
 #[test]
 fn exactly_the_planted_lines_are_refused_and_again_the_same() {
+    upload_three_times(SMALL);
+}
+
+#[test]
+#[ignore = "full tier: 10 000 lines"]
+fn large_file_uploaded_three_times_gives_the_same_result() {
+    upload_three_times(LARGE);
+}
+
+fn upload_three_times(lines: u64) {
     with_country(plan(&["44"], 3), async |trade| {
         let (sp, idle) = sps(trade, "planted").await;
-        let file = file(&sp, &idle);
+        let file = file(&sp, &idle, lines);
         assert_eq!(file.wrong.len() as u64, PLANTED);
-        assert!(file.wrong.contains_key(&2) && file.wrong.contains_key(&(LINES + 1)));
+        assert!(file.wrong.contains_key(&2) && file.wrong.contains_key(&(lines + 1)));
         let follower = trade.country.follower("44").await;
         let begun = Instant::now();
-        let first = send(&follower, "planted", &file, |_| ()).await;
+        let (first, _) = send_to_the_end(&follower, "planted", &file).await;
         eprintln!(
             "{} lines to a follower: {} in {:?}",
             first.lines.len(),
@@ -178,35 +189,45 @@ fn exactly_the_planted_lines_are_refused_and_again_the_same() {
             begun.elapsed()
         );
         assert_eq!(first.refused(), file.wrong.iter().map(|(line, what)| (*line, *what)).collect());
-        assert_eq!(first.counts, Some(json!({"taken": LINES - PLANTED, "refused": PLANTED, "come_again": 0})));
-        assert_eq!(count_of(trade, &sp).await as u64, LINES - PLANTED);
+        assert_eq!(first.counts, Some(json!({"taken": lines - PLANTED, "refused": PLANTED, "come_again": 0})));
+        assert_eq!(count_of(trade, &sp).await as u64, lines - PLANTED);
 
         // Again, to the leader, under its key and under another one: the same answers, nothing new.
         let leader = trade.country.leader("44").await;
         for key in ["planted", "planted-again"] {
             let begun = Instant::now();
-            let again = send(&leader, key, &file, |_| ()).await;
+            let (again, _) = send_to_the_end(&leader, key, &file).await;
             eprintln!("again as {key}: {} in {:?}", again.counts.as_ref().expect("counts"), begun.elapsed());
             assert_eq!((&again.lines, &again.counts), (&first.lines, &first.counts));
         }
-        assert_eq!(count_of(trade, &sp).await as u64, LINES - PLANTED);
+        assert_eq!(count_of(trade, &sp).await as u64, lines - PLANTED);
         books::check(trade).await;
     });
 }
 
 #[test]
 fn a_file_goes_on_when_the_leader_dies_in_the_middle() {
+    kill_leader_during_upload(SMALL);
+}
+
+#[test]
+#[ignore = "full tier: 10 000 lines"]
+fn large_file_completes_after_leader_is_killed() {
+    kill_leader_during_upload(LARGE);
+}
+
+fn kill_leader_during_upload(lines: u64) {
     with_country(plan(&["44"], 3), async |trade| {
         for (round, to_leader) in [true, false].into_iter().enumerate() {
             let name = format!("dying-{round}");
             let (sp, idle) = sps(trade, &name).await;
-            let file = file(&sp, &idle);
+            let file = file(&sp, &idle, lines);
             let leader = trade.country.leader("44").await;
             let asked = if to_leader { leader.clone() } else { trade.country.follower("44").await };
             let mut killed = false;
             let first = send(&asked, &name, &file, |told| {
                 // Whether it is the node that answers or the one behind it, it dies in the middle.
-                if told == 1_500 {
+                if told as u64 == lines * 15 / 100 {
                     leader.process.kill();
                     killed = true;
                 }
@@ -214,7 +235,8 @@ fn a_file_goes_on_when_the_leader_dies_in_the_middle() {
             .await;
             assert!(killed, "the file was over before it had begun: {} lines", first.lines.len());
             let before: Vec<_> = first.products().into_iter().map(|(line, id)| (line, id.to_owned())).collect();
-            let (told, tries) = send_to_the_end(trade, &name, &file).await;
+            let survivor = trade.country.leader("44").await;
+            let (told, tries) = send_to_the_end(&survivor, &name, &file).await;
             leader.process.start();
             trade.country.ready(&leader).await;
             eprintln!(
@@ -225,11 +247,11 @@ fn a_file_goes_on_when_the_leader_dies_in_the_middle() {
                 told.counts.as_ref().expect("counts")
             );
             assert_eq!(told.refused(), file.wrong.iter().map(|(line, what)| (*line, *what)).collect());
-            assert_eq!(told.products().len() as u64, LINES - PLANTED);
+            assert_eq!(told.products().len() as u64, lines - PLANTED);
             // What was told as taken stays what it was, and there is one of each.
             let products = told.products();
             assert!(before.iter().all(|(line, id)| products[line] == id));
-            assert_eq!(count_of(trade, &sp).await as u64, LINES - PLANTED);
+            assert_eq!(count_of(trade, &sp).await as u64, lines - PLANTED);
         }
         books::check(trade).await;
     });

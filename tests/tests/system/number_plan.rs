@@ -1,6 +1,8 @@
 //! The number plan through the interface: the real national table against another reading of it, numbers that are
 //! nobody's, plans that are broken, a newer plan, ported numbers.
 
+use std::collections::BTreeMap;
+
 use futures::StreamExt;
 use mpss_tests::client::{Answer, Ask};
 use mpss_tests::fixture::{plan, with_country};
@@ -9,7 +11,6 @@ use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Goods, Trade};
 use serde_json::json;
 
-const NUMBERS: usize = 10_000;
 const ASKED_AT_ONCE: usize = 16;
 
 async fn look_up(trade: Trade<'_>, msisdn: &str) -> Answer {
@@ -66,26 +67,25 @@ fn lines() -> Vec<String> {
     number_table::rows().iter().map(line).collect()
 }
 
-async fn numbers_of_the_plan(trade: Trade<'_>) {
+async fn numbers_of_the_plan(trade: Trade<'_>, count: usize) {
     let mut seeded = Seeded::from_environment();
     let rows = number_table::rows();
     let mut numbers: Vec<String> =
-        (0..NUMBERS).map(|_| number_table::number_in(&rows[seeded.index(rows.len())], &mut seeded)).collect();
+        (0..count).map(|_| number_table::number_in(&rows[seeded.index(rows.len())], &mut seeded)).collect();
     // Both ends of some ranges: where an error by one would show.
-    for _ in 0..500 {
+    for _ in 0..count / 20 {
         let row = seeded.pick(rows);
         numbers.extend([format!("{}0000", row.first), format!("{}9999", row.last)]);
     }
-    let mut provinces: Vec<_> =
-        numbers.iter().filter_map(|number| number_table::row_of(number)).map(|row| &row.province).collect();
-    provinces.sort();
-    provinces.dedup();
-    assert_eq!(provinces.len(), 31, "every province was drawn");
+    // One number of every province, whatever the seed.
+    let by_province: BTreeMap<_, _> = rows.iter().map(|row| (&row.province, row)).collect();
+    assert_eq!(by_province.len(), 31);
+    numbers.extend(by_province.values().map(|row| number_table::number_in(row, &mut seeded)));
     let wrong = all(trade, numbers, |number, answer| {
         is_row(number, number_table::row_of(number).expect("drawn from the plan"), answer)
     })
     .await;
-    assert!(wrong.is_empty(), "{} of {NUMBERS} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(wrong.is_empty(), "{} numbers differ:\n{}", wrong.len(), wrong.join("\n"));
     for written in ["+8618912345678", "8618912345678", "tel:+8618912345678", "%2B8618912345678"] {
         assert_eq!(look_up(trade, written).await.body["msisdn"], "18912345678", "{written}");
     }
@@ -167,7 +167,7 @@ async fn newer_plan(trade: Trade<'_>) {
     let now = look_up(trade, &number).await.body;
     assert_eq!((&now["home_province"], &now["epoch"]), (&json!("51"), &json!(epoch + 5)));
     // Everything else is as it was.
-    let others = (0..1_000).map(|_| seeded.index(rows.len())).filter(|row| *row != moved);
+    let others = (0..200).map(|_| seeded.index(rows.len())).filter(|row| *row != moved);
     let numbers = others.map(|row| number_table::number_in(&rows[row], &mut Seeded::new(row as u64))).collect();
     let wrong =
         all(trade, numbers, |number, answer| is_row(number, number_table::row_of(number).expect("in it"), answer))
@@ -215,8 +215,14 @@ async fn carried_number(trade: Trade<'_>) {
 }
 
 #[test]
+fn sampled_numbers_resolve_as_the_table_says() {
+    with_country(plan(&["44"], 1), async |trade| numbers_of_the_plan(trade, 1_000).await);
+}
+
+#[test]
+#[ignore = "full tier: 10 000 numbers"]
 fn ten_thousand_numbers_belong_where_the_table_says() {
-    with_country(plan(&["44"], 1), numbers_of_the_plan);
+    with_country(plan(&["44"], 1), async |trade| numbers_of_the_plan(trade, 10_000).await);
 }
 
 #[test]

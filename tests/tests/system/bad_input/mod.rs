@@ -1,7 +1,7 @@
 //! Bad input at the public API: every request here is wrong in one way that is known, so every answer must be a refusal
 //! that says so (4xx, problem+json, code, number, the field to blame), and nothing moves, panics or hangs.
 //!
-//! `MPSS_TEST_SEED` selects other random choices, `MPSS_BAD_INPUT_REQUESTS` sets how many.
+//! `MPSS_TEST_SEED` selects other random choices.
 
 mod answers;
 mod broken_http;
@@ -26,7 +26,6 @@ use forms::forms;
 use place::{everything, set_up, unharmed};
 use wrong::wrong;
 
-const REQUESTS_USUAL: usize = 30_000;
 const LANES: usize = 8;
 const BODY_BYTES_MAX: usize = 65_536;
 
@@ -34,8 +33,7 @@ fn country() -> CountryPlan {
     plan(&["44"], 1).setting("door", &format!("body_bytes_max = {BODY_BYTES_MAX}"))
 }
 
-async fn requests(trade: Trade<'_>) {
-    let count = std::env::var("MPSS_BAD_INPUT_REQUESTS").map_or(REQUESTS_USUAL, |text| text.parse().expect("a count"));
+async fn requests(trade: Trade<'_>, count: usize) {
     let mut seeded = Seeded::from_environment();
     let country = trade.country;
     let place = set_up(trade).await;
@@ -59,7 +57,13 @@ async fn requests(trade: Trade<'_>) {
 
 #[test]
 fn every_wrong_request_is_refused_by_name_and_nothing_moves() {
-    with_country(country(), requests);
+    with_country(country(), async |trade| requests(trade, 3_000).await);
+}
+
+#[test]
+#[ignore = "full tier: 30 000 requests"]
+fn thirty_thousand_wrong_requests_are_refused_and_nothing_moves() {
+    with_country(country(), async |trade| requests(trade, 30_000).await);
 }
 
 #[test]
