@@ -178,7 +178,7 @@ async fn restore_to_an_earlier_entry(trade: Trade<'_>) {
     let kept = buy_both_ways("kept").await;
     let entry = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body["log_index"].to_string();
     let lost = buy_both_ways("lost").await;
-    let agreed = done(&clearing());
+    let agreed = until("the clearing items agree", TIMEOUT, async || tried(&clearing())).await;
     assert!(agreed.contains("44 and 51: nets to zero; items compared: 4"), "{agreed}");
 
     node.process.kill();

@@ -65,8 +65,12 @@ async fn what_init_writes_is_a_province_that_sells() {
     .await;
     assert!(["44-1", "44-2", "44-3"].iter().all(|node| status.contains(node)), "{status}");
 
-    let known = first.join("node-2/secrets.json");
-    until("node 2 has compared its secrets", TIMEOUT, async || known.exists().then_some(()).ok_or("not yet")).await;
+    for name in ["node-2/secrets.json", "node-3/secrets.json"] {
+        until(&format!("{name} is written"), TIMEOUT, async || {
+            first.join(name).exists().then_some(()).ok_or("not yet")
+        })
+        .await;
+    }
 
     three.kill();
     // Only nodes that know a leader are compared with.
@@ -79,10 +83,15 @@ async fn what_init_writes_is_a_province_that_sells() {
     .await;
     let own = std::fs::read_to_string(file("node-3.toml")).expect("settings");
     std::fs::write(file("node-3.toml"), reversed_pepper(&file("node-3.toml"))).expect("settings");
-    let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
-    assert_eq!(refused.status.code(), Some(2));
-    let why = "setting password.peppers.1 is another secret than that of node 1 and node 2";
-    assert!(printed(&refused).contains(why), "{}", printed(&refused));
+    // The node refuses to start every time, but names only the peers that respond within a second and know a leader.
+    until("node 3 names both peers", TIMEOUT, async || {
+        let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
+        let text = printed(&refused);
+        assert_eq!(refused.status.code(), Some(2), "{text}");
+        let why = "setting password.peppers.1 is another secret than that of node 1 and node 2";
+        if text.contains(why) { Ok(()) } else { Err(text) }
+    })
+    .await;
     std::fs::write(file("node-3.toml"), own).expect("settings");
 
     let copied = std::fs::read_to_string(file("node-3.toml")).expect("settings").replace("number = 3", "number = 1");

@@ -116,7 +116,11 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         sends(trade, "no", &visitor, &format!("N{other}")).await;
         until_order(trade, &refused, "declined").await;
         assert_eq!(trade.balance("51", &account).await, MONEY - PRICE);
-        let texts = trade.country.texts_of(&visitor).await.to_string();
+        let texts = patience::until("the debit is reported by SMS", TIMEOUT, async || {
+            let texts = trade.country.texts_of(&visitor).await.to_string();
+            if texts.contains("支付12.50元成功") { Ok(texts) } else { Err(texts) }
+        })
+        .await;
         assert_eq!(texts.matches("支付12.50元成功").count(), 1, "the debit is told once: {texts}");
         books::check(trade).await;
         println!("{order}: taken in 44, confirmed by text, {} debited in 51; {refused}: declined by text", yuan(PRICE));

@@ -3,10 +3,10 @@
 
 use mpss_tests::client::{Answer, Ask};
 use mpss_tests::country::{CountryPlan, NATIONAL};
-use mpss_tests::fixture::{plan, with_country};
-use mpss_tests::number_table;
+use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Goods, Trade, purchase};
+use mpss_tests::{number_table, patience};
 
 const PROVINCES: [&str; 3] = ["11", "44", "51"];
 /// Where a subscriber may be: the provinces of this country and one that runs no node here.
@@ -51,13 +51,21 @@ async fn set_up(trade: Trade<'_>) -> Table {
     }
     let sp = trade.admit_sp(NATIONAL, "sp-00").await;
     let id = trade.publish(NATIONAL, &Goods::new(&sp, "national", "national", 1)).await;
-    products.push(OnSale { scope: "national", province: NATIONAL, id });
+    products.push(OnSale { scope: "national", province: NATIONAL, id: id.clone() });
     let mut seeded = Seeded::new(3);
     let mut buyers = Vec::new();
     for home in PROVINCES {
         let msisdn = number_table::subscriber_of(home, &mut seeded);
         trade.open_with(home, &msisdn, 500_000).await;
         buyers.push((home, msisdn));
+    }
+    // Provinces copy national products in the background.
+    let query = format!("msisdn={}", buyers[0].1);
+    for node in trade.country.nodes() {
+        patience::until(&format!("{} lists the national product", node.name()), TIMEOUT, async || {
+            catalogue(trade, &node.url(), &query).await.is_listed(&id).then_some(()).ok_or("not yet")
+        })
+        .await;
     }
     Table { products, buyers }
 }
@@ -94,7 +102,7 @@ async fn every_order(trade: Trade<'_>, table: &Table) {
                     );
                     let key = format!("v-{asked}");
                     let ask = purchase(&key, buyer, &product.id, told);
-                    let answer = trade.client.ask(&[node.url()], &ask, mpss_tests::trade::PATIENCE).await;
+                    let answer = trade.client.ask(&[node.url()], &ask, TIMEOUT).await;
                     let must = hidden(product, home, location);
                     wrong.extend(answer.and_then(|answer| judge(&answer, must, &what)).err());
                     asked += 1;
@@ -161,7 +169,7 @@ impl Catalogue {
 
 async fn catalogue(trade: Trade<'_>, url: &str, query: &str) -> Catalogue {
     let ask = Ask::get(format!("/v1/catalogue?{query}"));
-    let answer = trade.client.ask(&[url.to_owned()], &ask, mpss_tests::trade::PATIENCE).await.expect("answered");
+    let answer = trade.client.ask(&[url.to_owned()], &ask, TIMEOUT).await.expect("answered");
     assert_eq!(answer.status, 200, "{}", answer.body);
     Catalogue(answer.body)
 }
