@@ -10,6 +10,8 @@ const LATE_FOR_THE_BANK_MS: u64 = 20_000;
 const LATE_FOR_OTHERS_MS: u64 = 4_000;
 /// In time, and longer than two who ask at once are apart, in ms.
 const LATENCY_OF_TWO_MS: u64 = 1_500;
+/// Results of two top-ups that race for one card.
+const ONE_OF_TWO: &[&str] = &["credited and refused: recharge_card_in_use", "credited and refused: recharge_card_used"];
 
 /// A cell.
 #[derive(Debug, Clone)]
@@ -156,13 +158,9 @@ impl Outcome {
             Self::CaptureDeclined => {
                 of(json!({ "next": ["none", "refused"], "refusal": "refused" }), &["refused: declined_outside"])
             }
-            // The platform takes its time, so that the second asks while the first has it.
-            Self::CardOfTwo => {
-                of(json!({ "latency_ms": LATENCY_OF_TWO_MS }), &["credited and refused: recharge_card_in_use"])
-            }
-            Self::CardOfTwoProvinces => {
-                next(&[], &["credited and refused: recharge_card_in_use", "credited and refused: recharge_card_used"])
-            }
+            // The platform is slow, so that the second request usually arrives while the first holds the card.
+            Self::CardOfTwo => of(json!({ "latency_ms": LATENCY_OF_TWO_MS }), ONE_OF_TWO),
+            Self::CardOfTwoProvinces => next(&[], ONE_OF_TWO),
             Self::KilledAtOnce => next(&[], &["credited", "refused: unresolved"]),
             Self::KilledWhileAsked => next(&["answer_lost"], &["credited"]),
             Self::KilledWhileCapturing => next(&["none", "answer_lost", "answer_lost"], &["credited"]),

@@ -17,6 +17,9 @@ use super::{recharge, upp};
 /// Accounts opened at once.
 const OPENED_AT_ONCE: usize = 12;
 
+/// Position of a cell in the table.
+pub(crate) type CellKey = (Flow, Account, Outcome);
+
 /// Where a cell is in the table, its number, and home and number of its rival.
 type Place = (Flow, Account, Outcome, String, Option<(&'static str, String)>);
 
@@ -37,30 +40,33 @@ impl fmt::Display for Cell {
 }
 
 impl Cell {
-    /// Every cell there is, each with a subscriber of its own. Virtual accounts are kept here at first; those opened
-    /// after `moved` are kept by the UPP.
-    pub(crate) async fn all(trade: Trade<'_>, moved: impl AsyncFnOnce()) -> Vec<Self> {
+    /// Returns the cells of one flow: every combination of account and outcome that has an expected result.
+    pub(crate) fn keys_of(flow: Flow) -> Vec<CellKey> {
+        let keys = Account::ALL.into_iter().flat_map(|account| Outcome::ALL.map(|outcome| (flow, account, outcome)));
+        keys.filter(|(flow, account, outcome)| outcome.case(*flow, *account).is_some()).collect()
+    }
+
+    /// Opens an account for each cell, each with a subscriber of its own. Virtual accounts are kept here at first; those
+    /// opened after `moved` are kept by the UPP.
+    pub(crate) async fn open_all(trade: Trade<'_>, keys: &[CellKey], moved: impl AsyncFnOnce()) -> Vec<Self> {
         let mut numbers = BTreeMap::new();
         for home in ["44", "51"] {
-            let count = Flow::ALL.len() * Outcome::ALL.len() * Account::ALL.len();
-            let subscribers = number_table::subscribers_of(home, count, &mut Seeded::new(16));
+            let subscribers = number_table::subscribers_of(home, 2 * keys.len(), &mut Seeded::new(16));
             numbers.insert(home, subscribers.into_iter());
         }
         let mut next = |home: &str| numbers.get_mut(home).and_then(Iterator::next).expect("one for every cell");
         let mut places = Vec::new();
-        for flow in Flow::ALL {
-            for account in Account::ALL {
-                for outcome in Outcome::ALL.into_iter().filter(|outcome| outcome.case(flow, account).is_some()) {
-                    let rival = outcome.rival_of().map(|home| (home, next(home)));
-                    places.push((flow, account, outcome, next(flow.home()), rival));
-                }
-            }
+        for &(flow, account, outcome) in keys {
+            let rival = outcome.rival_of().map(|home| (home, next(home)));
+            places.push((flow, account, outcome, next(flow.home()), rival));
         }
         let (at_upp, others): (Vec<_>, Vec<_>) =
             places.into_iter().partition(|(_, account, ..)| *account == Account::AtUpp);
         let mut cells = Self::open(trade, others).await;
-        moved().await;
-        cells.extend(Self::open(trade, at_upp).await);
+        if !at_upp.is_empty() {
+            moved().await;
+            cells.extend(Self::open(trade, at_upp).await);
+        }
         cells
     }
 
@@ -80,6 +86,11 @@ impl Cell {
     /// Expected result of the cell.
     pub(crate) fn case(&self) -> Case {
         self.outcome.case(self.flow, self.account).expect("only cells that are there are played")
+    }
+
+    /// Returns true if the expected result is a reversal by the order's payment timeout.
+    pub(crate) fn needs_payment_timeout(&self) -> bool {
+        self.outcome == Outcome::SilentAgain && self.flow.scope().is_some() && !self.account.is_at_bank()
     }
 
     /// A request id of its own.

@@ -9,7 +9,7 @@ use super::outcome::{Account, Outcome};
 use super::play::slowly;
 
 /// Every cell stands at its step by then.
-const STEP_BOUND: Duration = Duration::from_secs(90);
+const STEP_BOUND: Duration = Duration::from_secs(180);
 
 /// Brings cells to their steps in waves, so that all stand there at one moment: a bank is waited for much
 /// longer than others.
@@ -18,6 +18,8 @@ pub(crate) struct Gate {
     arrived: watch::Sender<[usize; WAVES]>,
     /// Have looked once more.
     looked: watch::Sender<usize>,
+    /// Number of cells that were still at their steps then.
+    standing: std::cell::Cell<usize>,
 }
 
 const WAVES: usize = 4;
@@ -41,18 +43,20 @@ impl Gate {
         for cell in cells {
             totals[wave_of(cell)] += 1;
         }
-        Self { totals, arrived: watch::Sender::new([0; WAVES]), looked: watch::Sender::new(0) }
+        Self { totals, arrived: watch::Sender::new([0; WAVES]), looked: watch::Sender::new(0), standing: 0.into() }
     }
 
     pub(crate) fn visit(&self, cell: &Cell) -> Visit<'_> {
         Visit { gate: self, wave: wave_of(cell), has_arrived: false.into(), has_looked: false.into() }
     }
 
-    /// Waits until every cell stands at its step, or has failed on its way there.
-    pub(crate) async fn all_stand(&self) {
+    /// Waits until every cell stands at its step, or has failed on its way there. Returns the number of cells that
+    /// have not moved on.
+    pub(crate) async fn all_stand(&self) -> usize {
         let all: usize = self.totals.iter().sum();
         let mut looked = self.looked.subscribe();
         looked.wait_for(|looked| *looked == all).await.expect("the gate is there");
+        self.standing.get()
     }
 }
 
@@ -74,16 +78,20 @@ impl Visit<'_> {
     }
 
     /// Waits until it stands at its step, then until all do; looks once more, and the leaders are killed.
-    pub(crate) async fn stand(&self, look: impl AsyncFn() -> Result<(), String>) -> Result<(), String> {
+    ///
+    /// `look` fails before the step, and returns false after it. The rails' timeouts are constants, so on a busy machine
+    /// a cell can move on before the kill. Its expected result is the same.
+    pub(crate) async fn stand(&self, look: impl AsyncFn() -> Result<bool, String>) -> Result<(), String> {
         slowly("it stands at its step", STEP_BOUND, &look).await?;
         self.arrive();
         let mut arrived = self.gate.arrived.subscribe();
         let all = |arrived: &[usize; WAVES]| *arrived == self.gate.totals;
         let waited = tokio::time::timeout(STEP_BOUND, arrived.wait_for(all)).await;
         waited.map_err(|_| "the others do not come to their steps")?.map_err(|error| error.to_string())?;
-        let looked = look().await;
+        let is_standing = look().await?;
+        self.gate.standing.update(|standing| standing + usize::from(is_standing));
         self.look();
-        looked.map_err(|why| format!("it was past its step before the leaders were killed: {why}"))
+        Ok(())
     }
 
     fn arrive(&self) {

@@ -10,9 +10,11 @@
 //! ```
 //!
 //! A cell is one subscriber with one account who buys, or tops up, once; some then have the order reversed or
-//! partly refunded. The peers fail for this one's line, card or account alone, so all cells are played at once.
+//! partly refunded. The peers fail for this one's line, card or account alone, so cells run concurrently.
 //! Each ends as the specification says, and the peer has taken exactly what that costs: when the cell ends, and
 //! once more when all is over, since a late answer revives nothing.
+//!
+//! The gate runs [`SAMPLE`]. The full tier runs the whole table, one test for each flow.
 
 #![allow(clippy::print_stdout, reason = "the table is what is to be shown")]
 
@@ -32,15 +34,15 @@ use std::time::Instant;
 
 use futures::StreamExt;
 use mpss_tests::client::yuan;
-use mpss_tests::country::{CountryPlan, NATIONAL, Node};
-use mpss_tests::fixture::{TIMEOUT, plan, with_country};
+use mpss_tests::country::{NATIONAL, Node};
+use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
 use mpss_tests::trade::Trade;
-use mpss_tests::{books, patience, rolling};
-use tokio::sync::watch;
+use mpss_tests::{books, patience};
 
-use cell::{Cell, Ended};
+use cell::{Cell, CellKey, Ended};
 use gate::Gate;
-use outcome::{Flow, Outcome};
+use outcome::{Account, Flow, Outcome};
+use play::Throttle;
 use shop::Shop;
 
 /// The country has two provinces beside the national platform.
@@ -48,14 +50,46 @@ const PROVINCES: [&str; 3] = ["44", "51", NATIONAL];
 /// Cells looked at once more at the same time.
 const LOOKS_AT_ONCE: usize = 16;
 
-fn country() -> CountryPlan {
-    plan(&["44", "51"], 3).replicas(NATIONAL, 3).rails()
-}
+/// Undisturbed cells whose first request is in flight at the same time.
+const REQUESTS_AT_ONCE: usize = 4;
+/// Payment timeout of the cells that must reach it, in ms: after a rail's first query and before its second.
+const SHORT_PAYMENT_TIMEOUT_MS: u64 = 20_000;
 
-/// From now on virtual accounts are opened at the UPP: every node is started again with that setting, one after the
+/// At least one cell for each flow and kind of account. None waits for a timeout, unless a kill happens to
+/// lose its payment request.
+const SAMPLE: [CellKey; 26] = [
+    (Flow::Local, Account::Virtual, Outcome::KilledAtOnce),
+    (Flow::Local, Account::Communication, Outcome::Refunded),
+    (Flow::Local, Account::RealTime, Outcome::Reversed),
+    (Flow::Local, Account::PreFreeze, Outcome::KilledWhileDelivering),
+    (Flow::Local, Account::AtUpp, Outcome::SpRefuses),
+    (Flow::Roaming, Account::Virtual, Outcome::KilledAtOnce),
+    (Flow::Roaming, Account::Virtual, Outcome::KilledWhileRefunding),
+    (Flow::Roaming, Account::Communication, Outcome::KilledWhileDelivering),
+    (Flow::Roaming, Account::RealTime, Outcome::Declined),
+    (Flow::Roaming, Account::PreFreeze, Outcome::SpRefuses),
+    (Flow::Roaming, Account::AtUpp, Outcome::Refunded),
+    (Flow::National, Account::Virtual, Outcome::KilledAtOnce),
+    (Flow::National, Account::Virtual, Outcome::KilledWhileReversing),
+    (Flow::National, Account::Communication, Outcome::Reversed),
+    (Flow::National, Account::RealTime, Outcome::KilledWhileDelivering),
+    (Flow::National, Account::PreFreeze, Outcome::CaptureDeclined),
+    (Flow::National, Account::AtUpp, Outcome::Success),
+    (Flow::Upp, Account::Virtual, Outcome::SentTwice),
+    (Flow::Upp, Account::Virtual, Outcome::CalledOffFirst),
+    (Flow::Upp, Account::Communication, Outcome::Success),
+    (Flow::Upp, Account::RealTime, Outcome::Refunded),
+    (Flow::Upp, Account::PreFreeze, Outcome::Reversed),
+    (Flow::Upp, Account::AtUpp, Outcome::KilledWhileDelivering),
+    (Flow::Recharge, Account::Virtual, Outcome::Success),
+    (Flow::Recharge, Account::Virtual, Outcome::CardUsed),
+    (Flow::Recharge, Account::Virtual, Outcome::CardOfTwoProvinces),
+];
+
+/// From now on virtual accounts are opened at the UPP: every node of the home provinces is started again with that setting, one after the
 /// other.
 async fn virtual_accounts_move_to_the_upp(trade: Trade<'_>) {
-    for node in PROVINCES.iter().flat_map(|province| trade.country.nodes_of(province)) {
+    for node in ["44", "51"].iter().flat_map(|province| trade.country.nodes_of(province)) {
         trade.country.with_setting(&node, "upp", "virtual_accounts = \"upp\"");
         node.process.terminate();
         node.process.ended(TIMEOUT).await;
@@ -82,32 +116,50 @@ async fn start_again(trade: Trade<'_>, killed: &[Arc<Node>]) {
 
 /// The cells in which nobody dies.
 async fn play_undisturbed<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
-    let played = cells.iter().filter(|cell| !cell.outcome.kills()).map(async |cell| {
-        let ended = play::alone(trade, shop, cell).await;
-        (cell, ended)
-    });
-    futures::future::join_all(played).await
+    let throttle = Throttle::new(REQUESTS_AT_ONCE);
+    let run = async |cells: Vec<&'c Cell>| {
+        let running = cells.into_iter().map(async |cell| (cell, play::alone(trade, shop, cell, &throttle).await));
+        futures::future::join_all(running).await
+    };
+    let (timing_out, others): (Vec<_>, Vec<_>) =
+        cells.iter().filter(|cell| !cell.outcome.kills()).partition(|cell| cell.needs_payment_timeout());
+    let mut ended = run(others).await;
+    if !timing_out.is_empty() {
+        set_payment_timeouts(trade, SHORT_PAYMENT_TIMEOUT_MS).await;
+        ended.extend(run(timing_out).await);
+        set_payment_timeouts(trade, PAYMENT_TIMEOUT_MS).await;
+    }
+    ended
+}
+
+async fn set_payment_timeouts(trade: Trade<'_>, timeout_ms: u64) {
+    for province in PROVINCES {
+        trade.set_payment_timeout(province, timeout_ms).await;
+    }
 }
 
 /// The leaders are killed while purchases are on their way to them: as soon as one of the first half was taken, when
 /// the second half sets out.
 async fn play_killed_at_once<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
     let cells: Vec<_> = cells.iter().filter(|cell| cell.outcome == Outcome::KilledAtOnce).collect();
-    let (first, second) = cells.split_at(cells.len() / 2);
-    let (dying, half) = (watch::Sender::new(false), first.len());
-    let played = first.iter().chain(second).enumerate().map(async |(place, cell)| {
-        if place >= half {
-            dying.subscribe().wait_for(|dying| *dying).await.expect("it is said");
+    set_payment_timeouts(trade, LOST_PAYMENT_TIMEOUT_MS).await;
+    let throttle = Throttle::new(cells.len());
+    let first_response = async || {
+        throttle.has_response.subscribe().wait_for(|has_response| *has_response).await.expect("the sender exists");
+    };
+    let played = cells.iter().enumerate().map(async |(place, cell)| {
+        if place >= cells.len().div_ceil(2) {
+            first_response().await;
         }
-        (*cell, play::alone(trade, shop, cell).await)
+        (*cell, play::alone(trade, shop, cell, &throttle).await)
     });
     let killing = async {
-        rolling::bought(trade, 1).await;
-        dying.send_replace(true);
+        first_response().await;
         kill_leaders(trade).await
     };
     let (ended, killed) = tokio::join!(futures::future::join_all(played), killing);
     start_again(trade, &killed).await;
+    set_payment_timeouts(trade, PAYMENT_TIMEOUT_MS).await;
     ended
 }
 
@@ -119,7 +171,8 @@ async fn play_killed_at_steps<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cel
     let gate = Gate::new(&at_steps);
     let played = at_steps.iter().map(async |cell| (*cell, play::at_step(trade, shop, cell, &gate).await));
     let killing = async {
-        gate.all_stand().await;
+        let standing = gate.all_stand().await;
+        println!("{standing} of {} cells are at their steps when the leaders are killed", at_steps.len());
         let killed = kill_leaders(trade).await;
         shop.waiting_sps_accept(trade).await;
         killed
@@ -197,12 +250,12 @@ fn print(played: &[(&Cell, Ended)]) {
     println!("— of a virtual account kept here nothing outside is asked; its home's silence is in unreachable.rs");
 }
 
-#[test]
-fn every_cell_ends_as_the_specification_says() {
-    with_country(country(), async |trade| {
+/// Runs the given cells in one country, then reconciles the books with the external systems.
+fn run_cells(keys: &[CellKey]) {
+    with_country(plan(&["44", "51"], 3).replicas(NATIONAL, 3).rails(), async |trade| {
         let begun = Instant::now();
         let shop = Shop::open(trade).await;
-        let cells = Cell::all(trade, async || virtual_accounts_move_to_the_upp(trade).await).await;
+        let cells = Cell::open_all(trade, keys, async || virtual_accounts_move_to_the_upp(trade).await).await;
         println!("{} cells are set after {:?}", cells.len(), begun.elapsed());
 
         let mut played = play_undisturbed(trade, &shop, &cells).await;
@@ -212,6 +265,11 @@ fn every_cell_ends_as_the_specification_says() {
         played.extend(play_killed_at_steps(trade, &shop, &cells).await);
         println!("those at their steps have ended after {:?}", begun.elapsed());
 
+        // A failed cell may leave work open, which the steps below would wait for.
+        if played.iter().any(|(_, ended)| ended.result.is_err()) {
+            print(&played);
+            panic!("some cells did not end as expected");
+        }
         shop.all_sps_accept(trade).await;
         outboxes_are_empty(trade).await;
         let looks = played.iter_mut().map(async |(cell, ended)| play::look_again(trade, cell, ended).await);
@@ -228,7 +286,10 @@ fn every_cell_ends_as_the_specification_says() {
         println!("{:?}", books::check(trade).await);
         patience::until("books and peers agree", TIMEOUT, async || rails_differ(trade, &played).await).await;
         for (peer, asked) in trade.country.outside().most_asked(trade.client).await {
-            assert!((1..=3).contains(&asked), "{peer}: no call is asked about more than three times: {asked}");
+            let has_lost_response = cells.iter().any(|cell| {
+                cell.outcome == Outcome::AnswerLost && (cell.flow == Flow::Recharge) == (peer == "recharge")
+            });
+            assert!((u64::from(has_lost_response)..=3).contains(&asked), "{peer}: {asked} queries about one call");
         }
         assert_eq!(
             trade.country.outside().upp_refused(trade.client).await,
@@ -237,4 +298,39 @@ fn every_cell_ends_as_the_specification_says() {
         );
         println!("books, clearing and rails agree after {:?}", begun.elapsed());
     });
+}
+
+#[test]
+fn sampled_cells_end_as_specified() {
+    run_cells(&SAMPLE);
+}
+
+#[test]
+#[ignore = "full tier: waits for the rails' timeouts"]
+fn all_local_cells_end_as_specified() {
+    run_cells(&Cell::keys_of(Flow::Local));
+}
+
+#[test]
+#[ignore = "full tier: waits for the rails' timeouts"]
+fn all_roaming_cells_end_as_specified() {
+    run_cells(&Cell::keys_of(Flow::Roaming));
+}
+
+#[test]
+#[ignore = "full tier: waits for the rails' timeouts"]
+fn all_national_cells_end_as_specified() {
+    run_cells(&Cell::keys_of(Flow::National));
+}
+
+#[test]
+#[ignore = "full tier: waits for the rails' timeouts"]
+fn all_upp_cells_end_as_specified() {
+    run_cells(&Cell::keys_of(Flow::Upp));
+}
+
+#[test]
+#[ignore = "full tier: waits for the rails' timeouts"]
+fn all_recharge_cells_end_as_specified() {
+    run_cells(&Cell::keys_of(Flow::Recharge));
 }

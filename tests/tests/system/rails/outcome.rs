@@ -148,7 +148,7 @@ impl Sp {
     pub(crate) const fn delivery_deadline_ms(self) -> u64 {
         match self {
             Self::Silent => 4_000,
-            Self::Accepts | Self::Refuses | Self::Waiting => 120_000,
+            Self::Accepts | Self::Refuses | Self::Waiting => 600_000,
         }
     }
 }

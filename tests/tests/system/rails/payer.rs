@@ -1,8 +1,9 @@
 //! Subscribers with one account each, and what is in it as the system that holds the money says.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use mpss_tests::client::{Ask, yuan};
+use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::{Contents, DOOR_KEY, Purse};
 use mpss_tests::patience;
 use mpss_tests::trade::{PASSWORD, Trade};
@@ -10,8 +11,6 @@ use serde_json::json;
 
 use super::outcome::Account;
 
-/// The text with the code comes within this.
-const TEXT_BOUND: Duration = Duration::from_secs(60);
 /// What is in a new virtual account with money, here or at the UPP, in fen.
 const MONEY: i64 = 10_000;
 
@@ -138,7 +137,7 @@ async fn bind(trade: Trade<'_>, home: &str, msisdn: &str, mode: &str) -> (String
         mpss_secrets::shared_key_signature::signed(&DOOR_KEY, now, "POST", PATH, body.to_string().as_bytes());
     let ask = Ask::post(PATH, format!("bind-{msisdn}"), body).header("mpss-signature", signature);
     trade.must(home, &ask).await;
-    let code = patience::until(&format!("{msisdn} is sent a code"), TEXT_BOUND, async || {
+    let code = patience::until(&format!("{msisdn} is sent a code"), TIMEOUT, async || {
         let texts = trade.country.texts_of(msisdn).await.to_string();
         let after = texts.split_once("验证码").ok_or("no code yet")?.1;
         Ok::<_, &str>(after.chars().take_while(char::is_ascii_digit).collect::<String>())

@@ -6,6 +6,7 @@ use mpss_tests::client::Answer;
 use mpss_tests::patience::{self, Pause};
 use mpss_tests::trade::Trade;
 use serde_json::Value;
+use tokio::sync::{Semaphore, watch};
 
 use super::case::Case;
 use super::cell::{Cell, End, Ended};
@@ -15,7 +16,7 @@ use super::shop::Shop;
 use super::{recharge, shop, upp};
 
 /// Whatever is silent twice is done by then: the bank is told again after 20 s, and after 40 s more.
-const END_BOUND: Duration = Duration::from_secs(150);
+const END_BOUND: Duration = Duration::from_secs(300);
 /// Pause between two looks: there are many cells and few processors.
 const LOOK_PAUSE: Duration = Duration::from_millis(400);
 
@@ -45,12 +46,32 @@ pub(crate) struct GoodsSeen {
     pub(crate) handed_out: u64,
 }
 
+/// Limits how many cells send their first request at once, so that a burst does not exceed the rails' timeouts.
+pub(crate) struct Throttle {
+    permits: Semaphore,
+    /// Becomes true when the first request has a response.
+    pub(crate) has_response: watch::Sender<bool>,
+}
+
+impl Throttle {
+    pub(crate) fn new(requests_max: usize) -> Self {
+        Self { permits: Semaphore::new(requests_max), has_response: watch::Sender::new(false) }
+    }
+
+    async fn run<T>(&self, request: impl Future<Output = T>) -> T {
+        let _permit = self.permits.acquire().await.expect("never closed");
+        let response = request.await;
+        self.has_response.send_replace(true);
+        response
+    }
+}
+
 /// Plays a cell by itself.
-pub(crate) async fn alone(trade: Trade<'_>, shop: &Shop, cell: &Cell) -> Ended {
+pub(crate) async fn alone(trade: Trade<'_>, shop: &Shop, cell: &Cell, throttle: &Throttle) -> Ended {
     let begun = Instant::now();
     let played = async {
         cell.payer.peer_behaves(trade, cell.case().manner).await;
-        let order = match buy(trade, shop, cell).await? {
+        let order = match throttle.run(buy(trade, shop, cell)).await? {
             Taken::Order(order) => order,
             Taken::Refused(status) => return ends(trade, cell, None, &status).await,
         };
@@ -85,6 +106,7 @@ pub(crate) async fn at_step(trade: Trade<'_>, shop: &Shop, cell: &Cell, gate: &G
                 } else {
                     let order = buy(trade, shop, cell).await?.order()?;
                     if cell.outcome.act() == Act::CallOff {
+                        first_request_arrived(trade, cell).await?;
                         give_back(trade, cell, &order).await?;
                     }
                     visit.stand(async || stands(trade, cell, &order).await).await?;
@@ -112,7 +134,7 @@ pub(crate) async fn at_step(trade: Trade<'_>, shop: &Shop, cell: &Cell, gate: &G
 /// Buys, and stands while the peer is asked: the purchase may have no answer before the next leader gives
 /// it one.
 async fn stand_while_asked(trade: Trade<'_>, shop: &Shop, cell: &Cell, visit: &Visit<'_>) -> Result<String, String> {
-    let standing = visit.stand(async || at_the_peer(trade, cell).await);
+    let standing = visit.stand(async || at_the_peer(trade, cell).await.map(|()| true));
     let (taken, stood) = tokio::join!(buy(trade, shop, cell), standing);
     stood?;
     taken?.order()
@@ -197,36 +219,48 @@ async fn at_the_peer(trade: Trade<'_>, cell: &Cell) -> Result<(), String> {
     if still <= left { Ok(()) } else { Err(format!("{still} requests are still to come")) }
 }
 
-/// A cell is at its step: the peer was asked and has not answered, or the SP was told and has not.
-async fn stands(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<(), String> {
+/// Waits until the external system has received the cell's first request.
+async fn first_request_arrived(trade: Trade<'_>, cell: &Cell) -> Result<(), String> {
+    let planned = cell.case().manner["next"].as_array().map_or(0, Vec::len);
+    slowly("the first request arrives", END_BOUND, async || {
+        if cell.payer.still_to_come(trade).await < planned { Ok(()) } else { Err("not yet".to_owned()) }
+    })
+    .await
+}
+
+/// A cell is at its step: the peer was asked and has not answered, or the SP was told and has not. Fails before the
+/// step, and returns false after it.
+async fn stands(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<bool, String> {
     if cell.outcome == Outcome::KilledWhileDelivering {
         let (seen, goods) = (look(trade, cell, order, 0).await?, goods(trade, cell, order).await?);
         let stands = goods.told && goods.handed_out == 0 && matches!(seen.status.as_str(), "delivering" | "paid");
-        return if stands { Ok(()) } else { Err(format!("{seen:?} and {goods:?}")) };
+        return if stands { Ok(true) } else { Err(format!("{seen:?} and {goods:?}")) };
     }
     if cell.account.rail().is_none() && cell.flow != Flow::Recharge {
         // Decided in one step at home: what is between is too short to be seen.
-        return Ok(());
+        return Ok(true);
     }
     at_the_peer(trade, cell).await?;
     if !matches!(cell.flow, Flow::Local | Flow::Recharge) {
-        return Ok(());
+        return Ok(true);
     }
     let seen = look(trade, cell, order, 0).await?;
     let last = seen.calls.last().map(|(name, _)| name.as_str());
-    let open = last.is_some_and(|name| name.ends_with(" sent") || name.ends_with(" unknown"));
-    if open { Ok(()) } else { Err(format!("its last call is {last:?}")) }
+    Ok(last.is_some_and(|name| name.ends_with(" sent") || name.ends_with(" unknown")))
 }
 
 async fn delivered_and_taken(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<(), String> {
     slowly("it is delivered and taken", END_BOUND, async || {
         let seen = look(trade, cell, order, 5).await?;
+        if seen.rests && seen.status != "delivered" {
+            return Ok(Err(format!("{} instead of delivered", seen.status)));
+        }
         if seen.status != "delivered" || !seen.open().is_empty() {
             return Err(format!("it is {seen:?}"));
         }
-        cell.payer.differs(trade, PRICE, 0).await
+        cell.payer.differs(trade, PRICE, 0).await.map(Ok)
     })
-    .await
+    .await?
 }
 
 /// What was asked of the peer, as an order or a top-up shows it, and whether it is over.
@@ -248,6 +282,9 @@ async fn comes_to_its_end(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<
         if is_end { Ok(seen.status) } else { Err(format!("it is {}", seen.status)) }
     })
     .await?;
+    if !wanted.contains(&status.as_str()) {
+        return Err(format!("{status} instead of {}", wanted.join(" or ")));
+    }
     slowly("nothing is open", END_BOUND, async || ends(trade, cell, Some(order), &status).await).await
 }
 

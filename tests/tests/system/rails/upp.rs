@@ -1,8 +1,7 @@
 //! Orders of the UPP (product §5, 6.3.4 and 6.5.4): asked for at the national platform, paid at home, delivered and
 //! confirmed by the UPP as each cell has its SP treat it.
 
-use std::time::Duration;
-
+use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::Heard;
 use mpss_tests::trade::{PASSWORD, Trade, UppPaid};
 use serde_json::{Value, json};
@@ -11,8 +10,6 @@ use super::cell::Cell;
 use super::outcome::{Act, Outcome, PRICE, REFUND, Sp};
 use super::play::{GoodsSeen, Seen, Taken};
 
-/// A UPP that hears nothing goes on asking; it is answered within this, whoever was killed.
-const ANSWER_BOUND: Duration = Duration::from_secs(60);
 /// How long the UPP's silent SP is waited for, in ms.
 const SILENT_SP_MS: u64 = 2_000;
 
@@ -26,7 +23,7 @@ async fn asks(trade: Trade<'_>, cell: &Cell, verb: &str, key: &str, more: Value)
         }
     }
     let number = number_of(cell);
-    trade.country.outside().upp_asks(trade.client, (&number, verb), errand, ANSWER_BOUND).await
+    trade.country.outside().upp_asks(trade.client, (&number, verb), errand, TIMEOUT).await
 }
 
 /// The UPP's number of a cell's order.
