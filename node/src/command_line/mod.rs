@@ -26,6 +26,7 @@ mod staff;
 mod staff_link;
 mod status;
 pub(crate) mod stop_signal;
+mod test_clock;
 pub(crate) mod verify_close;
 mod waiting;
 

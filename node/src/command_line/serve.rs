@@ -18,6 +18,7 @@ use super::exit::Failure;
 use super::printer::Printer;
 use super::ready_file;
 use super::stop_signal::StopSignal;
+use super::test_clock::with_test_offset;
 use super::{backup, known_secrets, secrets, waiting};
 use crate::node::{Listeners, Node, NodeError, NodeTls};
 use crate::telemetry::{LogTarget, NodeMetrics, start_logs};
@@ -65,6 +66,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     doors.extend(portal.as_ref().map(address).transpose()?.map(|address| ("portal", format!("{scheme}://{address}"))));
     let (public_address, peer_address) = (address(public)?, address(peer)?);
     let seams = real_seams(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
+    let seams = Seams { clock: with_test_offset(seams.clock.clone()), ..seams };
     // Only the bench has midnight come early; any other node keeps the machine's clock.
     let movable = arguments.bench_proposer.map(|_| MovableClock::new(seams.clock.clone(), 0));
     let seams = match &movable {

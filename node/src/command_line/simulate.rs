@@ -19,12 +19,13 @@ use super::arguments::{BankArguments, SimulateArguments, Simulator, SmsArguments
 use super::exit::Failure;
 use super::printer::Printer;
 use super::stop_signal::StopSignal;
+use super::test_clock::with_test_offset;
 use super::{client_runtime, ready_file};
 
 /// Runs until told to stop.
 pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Result<(), Failure> {
     let runtime = client_runtime()?;
-    let clock = Arc::new(runtime.block_on(async { TokioClock::new() }));
+    let clock = with_test_offset(Arc::new(runtime.block_on(async { TokioClock::new() })));
     let (listen, ready, router, what) = match &arguments.simulator {
         Simulator::Sp(listen) => {
             (listen.listen, &listen.ready_file, SpSimulator::new().following(clock).router(), "service providers")
@@ -121,7 +122,7 @@ async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<
         None => mpss_config::RailSettings::defaults(),
     };
     let wire = Wire::of(&rails).map_err(|error| Failure::start(error.to_string()))?;
-    let bank = BankSimulator::new(arguments.seed).following(Arc::new(TokioClock::new()));
+    let bank = BankSimulator::new(arguments.seed).following(with_test_offset(Arc::new(TokioClock::new())));
     let (listener, address) = bind(arguments.listen, "--listen")?;
     let (bank_listener, bank_address) = bind(arguments.bank_listen, "--bank-listen")?;
     let (end, ended) = watch::channel(false);

@@ -13,6 +13,7 @@ mod bad_input;
 mod begin_again;
 mod catalogue_file;
 mod chaos;
+mod clock;
 mod demo;
 mod first_province;
 mod init;

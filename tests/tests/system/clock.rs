@@ -1,0 +1,12 @@
+//! The fixed start of business time, on which the other tests rely.
+
+use mpss_tests::fixture::{plan, with_country};
+
+#[test]
+fn business_time_starts_on_the_fixed_day() {
+    with_country(plan(&["44"], 1), async |trade| {
+        // An id contains the log time at which it was issued.
+        let sp = trade.admit_sp("44", "sp").await;
+        assert!(sp.starts_with("S20261123"), "{sp}: mpss must be built with the mutants feature");
+    });
+}
