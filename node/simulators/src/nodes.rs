@@ -1,14 +1,13 @@
 //! The way of a simulated peer to the nodes that it asks, signed.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use mpss_runtime::Clock;
-use mpss_runtime::real::TokioClock;
 use mpss_secrets::shared_key_signature::signed;
 use serde::Serialize;
 use serde_json::Value;
+
+use super::signed::SharedKey;
 
 /// Timeout of a request to a node.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -31,20 +30,13 @@ impl Heard {
 }
 
 /// Nodes, any of which may be asked.
+#[derive(Debug)]
 pub(super) struct Nodes {
     client: reqwest::Client,
     urls: Vec<String>,
     /// Index of the node that answered last.
     last: AtomicUsize,
-    key: Vec<u8>,
-    /// Dates the signatures; the machine's clock if unset.
-    clock: OnceLock<Arc<dyn Clock>>,
-}
-
-impl std::fmt::Debug for Nodes {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Nodes").field("urls", &self.urls).finish_non_exhaustive()
-    }
+    key: SharedKey,
 }
 
 impl Nodes {
@@ -56,16 +48,11 @@ impl Nodes {
         let client =
             reqwest::Client::builder().tls_certs_only([]).no_proxy().tcp_nodelay(true).timeout(PATIENCE).build()?;
         let urls = urls.iter().map(|url| url.trim_end_matches('/').to_owned()).collect();
-        Ok(Self { client, urls, last: AtomicUsize::new(0), key, clock: OnceLock::new() })
-    }
-
-    /// Dates signatures by `clock` from now on. Only the first call has an effect.
-    pub(super) fn follow(&self, clock: Arc<dyn Clock>) {
-        self.clock.get_or_init(|| clock);
+        Ok(Self { client, urls, last: AtomicUsize::new(0), key: SharedKey::new(key) })
     }
 
     /// HMAC key of its requests.
-    pub(super) fn key(&self) -> &[u8] {
+    pub(super) fn key(&self) -> &SharedKey {
         &self.key
     }
 
@@ -85,8 +72,7 @@ impl Nodes {
     }
 
     async fn ask_one(&self, url: &str, method: &str, target: &str, key: &str, body: Vec<u8>) -> Heard {
-        let now_ms = self.clock.get().map_or_else(|| TokioClock::new().real_ms(), |clock| clock.real_ms());
-        let signature = signed(&self.key, now_ms, method, target, &body);
+        let signature = signed(&self.key.bytes, self.key.now_ms(), method, target, &body);
         let url = format!("{url}{target}");
         let request = if method == "GET" {
             self.client.get(url)

@@ -1,6 +1,7 @@
 //! Verification of our signatures by a simulated peer.
 
 use std::convert::Infallible;
+use std::sync::{Arc, OnceLock};
 
 use axum::extract::FromRequestParts;
 use axum::http::Method;
@@ -8,6 +9,35 @@ use axum::http::request::Parts;
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::shared_key_signature::verify;
+
+/// An HMAC key, and the clock by which its signatures are dated and verified.
+pub(super) struct SharedKey {
+    pub(super) bytes: Vec<u8>,
+    /// The machine's clock if unset.
+    clock: OnceLock<Arc<dyn Clock>>,
+}
+
+impl SharedKey {
+    pub(super) fn new(bytes: Vec<u8>) -> Self {
+        Self { bytes, clock: OnceLock::new() }
+    }
+
+    /// Uses `clock` from now on. Only the first call has an effect.
+    pub(super) fn follow(&self, clock: Arc<dyn Clock>) {
+        self.clock.get_or_init(|| clock);
+    }
+
+    /// Returns the signature time, in ms since 1970.
+    pub(super) fn now_ms(&self) -> u64 {
+        self.clock.get().map_or_else(|| TokioClock::new().real_ms(), |clock| clock.real_ms())
+    }
+}
+
+impl std::fmt::Debug for SharedKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("SharedKey")
+    }
+}
 
 /// Signed components, besides the body.
 pub(super) struct Signed {
@@ -28,7 +58,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Signed {
 
 impl Signed {
     /// Was it signed with this key, now and with this body?
-    pub(super) fn is_with(&self, key: &[u8], body: &[u8]) -> bool {
-        verify(key, &self.header, TokioClock::new().wall_ms(), self.method.as_str(), &self.target, body).is_ok()
+    pub(super) fn is_with(&self, key: &SharedKey, body: &[u8]) -> bool {
+        verify(&key.bytes, &self.header, key.now_ms(), self.method.as_str(), &self.target, body).is_ok()
     }
 }

@@ -167,7 +167,8 @@ impl UppSimulator {
     /// The same, with books and signatures that are dated by this clock.
     #[must_use]
     pub fn following(self, clock: Arc<dyn Clock>) -> Self {
-        self.nodes.follow(clock.clone());
+        self.nodes.key().follow(clock.clone());
+        self.accounts.key.follow(clock.clone());
         self.accounts.book.lock().books.follow(clock.clone());
         self.book.lock().books.follow(clock);
         self

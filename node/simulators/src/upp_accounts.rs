@@ -24,7 +24,7 @@ use serde_json::json;
 use super::books::{Books, Deed};
 use super::keys::{Keys, Whose};
 use super::manner::{Fate, Temper};
-use super::signed::Signed;
+use super::signed::{SharedKey, Signed};
 use super::{at_once, over_http};
 
 /// One account.
@@ -198,7 +198,7 @@ pub struct UppAccounts {
     /// Simulated faults and latency.
     pub temper: Arc<Temper>,
     owners: Arc<Whose>,
-    key: Arc<Vec<u8>>,
+    pub(super) key: Arc<SharedKey>,
 }
 
 impl UppAccounts {
@@ -206,7 +206,7 @@ impl UppAccounts {
     #[must_use]
     pub fn new(seed: u64, key: Vec<u8>) -> Self {
         let temper = Arc::new(Temper::new(seed));
-        Self { book: Arc::default(), temper, owners: Arc::default(), key: Arc::new(key) }
+        Self { book: Arc::default(), temper, owners: Arc::default(), key: Arc::new(SharedKey::new(key)) }
     }
 
     /// Its interface: calls in, behaviour and memory for testers.

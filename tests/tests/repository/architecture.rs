@@ -574,7 +574,7 @@ fn the_gate_runs_the_commands_of_the_readme() {
     let gate = std::fs::read_to_string(root().join(".ci/run")).expect(".ci/run");
     for (in_readme, in_gate) in [
         ("cargo test --workspace", "cargo test --workspace"),
-        ("cargo run -- demo --once", r#"cargo "${plain[@]}" run --locked -- demo --once"#),
+        ("cargo run -- demo --once", "cargo run --locked -- demo --once"),
     ] {
         assert!(readme.contains(in_readme), "the README does not show `{in_readme}`");
         assert!(gate.contains(in_gate), "the gate does not run `{in_gate}`");

@@ -104,10 +104,10 @@ impl BindingRequestDesk {
         Ok(Self { book: Arc::default(), nodes: Arc::new(Nodes::new(&[url.to_owned()], key)?) })
     }
 
-    /// Dates the signatures of its requests by `clock` instead of the machine's.
+    /// Dates and verifies signatures by `clock` instead of the machine's.
     #[must_use]
     pub fn following(self, clock: Arc<dyn mpss_runtime::Clock>) -> Self {
-        self.nodes.follow(clock);
+        self.nodes.key().follow(clock);
         self
     }
 
