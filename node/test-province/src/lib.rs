@@ -148,7 +148,7 @@ impl Trial {
         let commands = Arc::new(CommandCount::default());
         let outside = Outside { observer: Some(commands.clone()), ..outside(&peers, &smsc, &sps) };
         let fatal = Arc::new(|why: String| panic!("the replica must not go on: {why}"));
-        let context = context(settings, seams, &outside, fatal).await.unwrap();
+        let context = Box::pin(context(settings, seams, &outside, fatal)).await.unwrap();
         let mut status = context.replica.watch();
         tokio::time::timeout(PATIENCE, status.wait_for(|status| status.role == Role::Leader)).await.unwrap().unwrap();
         let home = Home::new(context.clone());
