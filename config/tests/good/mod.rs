@@ -1,4 +1,5 @@
 //! A good settings file, and what is told about one that has more in it.
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use mpss_config::{Settings, SettingsError};
 

@@ -24,8 +24,7 @@ async fn shop_with(change: impl FnOnce(&mut mpss_config::Settings)) -> Shop {
     }
     change(&mut settings);
     trial.context.settings = Arc::new(settings);
-    let shop = Shop::open_over(trial, |_| {});
-    shop
+    Shop::open_over(trial, |_| {})
 }
 
 /// A call as a gateway holds it.

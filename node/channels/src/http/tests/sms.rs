@@ -16,8 +16,7 @@ async fn shop() -> Shop {
     let mut settings = mpss_config::Settings::clone(&trial.context.settings);
     settings.outbox.sms_door_key = hex::encode(KEY);
     trial.context.settings = Arc::new(settings);
-    let shop = Shop::open_over(trial, |_| {});
-    shop
+    Shop::open_over(trial, |_| {})
 }
 
 impl Shop {

@@ -36,8 +36,7 @@ fn setting(id: &str, key: &SignKey) -> Value {
 
 impl Shop {
     pub(super) async fn open_newest() -> Self {
-        let shop = Self::open().await;
-        shop
+        Self::open().await
     }
 
     fn wall_s(&self) -> u64 {
