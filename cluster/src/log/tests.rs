@@ -501,12 +501,21 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn openraft_accepts_the_stores_on_a_real_disk() {
-    Box::pin(openraft::testing::log::Suite::test_all(Builder { real: true })).await.unwrap();
+/// Runs openraft's storage suite on a large stack: unoptimised, its one long future overflows a test thread's 2 MiB.
+fn run_storage_suite(builder: Builder) {
+    let run = move || {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
+        runtime.block_on(Box::pin(openraft::testing::log::Suite::test_all(builder))).unwrap();
+    };
+    std::thread::Builder::new().stack_size(16 << 20).spawn(run).unwrap().join().unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn openraft_accepts_the_stores_on_a_disk_in_memory() {
-    Box::pin(openraft::testing::log::Suite::test_all(Builder { real: false })).await.unwrap();
+#[test]
+fn openraft_accepts_the_stores_on_a_real_disk() {
+    run_storage_suite(Builder { real: true });
+}
+
+#[test]
+fn openraft_accepts_the_stores_on_a_disk_in_memory() {
+    run_storage_suite(Builder { real: false });
 }
