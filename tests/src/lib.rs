@@ -14,6 +14,7 @@
 pub mod binary;
 pub mod decoders;
 pub mod fixture;
+pub mod rail_table;
 pub mod rolling;
 
 pub use mpss_simulations::processes::{

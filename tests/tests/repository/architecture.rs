@@ -121,6 +121,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-secrets",
             "mpss-gateways",
             "mpss-formats",
+            "mpss-simulators",
             "mpss-core",
             "mpss-channels",
             "mpss-simulations",

@@ -6,19 +6,15 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use mpss_tests::number_table;
+use mpss_tests::rail_table::{Account, Case, CellKey, Flow, Outcome, cost};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::Trade;
 
-use super::case::Case;
-use super::outcome::{Account, Flow, Outcome, PRICE, REFUND};
 use super::payer::Payer;
 use super::{recharge, upp};
 
 /// Accounts opened at once.
 const OPENED_AT_ONCE: usize = 12;
-
-/// Position of a cell in the table.
-pub(crate) type CellKey = (Flow, Account, Outcome);
 
 /// Where a cell is in the table, its number, and home and number of its rival.
 type Place = (Flow, Account, Outcome, String, Option<(&'static str, String)>);
@@ -40,12 +36,6 @@ impl fmt::Display for Cell {
 }
 
 impl Cell {
-    /// Returns the cells of one flow: every combination of account and outcome that has an expected result.
-    pub(crate) fn keys_of(flow: Flow) -> Vec<CellKey> {
-        let keys = Account::ALL.into_iter().flat_map(|account| Outcome::ALL.map(|outcome| (flow, account, outcome)));
-        keys.filter(|(flow, account, outcome)| outcome.case(*flow, *account).is_some()).collect()
-    }
-
     /// Opens an account for each cell, each with a subscriber of its own. Virtual accounts are kept here at first; those
     /// opened after `moved` are kept by the UPP.
     pub(crate) async fn open_all(trade: Trade<'_>, keys: &[CellKey], moved: impl AsyncFnOnce()) -> Vec<Self> {
@@ -98,17 +88,6 @@ impl Cell {
         format!("{what}-{}", self.payer.msisdn)
     }
 
-    /// What it costs the subscriber, or takes from the recharge card, when it ends so, in fen.
-    pub(crate) fn cost(&self, status: &str) -> i64 {
-        match status {
-            "delivered" | "credited" => PRICE,
-            "partly_refunded" => PRICE - REFUND,
-            // One of two.
-            _ if status.starts_with("credited and ") => PRICE,
-            _ => 0,
-        }
-    }
-
     /// No order uses an account of it any more.
     pub(crate) async fn has_nothing_open(&self, trade: Trade<'_>) -> Result<(), String> {
         for payer in [&self.payer].into_iter().chain(&self.rival) {
@@ -121,7 +100,7 @@ impl Cell {
     pub(crate) async fn note(&self, trade: Trade<'_>, ended: &Ended) {
         let Some(order) = ended.end.as_ref().and_then(|end| end.order.as_deref()) else { return };
         match self.flow {
-            Flow::Upp if self.account == Account::Virtual => upp::note(trade, self, ended.cost(self)).await,
+            Flow::Upp if self.account == Account::Virtual => upp::note(trade, self, ended.cost()).await,
             Flow::Recharge => recharge::note(trade, order).await,
             _ => {}
         }
@@ -160,7 +139,7 @@ impl Ended {
     }
 
     /// What it costs the subscriber in the end, in fen.
-    pub(crate) fn cost(&self, cell: &Cell) -> i64 {
-        self.end.as_ref().map_or(0, |end| cell.cost(&end.status))
+    pub(crate) fn cost(&self) -> i64 {
+        self.end.as_ref().map_or(0, |end| cost(&end.status))
     }
 }

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use mpss_tests::rail_table::{Account, Outcome};
 use tokio::sync::watch;
 
 use super::cell::Cell;
-use super::outcome::{Account, Outcome};
 use super::play::slowly;
 
 /// Every cell stands at its step by then.

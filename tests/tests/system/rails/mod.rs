@@ -18,10 +18,8 @@
 
 #![allow(clippy::print_stdout, reason = "the table is what is to be shown")]
 
-mod case;
 mod cell;
 mod gate;
-mod outcome;
 mod payer;
 mod play;
 mod recharge;
@@ -36,12 +34,12 @@ use futures::StreamExt;
 use mpss_tests::client::yuan;
 use mpss_tests::country::{NATIONAL, Node};
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
+use mpss_tests::rail_table::{Account, CellKey, Flow, Outcome, cells_of};
 use mpss_tests::trade::Trade;
 use mpss_tests::{books, patience};
 
-use cell::{Cell, CellKey, Ended};
+use cell::{Cell, Ended};
 use gate::Gate;
-use outcome::{Account, Flow, Outcome};
 use play::Throttle;
 use shop::Shop;
 
@@ -208,7 +206,7 @@ async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(),
         let (balance, _) = books::replicas_agree(trade, province).await;
         let mut expected: BTreeMap<String, i64> = BTreeMap::new();
         for (cell, ended) in played.iter().filter(|(cell, _)| cell.flow != Flow::Recharge) {
-            let (cost, is_home) = (ended.cost(cell), cell.flow.home() == province);
+            let (cost, is_home) = (ended.cost(), cell.flow.home() == province);
             if let Some(rail) = cell.account.rail().filter(|_| is_home) {
                 let suspense = cell.case().suspense;
                 // Ours to get: in the books a debit.
@@ -308,29 +306,29 @@ fn sampled_cells_end_as_specified() {
 #[test]
 #[ignore = "full tier: waits for the rails' timeouts"]
 fn all_local_cells_end_as_specified() {
-    run_cells(&Cell::keys_of(Flow::Local));
+    run_cells(&cells_of(Flow::Local));
 }
 
 #[test]
 #[ignore = "full tier: waits for the rails' timeouts"]
 fn all_roaming_cells_end_as_specified() {
-    run_cells(&Cell::keys_of(Flow::Roaming));
+    run_cells(&cells_of(Flow::Roaming));
 }
 
 #[test]
 #[ignore = "full tier: waits for the rails' timeouts"]
 fn all_national_cells_end_as_specified() {
-    run_cells(&Cell::keys_of(Flow::National));
+    run_cells(&cells_of(Flow::National));
 }
 
 #[test]
 #[ignore = "full tier: waits for the rails' timeouts"]
 fn all_upp_cells_end_as_specified() {
-    run_cells(&Cell::keys_of(Flow::Upp));
+    run_cells(&cells_of(Flow::Upp));
 }
 
 #[test]
 #[ignore = "full tier: waits for the rails' timeouts"]
 fn all_recharge_cells_end_as_specified() {
-    run_cells(&Cell::keys_of(Flow::Recharge));
+    run_cells(&cells_of(Flow::Recharge));
 }

@@ -6,10 +6,9 @@ use mpss_tests::client::{Ask, yuan};
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::{Contents, DOOR_KEY, Purse};
 use mpss_tests::patience;
+use mpss_tests::rail_table::Account;
 use mpss_tests::trade::{PASSWORD, Trade};
 use serde_json::json;
-
-use super::outcome::Account;
 
 /// What is in a new virtual account with money, here or at the UPP, in fen.
 const MONEY: i64 = 10_000;

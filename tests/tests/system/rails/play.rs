@@ -4,14 +4,13 @@ use std::time::{Duration, Instant};
 
 use mpss_tests::client::Answer;
 use mpss_tests::patience::{self, Pause};
+use mpss_tests::rail_table::{Act, Case, Flow, Outcome, PRICE, cost};
 use mpss_tests::trade::Trade;
 use serde_json::Value;
 use tokio::sync::{Semaphore, watch};
 
-use super::case::Case;
 use super::cell::{Cell, End, Ended};
 use super::gate::{Gate, Visit};
-use super::outcome::{Act, Flow, Outcome, PRICE};
 use super::shop::Shop;
 use super::{recharge, shop, upp};
 
@@ -302,7 +301,7 @@ async fn ends(trade: Trade<'_>, cell: &Cell, order: Option<&str>, status: &str) 
         }
         calls = seen.calls.into_iter().map(|(name, _)| name).collect();
         let GoodsSeen { handed_out, .. } = goods(trade, cell, order).await?;
-        let bought = cell.cost(status) > 0 || cell.outcome.act() == Act::Reversal;
+        let bought = cost(status) > 0 || cell.outcome.act() == Act::Reversal;
         if handed_out != u64::from(bought) {
             return Err(format!("it is {status} and was handed out {handed_out} times"));
         }
@@ -310,7 +309,7 @@ async fn ends(trade: Trade<'_>, cell: &Cell, order: Option<&str>, status: &str) 
             upp::was_told(trade, cell, status).await?;
         }
     }
-    cell.payer.differs(trade, cell.cost(status) + suspense, (-suspense).max(0)).await?;
+    cell.payer.differs(trade, cost(status) + suspense, (-suspense).max(0)).await?;
     cell.has_nothing_open(trade).await?;
     Ok(End { order: order.map(str::to_owned), status: status.to_owned(), calls })
 }

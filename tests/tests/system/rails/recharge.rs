@@ -2,11 +2,11 @@
 //! account gets what it is worth.
 
 use mpss_tests::client::Ask;
+use mpss_tests::rail_table::{Outcome, PRICE};
 use mpss_tests::trade::{Trade, province_of};
 use serde_json::json;
 
 use super::cell::Cell;
-use super::outcome::{Outcome, PRICE};
 use super::payer::Payer;
 use super::play::{GoodsSeen, Seen, Taken, calls_of, told};
 

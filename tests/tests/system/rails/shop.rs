@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use mpss_tests::client::fen;
+use mpss_tests::rail_table::{Act, Flow, PRICE, REFUND, Sp};
 use mpss_tests::trade::{Errand, Goods, Kind, Trade, is_final, purchase};
 use serde_json::{Value, json};
 
 use super::cell::Cell;
-use super::outcome::{Act, Flow, PRICE, REFUND, Sp};
 use super::play::{GoodsSeen, Seen, Taken, calls_of, told};
 
 /// Products, by their SP's behaviour.

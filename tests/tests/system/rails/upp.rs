@@ -3,11 +3,11 @@
 
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::Heard;
+use mpss_tests::rail_table::{Act, Outcome, PRICE, REFUND, Sp};
 use mpss_tests::trade::{PASSWORD, Trade, UppPaid};
 use serde_json::{Value, json};
 
 use super::cell::Cell;
-use super::outcome::{Act, Outcome, PRICE, REFUND, Sp};
 use super::play::{GoodsSeen, Seen, Taken};
 
 /// How long the UPP's silent SP is waited for, in ms.

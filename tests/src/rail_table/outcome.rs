@@ -1,13 +1,13 @@
 //! The words of the table: flows, kinds of account, and what can happen.
 
 /// Price of what is bought, and what a recharge card is worth, in fen.
-pub(crate) const PRICE: i64 = 3_000;
+pub const PRICE: i64 = 3_000;
 /// Amount of the partial refund, in fen.
-pub(crate) const REFUND: i64 = 1_000;
+pub const REFUND: i64 = 1_000;
 
 /// Kind of purchase: serving and home province.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Flow {
+pub enum Flow {
     /// 6.3.2: by a subscriber of 44, at home.
     Local,
     /// 6.3.3: by a subscriber of 51, in 44.
@@ -21,9 +21,9 @@ pub(crate) enum Flow {
 }
 
 impl Flow {
-    pub(crate) const ALL: [Self; 5] = [Self::Local, Self::Roaming, Self::National, Self::Upp, Self::Recharge];
+    pub const ALL: [Self; 5] = [Self::Local, Self::Roaming, Self::National, Self::Upp, Self::Recharge];
 
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Local => "local 6.3.2",
             Self::Roaming => "roaming 6.3.3",
@@ -34,7 +34,7 @@ impl Flow {
     }
 
     /// The scope of what is sold; `None` when nothing of an SP of ours is.
-    pub(crate) const fn scope(self) -> Option<&'static str> {
+    pub const fn scope(self) -> Option<&'static str> {
         match self {
             Self::Local => Some("local"),
             Self::Roaming => Some("roaming"),
@@ -43,14 +43,14 @@ impl Flow {
         }
     }
 
-    pub(crate) const fn home(self) -> &'static str {
+    pub const fn home(self) -> &'static str {
         match self {
             Self::Local | Self::National | Self::Upp | Self::Recharge => "44",
             Self::Roaming => "51",
         }
     }
 
-    pub(crate) const fn serving(self) -> &'static str {
+    pub const fn serving(self) -> &'static str {
         match self {
             Self::Local | Self::Roaming | Self::Recharge => "44",
             Self::National | Self::Upp => "00",
@@ -60,7 +60,7 @@ impl Flow {
 
 /// Account to debit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Account {
+pub enum Account {
     Virtual,
     Communication,
     RealTime,
@@ -70,10 +70,9 @@ pub(crate) enum Account {
 }
 
 impl Account {
-    pub(crate) const ALL: [Self; 5] =
-        [Self::Virtual, Self::Communication, Self::RealTime, Self::PreFreeze, Self::AtUpp];
+    pub const ALL: [Self; 5] = [Self::Virtual, Self::Communication, Self::RealTime, Self::PreFreeze, Self::AtUpp];
 
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Virtual => "virtual",
             Self::Communication => "communication",
@@ -84,7 +83,7 @@ impl Account {
     }
 
     /// The word of the interface.
-    pub(crate) const fn kind(self) -> &'static str {
+    pub const fn kind(self) -> &'static str {
         match self {
             Self::Virtual | Self::AtUpp => "virtual",
             Self::Communication => "communication",
@@ -93,7 +92,7 @@ impl Account {
     }
 
     /// What the books call it; `None` when the money is inside.
-    pub(crate) const fn rail(self) -> Option<&'static str> {
+    pub const fn rail(self) -> Option<&'static str> {
         match self {
             Self::Virtual => None,
             Self::Communication => Some("communication"),
@@ -104,18 +103,18 @@ impl Account {
     }
 
     /// Money is set aside first, and taken when it was delivered.
-    pub(crate) const fn holds(self) -> bool {
+    pub const fn holds(self) -> bool {
         matches!(self, Self::Communication | Self::PreFreeze | Self::AtUpp)
     }
 
-    pub(crate) const fn is_at_bank(self) -> bool {
+    pub const fn is_at_bank(self) -> bool {
         matches!(self, Self::RealTime | Self::PreFreeze)
     }
 }
 
 /// How the SP treats what is bought; an SP of the UPP's is only known by what the UPP says of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Sp {
+pub enum Sp {
     Accepts,
     Refuses,
     /// It never answers, and its time is short; the UPP then reverses.
@@ -125,9 +124,9 @@ pub(crate) enum Sp {
 }
 
 impl Sp {
-    pub(crate) const ALL: [Self; 4] = [Self::Accepts, Self::Refuses, Self::Silent, Self::Waiting];
+    pub const ALL: [Self; 4] = [Self::Accepts, Self::Refuses, Self::Silent, Self::Waiting];
 
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Accepts => "accepting",
             Self::Refuses => "refusing",
@@ -137,7 +136,7 @@ impl Sp {
     }
 
     /// The simulator's mode for it.
-    pub(crate) const fn mode(self) -> &'static str {
+    pub const fn mode(self) -> &'static str {
         match self {
             Self::Accepts => "accepts",
             Self::Refuses => "refuses",
@@ -145,7 +144,7 @@ impl Sp {
         }
     }
 
-    pub(crate) const fn delivery_deadline_ms(self) -> u64 {
+    pub const fn delivery_deadline_ms(self) -> u64 {
         match self {
             Self::Silent => 4_000,
             Self::Accepts | Self::Refuses | Self::Waiting => 600_000,
@@ -155,7 +154,7 @@ impl Sp {
 
 /// The operation after the purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Act {
+pub enum Act {
     /// To buy.
     Purchase,
     /// To have it reversed before it was ever asked for, and then to buy.
@@ -170,7 +169,7 @@ pub(crate) enum Act {
 
 /// Expected outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Outcome {
+pub enum Outcome {
     Success,
     Declined,
     RequestLost,
@@ -209,7 +208,7 @@ pub(crate) enum Outcome {
 }
 
 impl Outcome {
-    pub(crate) const ALL: [Self; 34] = [
+    pub const ALL: [Self; 34] = [
         Self::Success,
         Self::Declined,
         Self::RequestLost,
@@ -247,7 +246,7 @@ impl Outcome {
     ];
 
     /// In words; what happens in between is said where a cell is shorter than the peer's own rhythm.
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Success => "success",
             Self::Declined => "peer declines",
@@ -286,7 +285,7 @@ impl Outcome {
         }
     }
 
-    pub(crate) const fn act(self) -> Act {
+    pub const fn act(self) -> Act {
         match self {
             Self::Success
             | Self::Declined
@@ -324,7 +323,7 @@ impl Outcome {
         }
     }
 
-    pub(crate) const fn sp(self) -> Sp {
+    pub const fn sp(self) -> Sp {
         match self {
             Self::SpRefuses | Self::SpRefusesAndGivingUpIsUnanswered => Sp::Refuses,
             Self::SpSilent => Sp::Silent,
@@ -334,7 +333,7 @@ impl Outcome {
     }
 
     /// Home of somebody else who tops up by the same card at the same moment.
-    pub(crate) const fn rival_of(self) -> Option<&'static str> {
+    pub const fn rival_of(self) -> Option<&'static str> {
         match self {
             Self::CardOfTwo => Some("44"),
             Self::CardOfTwoProvinces => Some("51"),
@@ -343,7 +342,7 @@ impl Outcome {
     }
 
     /// Leaders are killed on its way.
-    pub(crate) const fn kills(self) -> bool {
+    pub const fn kills(self) -> bool {
         matches!(
             self,
             Self::KilledAtOnce

@@ -15,22 +15,22 @@ const ONE_OF_TWO: &[&str] = &["credited and refused: recharge_card_in_use", "cre
 
 /// A cell.
 #[derive(Debug, Clone)]
-pub(crate) struct Case {
+pub struct Case {
     /// What becomes of the peer's next requests, from the purchase on.
-    pub(crate) manner: Value,
+    pub manner: Value,
     /// The same from the reversal or refund on.
-    pub(crate) manner_after: Value,
+    pub manner_after: Value,
     /// How the order may end: its status, and why it was declined.
-    pub(crate) ends: &'static [&'static str],
+    pub ends: &'static [&'static str],
     /// What reconciliation has to decide, in fen: above zero it is with the peer and should not be, below
     /// zero it is still held there and should have been taken.
-    pub(crate) suspense: i64,
+    pub suspense: i64,
 }
 
 impl Outcome {
     /// The cell; `None` when there is none: stored value asks nobody outside, what is taken at once is not
     /// captured, and a bank does not refuse a refund here.
-    pub(crate) fn case(self, flow: Flow, account: Account) -> Option<Case> {
+    pub fn case(self, flow: Flow, account: Account) -> Option<Case> {
         match flow {
             Flow::Recharge if account == Account::Virtual => self.case_of_card(),
             Flow::Recharge => None,
