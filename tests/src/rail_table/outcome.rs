@@ -144,7 +144,7 @@ impl Sp {
         }
     }
 
-    pub const fn delivery_deadline_ms(self) -> u64 {
+    pub const fn delivery_deadline_ms(self) -> u32 {
         match self {
             Self::Silent => 4_000,
             Self::Accepts | Self::Refuses | Self::Waiting => 600_000,

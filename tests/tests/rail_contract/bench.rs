@@ -9,7 +9,7 @@ use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::rails::call::{CallAnswer, CallStep, Phase};
+use mpss_domain::rails::call::{Answer, CallAnswer, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, Card, FundingSource};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Batch, BindingId, CallId, Command, Effect, EffectId, LogTime, Money,
@@ -84,6 +84,8 @@ pub(crate) struct Bench {
     pub(crate) state: State,
     pub(crate) rail: Rail,
     pub(crate) account: AccountId,
+    /// The leader dies while it waits for a response that never comes, so no timeout is recorded.
+    pub(crate) leader_dies_while_waiting: bool,
     /// The binding of a bank account.
     binding: Option<BindingId>,
     peer: Peer,
@@ -110,7 +112,7 @@ fn serving() -> ProvinceId {
     ProvinceId::new(51).expect("Sichuan")
 }
 
-const RIGHT: PasswordVerdict = PasswordVerdict { verifier_version: 1, matches: true };
+pub(crate) const RIGHT: PasswordVerdict = PasswordVerdict { verifier_version: 1, matches: true };
 
 impl Bench {
     pub(crate) fn new(rail: Rail, how: Option<Break>) -> Self {
@@ -153,6 +155,7 @@ impl Bench {
             state: State::new(ProvinceId::new(44).expect("Guangdong")),
             rail,
             account: AccountId::from_bits(1),
+            leader_dies_while_waiting: false,
             binding: None,
             peer,
             gateway,
@@ -479,7 +482,8 @@ impl Bench {
             if begun.is_empty() {
                 break;
             }
-            let answers = self.send(&begun);
+            let mut answers = self.send(&begun);
+            answers.retain(|one| !(self.leader_dies_while_waiting && one.answer == Answer::NoAnswer));
             self.apply(Verb::RecordCalls(command::RecordCalls { answers }));
         }
         while let Some(late) = self.gateway.as_ref().and_then(|gateway| gateway.late().now_or_never()) {

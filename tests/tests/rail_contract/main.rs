@@ -12,6 +12,7 @@ mod bench;
 mod broken;
 mod cases;
 mod may_be_down;
+mod table;
 
 use bench::{Bench, Rail};
 use broken::Break;
