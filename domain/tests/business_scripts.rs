@@ -78,13 +78,23 @@ fn accounting_may_begin_at_any_entry_of_any_script() {
     }
 }
 
-/// Whatever any script does, and at whichever entry rows begin to leave memory: no answer and no record changes by it.
 #[test]
-fn rows_may_leave_memory_from_any_entry_of_any_script() {
+fn eviction_from_the_first_entry_changes_no_response() {
+    replay_with_eviction(1);
+}
+
+#[test]
+#[ignore = "full tier: four starting points in each script"]
+fn eviction_from_any_entry_changes_no_response() {
+    replay_with_eviction(4);
+}
+
+/// Replays each script with and without eviction, enabled at `starts` evenly spaced entries, and compares responses and records.
+fn replay_with_eviction(starts: usize) {
     let mut recalled = 0;
     for (name, played) in play_all() {
         for (province, log) in played.logs {
-            for begin in (0..log.len()).step_by(log.len() / 4 + 1) {
+            for begin in (0..log.len()).step_by(log.len() / starts + 1) {
                 let mut twins = script::cold_twin::Twins::new(province);
                 for (place, batch) in log.iter().enumerate() {
                     if place == begin {
@@ -98,7 +108,7 @@ fn rows_may_leave_memory_from_any_entry_of_any_script() {
             }
         }
     }
-    assert!(recalled > 500, "only {recalled} rows came back");
+    assert!(recalled > 125 * starts, "only {recalled} rows came back");
 }
 
 #[test]

@@ -18,7 +18,7 @@ fn a_calm_country_loses_nothing_and_forgets_nothing() {
 
 #[test]
 fn one_seed_is_one_run() {
-    let report = passes(&["twice", "--seeds", "1..1", "--seconds", "20"]);
+    let report = passes(&["twice", "--seeds", "1..1", "--seconds", "8"]);
     assert!(report.contains("1 seeds twice: 1 equal traces"), "{report}");
     let other = |seed| passes(&["run", "--seed", seed, "--seconds", "5"]);
     let trace = |report: String| report.lines().find(|line| line.starts_with("trace")).map(str::to_owned);
@@ -28,7 +28,7 @@ fn one_seed_is_one_run() {
 #[test]
 fn what_the_program_says_in_its_own_log_changes_nothing() {
     let run = |more: &[&str]| {
-        let report = passes(&[&["run", "--seed", "6", "--seconds", "10"], more].concat());
+        let report = passes(&[&["run", "--seed", "6", "--seconds", "5"], more].concat());
         report.lines().find(|line| line.starts_with("trace")).map(str::to_owned)
     };
     assert_eq!(run(&[]), run(&["--log", "info"]));

@@ -373,12 +373,22 @@ fn what_the_bank_has_taken_is_credited_once_and_nothing_else() {
     }
 }
 
-/// The bank is silent for longer than anything waits.
 #[test]
+fn bank_silent_for_days_loses_no_money() {
+    silent_for_days(1);
+}
+
+#[test]
+#[ignore = "full tier: more seeds"]
+fn bank_silent_for_days_loses_no_money_at_full_size() {
+    silent_for_days(4);
+}
+
+/// The bank is silent for longer than any timeout.
 #[expect(clippy::print_stdout, reason = "what was counted")]
-fn a_bank_that_is_silent_for_days_takes_nobodys_money() {
+fn silent_for_days(seeds: u64) {
     let mut in_doubt = false;
-    for seed in 1..=4 {
+    for seed in 1..=seeds {
         let mut race = Race::new(seed, 100);
         race.run();
         let told = race.hold_against_each_other();

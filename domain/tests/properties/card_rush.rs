@@ -93,8 +93,10 @@ impl Rush {
         let (wants, shown) = (Vec::new(), BTreeMap::new());
         let state = world.state;
         let mut rush = Self { state, products, draw, wants, keys: 0, crashes: 0, left, shown, refused: 0 };
-        for (at, first) in (0..cards).step_by(500).enumerate() {
-            let some = first..cards.min(first + 500);
+        // At least one batch for each product.
+        let batch_len = (cards / 2).min(500);
+        for (at, first) in (0..cards).step_by(batch_len).enumerate() {
+            let some = first..cards.min(first + batch_len);
             // The later a card was printed the earlier it ends.
             let expires = BusinessDay(START.business_day().0 + 1_000 - at as u32);
             let lines = some.map(|number| card(50_000_000 + number as u64, expires)).collect();
@@ -278,21 +280,37 @@ impl Rush {
     }
 }
 
-#[test]
+/// Sells `cards` to `buyers` in log entries of up to `batch_max` commands, with a crash after each entry.
 #[expect(clippy::print_stdout, reason = "what was counted")]
-fn ten_thousand_cards_and_racing_buyers() {
-    let mut rush = Rush::new(10_000, 4_000, 3);
-    rush.run(600);
-    println!("{}", rush.count(10_000));
-    assert!(rush.crashes > 50 && rush.refused > 500, "more is asked for than there is");
+fn sell_out(cards: usize, buyers: usize, batch_max: usize) -> Rush {
+    let mut rush = Rush::new(cards, buyers, 3);
+    rush.run(batch_max);
+    println!("{}", rush.count(cards));
+    rush
 }
 
-/// One command an entry: a crash between any two.
 #[test]
-#[expect(clippy::print_stdout, reason = "what was counted")]
-fn a_crash_after_every_command() {
-    let mut rush = Rush::new(600, 200, 3);
-    rush.run(1);
-    println!("{}", rush.count(600));
-    assert!(rush.crashes > 400 && rush.refused > 5, "more is asked for than there is");
+fn racing_buyers_get_each_card_once() {
+    let rush = sell_out(2_000, 800, 200);
+    assert!(rush.crashes > 20 && rush.refused > 100, "demand must exceed the stock");
+}
+
+#[test]
+#[ignore = "full tier: 10 000 cards"]
+fn racing_buyers_get_each_card_once_at_full_size() {
+    let rush = sell_out(10_000, 4_000, 600);
+    assert!(rush.crashes > 50 && rush.refused > 500, "demand must exceed the stock");
+}
+
+#[test]
+fn crash_after_every_command_loses_no_card() {
+    let rush = sell_out(200, 75, 1);
+    assert!(rush.crashes > 100 && rush.refused > 5, "demand must exceed the stock");
+}
+
+#[test]
+#[ignore = "full tier: 600 cards"]
+fn crash_after_every_command_loses_no_card_at_full_size() {
+    let rush = sell_out(600, 200, 1);
+    assert!(rush.crashes > 400 && rush.refused > 5, "demand must exceed the stock");
 }

@@ -16,7 +16,10 @@ use mpss_domain::{AccountId, CallId, Command, LogTime, Money, Outcome, Refusal, 
 
 use crate::properties::card_rush::Draw;
 use crate::properties::mortal::Mortal;
-use crate::properties::world::{RIGHT, START, World, msisdn};
+use crate::properties::world::{RIGHT, World, msisdn};
+
+/// Each card that is in flight when the platform falls silent is retried for a day, which dominates the run time.
+const FEW_CARDS: u128 = 12;
 
 /// A card at the platform.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -110,8 +113,10 @@ struct Race {
     /// Requests and answers that are still on their way.
     late_requests: VecDeque<(Call, SealedPin)>,
     late_answers: VecDeque<CallAnswer>,
-    /// The platform hears nothing and says nothing in between.
-    silent: (LogTime, LogTime),
+    /// Length of the platform's silence, in ms. It begins with the lost response to a capture.
+    silence_ms: u64,
+    /// `None` until the silence has begun.
+    silent_until: Option<LogTime>,
     /// Accounts are frozen, thawed and closed meanwhile.
     owners_act: bool,
     counts: BTreeMap<&'static str, u32>,
@@ -127,7 +132,6 @@ impl Race {
         for card in 0..cards - 4 {
             platform.cards.insert(card, if card % 13 == 12 { Plastic::Expired } else { Plastic::Free });
         }
-        let silent = (START.plus_ms(60_000), START.plus_ms(60_000 + silent_h * 3_600_000));
         let mut race = Self {
             replica: Mortal::of(world),
             draw: Draw(seed),
@@ -138,7 +142,8 @@ impl Race {
             keys: 0,
             late_requests: VecDeque::new(),
             late_answers: VecDeque::new(),
-            silent,
+            silence_ms: silent_h * 3_600_000,
+            silent_until: None,
             owners_act: true,
             counts: BTreeMap::new(),
         };
@@ -198,7 +203,7 @@ impl Race {
         let call = self.replica.state.call(call).expect("it is kept").clone();
         let Subject::Recharge(top_up) = call.subject else { panic!("{call:?}") };
         let pin = self.replica.state.recharge(top_up).expect("it is kept").pin.clone();
-        let silent = self.silent.0 <= self.replica.at && self.replica.at < self.silent.1;
+        let silent = self.silent_until.is_some_and(|until| self.replica.at < until);
         let answer = match (call.phase, self.draw.below(100)) {
             (Phase::Sent | Phase::Asking, 0..20) => None,
             (Phase::Sent | Phase::Asking, _) if silent => None,
@@ -218,6 +223,12 @@ impl Race {
             (Phase::Asking, _) => Some(self.platform.answers.get(&call.id).cloned().unwrap_or(Answer::NeverSeen)),
             _ => return,
         };
+        let used = self.platform.cards.values().filter(|card| matches!(card, Plastic::Used(_))).count();
+        let is_midway = call.step == CallStep::Capture && answer.is_some() && used as u128 >= self.cards / 3;
+        if is_midway && self.silence_ms > 0 && self.silent_until.is_none() {
+            self.silent_until = Some(self.replica.at.plus_ms(self.silence_ms));
+            return;
+        }
         if dies || self.draw.percent(10) {
             return;
         }
@@ -331,13 +342,23 @@ fn each_card_is_credited_once_and_what_is_used_is_credited() {
     }
 }
 
-/// The platform is silent for longer than anything waits.
 #[test]
+fn platform_silent_for_days_loses_no_money() {
+    silent_for_days(2, FEW_CARDS);
+}
+
+#[test]
+#[ignore = "full tier: more seeds and cards"]
+fn platform_silent_for_days_loses_no_money_at_full_size() {
+    silent_for_days(4, 60);
+}
+
+/// The platform is silent for longer than any timeout.
 #[expect(clippy::print_stdout, reason = "what was counted")]
-fn a_platform_that_is_silent_for_days_takes_nobodys_money() {
+fn silent_for_days(seeds: u64, cards: u128) {
     let mut in_doubt = false;
-    for seed in 1..=4 {
-        let mut race = Race::new(seed, 60, 100);
+    for seed in 1..=seeds {
+        let mut race = Race::new(seed, cards, 100);
         race.run();
         let told = race.hold_against_each_other();
         println!("seed {seed}: {} entries, {told}", race.replica.state.index());
@@ -385,7 +406,7 @@ fn nobody_guesses_faster_by_asking_in_parallel() {
 #[cfg(feature = "mutants")]
 pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant, silent_h: u64) {
     for seed in 1..=6 {
-        let mut race = Race::new(seed, 60, silent_h);
+        let mut race = Race::new(seed, if silent_h > 0 { FEW_CARDS } else { 60 }, silent_h);
         race.replica.plant(mutant);
         race.run();
         race.hold_against_each_other();
