@@ -1,5 +1,4 @@
-//! The command as a tester runs it: seeds pass, a seed is the same run every time, reports are written,
-//! mistakes are named.
+//! The command as a tester runs it: seeds pass, reports are written, mistakes are named.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
@@ -14,24 +13,6 @@ fn a_calm_country_loses_nothing_and_forgets_nothing() {
     assert_eq!(count(&report, "texts that came again"), 0, "{report}");
     // A command that the reference does not know would end its reading without a word.
     assert_eq!(count(&report, "provinces replayed to the end"), 4, "{report}");
-}
-
-#[test]
-fn one_seed_is_one_run() {
-    let report = passes(&["twice", "--seeds", "1..1", "--seconds", "8"]);
-    assert!(report.contains("1 seeds twice: 1 equal traces"), "{report}");
-    let other = |seed| passes(&["run", "--seed", seed, "--seconds", "5"]);
-    let trace = |report: String| report.lines().find(|line| line.starts_with("trace")).map(str::to_owned);
-    assert_ne!(trace(other("4")), trace(other("5")), "another seed is another run");
-}
-
-#[test]
-fn what_the_program_says_in_its_own_log_changes_nothing() {
-    let run = |more: &[&str]| {
-        let report = passes(&[&["run", "--seed", "6", "--seconds", "5"], more].concat());
-        report.lines().find(|line| line.starts_with("trace")).map(str::to_owned)
-    };
-    assert_eq!(run(&[]), run(&["--log", "info"]));
 }
 
 #[test]

@@ -4,6 +4,5 @@
 
 mod chaos;
 mod command;
-mod edge;
 mod reference;
 mod simulator;

@@ -1,5 +1,6 @@
 //! The gate's simulations: pinned runs and sweeps over fixed seeds. `.ci/run sweeps` runs them; `cargo test` does not.
 
+mod edge;
 mod one_party_dead;
 #[path = "../simulator.rs"]
 mod simulator;
@@ -41,6 +42,17 @@ fn stolen_certificate_violates_no_property() {
 fn same_seed_twice_gives_equal_traces() {
     let report = passes(&["twice", "--seeds", "2..3", "--seconds", "20"]);
     assert!(report.contains("2 seeds twice: 2 equal traces"), "{report}");
+}
+
+#[test]
+fn trace_depends_on_the_seed_and_not_on_the_log_level() {
+    let trace = |options: &[&str]| {
+        let report = passes(&[&["run", "--seconds", "5"], options].concat());
+        report.lines().find(|line| line.starts_with("trace")).expect("the report has a trace").to_owned()
+    };
+    let quiet = trace(&["--seed", "6"]);
+    assert_eq!(quiet, trace(&["--seed", "6", "--log", "info"]));
+    assert_ne!(quiet, trace(&["--seed", "5"]));
 }
 
 #[test]
