@@ -31,7 +31,7 @@ impl Shop {
                 let scopes = Flow::ALL.into_iter().filter_map(|flow| Some((flow, flow.scope()?)));
                 for (flow, scope) in scopes.filter(|(flow, _)| flow.serving() == province) {
                     let title = format!("{scope} of the {}", sp.name());
-                    let delivery_deadline_ms = sp.delivery_deadline_ms();
+                    let delivery_deadline_ms = sp.delivery_deadline_ms().into();
                     let goods = Goods { delivery_deadline_ms, ..Goods::new(&id, &title, scope, PRICE) };
                     products.insert((flow, sp), trade.publish(province, &goods).await);
                 }
