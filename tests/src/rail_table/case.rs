@@ -17,9 +17,9 @@ const ONE_OF_TWO: &[&str] = &["credited and refused: recharge_card_in_use", "cre
 #[derive(Debug, Clone)]
 pub struct Case {
     /// What becomes of the peer's next requests, from the purchase on.
-    pub manner: Value,
+    pub faults: Value,
     /// The same from the reversal or refund on.
-    pub manner_after: Value,
+    pub faults_after: Value,
     /// How the order may end: its status, and why it was declined.
     pub ends: &'static [&'static str],
     /// What reconciliation has to decide, in fen: above zero it is with the peer and should not be, below
@@ -45,9 +45,9 @@ impl Outcome {
         let first_is_refused =
             |bank: &str, ismp: &str| json!({ "next": ["refused"], "refusal": if is_bank { bank } else { ismp } });
         let none = next(&[]);
-        let ends = |ends| Case { manner: none.clone(), manner_after: none.clone(), ends, suspense: 0 };
-        let from_purchase = |manner, ends| Case { manner, manner_after: none.clone(), ends, suspense: 0 };
-        let after = |manner_after, ends| Case { manner: none.clone(), manner_after, ends, suspense: 0 };
+        let ends = |ends| Case { faults: none.clone(), faults_after: none.clone(), ends, suspense: 0 };
+        let from_purchase = |faults, ends| Case { faults, faults_after: none.clone(), ends, suspense: 0 };
+        let after = |faults_after, ends| Case { faults: none.clone(), faults_after, ends, suspense: 0 };
         // The home province undoes what it knows no end of; of another province's order that is a payment
         // that never was and never will be.
         let given_up: &[&str] = match flow {
@@ -141,7 +141,7 @@ impl Outcome {
 
     /// A card is set aside, which says what it is worth, and then used.
     fn case_of_card(self) -> Option<Case> {
-        let of = |manner, ends| Case { manner, manner_after: json!({}), ends, suspense: 0 };
+        let of = |faults, ends| Case { faults, faults_after: json!({}), ends, suspense: 0 };
         let next = |troubles: &[&str], ends| of(json!({ "next": troubles }), ends);
         let case = match self {
             Self::Success => next(&[], &["credited"]),

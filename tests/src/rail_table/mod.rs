@@ -8,7 +8,7 @@ mod case;
 mod outcome;
 
 pub use case::Case;
-pub use outcome::{Account, Act, Flow, Outcome, PRICE, REFUND, Sp};
+pub use outcome::{Account, Flow, Operation, Outcome, PRICE, REFUND, Sp};
 
 /// Position of a cell in the table.
 pub type CellKey = (Flow, Account, Outcome);

@@ -154,7 +154,7 @@ impl Sp {
 
 /// The operation after the purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Act {
+pub enum Operation {
     /// To buy.
     Purchase,
     /// To have it reversed before it was ever asked for, and then to buy.
@@ -285,7 +285,7 @@ impl Outcome {
         }
     }
 
-    pub const fn act(self) -> Act {
+    pub const fn operation(self) -> Operation {
         match self {
             Self::Success
             | Self::Declined
@@ -307,19 +307,19 @@ impl Outcome {
             | Self::KilledAtOnce
             | Self::KilledWhileAsked
             | Self::KilledWhileDelivering
-            | Self::KilledWhileCapturing => Act::Purchase,
-            Self::CalledOffFirst => Act::CallOffFirst,
-            Self::CalledOff | Self::KilledWhileUndoing => Act::CallOff,
+            | Self::KilledWhileCapturing => Operation::Purchase,
+            Self::CalledOffFirst => Operation::CallOffFirst,
+            Self::CalledOff | Self::KilledWhileUndoing => Operation::CallOff,
             Self::Reversed
             | Self::ReversalLost
             | Self::ReversalUnanswered
             | Self::ReversalDeclined
-            | Self::KilledWhileReversing => Act::Reversal,
+            | Self::KilledWhileReversing => Operation::Reversal,
             Self::Refunded
             | Self::RefundLost
             | Self::RefundUnanswered
             | Self::RefundDeclined
-            | Self::KilledWhileRefunding => Act::Refund,
+            | Self::KilledWhileRefunding => Operation::Refund,
         }
     }
 

@@ -12,7 +12,7 @@ use mpss_domain::{
     AccountSelector, Batch, Channel, Command, Effect, EffectId, Money, OrderId, OrderStatus, Outcome as Reply,
     PaymentStatus, ProductId, ProvinceId, Refusal, Scope, State, StateVersion, UppNumber, Verb, command,
 };
-use mpss_tests::rail_table::{Account, Act, Case, CellKey, Flow, Outcome, PRICE, REFUND, Sp, cells_of, cost};
+use mpss_tests::rail_table::{Account, Case, CellKey, Flow, Operation, Outcome, PRICE, REFUND, Sp, cells_of, cost};
 
 use crate::bench::{Bench, Check, MONEY, RIGHT, Rail, ensure, msisdn};
 use crate::broken::Break;
@@ -312,24 +312,24 @@ impl Cell {
         let behave = |home: &Bench, faults: &serde_json::Value| {
             home.behave(serde_json::from_value(faults.clone()).expect("a fault profile"));
         };
-        behave(&self.home, &case.manner);
-        let act = self.outcome.act();
-        if act == Act::CallOffFirst {
+        behave(&self.home, &case.faults);
+        let operation = self.outcome.operation();
+        if operation == Operation::CallOffFirst {
             self.reverse();
             let late = self.buy();
             ensure(late == Err(Refusal::AlreadyReversed), || format!("the late payment gets {late:?}"))?;
         } else if let Err(refusal) = self.buy() {
             return Ok(format!("refused: {}", refusal.code()));
         }
-        if matches!(act, Act::Reversal | Act::Refund) {
+        if matches!(operation, Operation::Reversal | Operation::Refund) {
             self.run()?;
             ensure(self.status() == "delivered", || format!("{} instead of delivered", self.status()))?;
-            behave(&self.home, &case.manner_after);
+            behave(&self.home, &case.faults_after);
         }
-        match act {
-            Act::CallOff | Act::Reversal => self.reverse(),
-            Act::Refund => self.refund(),
-            Act::Purchase | Act::CallOffFirst => {}
+        match operation {
+            Operation::CallOff | Operation::Reversal => self.reverse(),
+            Operation::Refund => self.refund(),
+            Operation::Purchase | Operation::CallOffFirst => {}
         }
         self.run()?;
         let status = self.status();
@@ -349,7 +349,7 @@ impl Cell {
         equal("the amount on hold", home.set_aside().as_fen().into(), held)?;
         equal("the amount debited", (MONEY - home.spendable()).as_fen().into(), cost + case.suspense + held)?;
         equal("the number of open orders", home.account().open_orders.into(), 0)?;
-        let was_delivered = cost > 0 || self.outcome.act() == Act::Reversal;
+        let was_delivered = cost > 0 || self.outcome.operation() == Operation::Reversal;
         equal("the number of deliveries", self.deliveries.into(), was_delivered.into())?;
         equal("suspense", home.books("suspense"), case.suspense)?;
         if home.is_outside() {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use mpss_tests::client::Answer;
 use mpss_tests::patience::{self, Pause};
-use mpss_tests::rail_table::{Act, Case, Flow, Outcome, PRICE, cost};
+use mpss_tests::rail_table::{Case, Flow, Operation, Outcome, PRICE, cost};
 use mpss_tests::trade::Trade;
 use serde_json::Value;
 use tokio::sync::{Semaphore, watch};
@@ -69,20 +69,20 @@ impl Throttle {
 pub(crate) async fn alone(trade: Trade<'_>, shop: &Shop, cell: &Cell, throttle: &Throttle) -> Ended {
     let begun = Instant::now();
     let played = async {
-        cell.payer.peer_behaves(trade, cell.case().manner).await;
+        cell.payer.peer_behaves(trade, cell.case().faults).await;
         let order = match throttle.run(buy(trade, shop, cell)).await? {
             Taken::Order(order) => order,
             Taken::Refused(status) => return ends(trade, cell, None, &status).await,
         };
-        match cell.outcome.act() {
-            Act::Purchase | Act::CallOffFirst => {}
-            Act::CallOff => {
+        match cell.outcome.operation() {
+            Operation::Purchase | Operation::CallOffFirst => {}
+            Operation::CallOff => {
                 slowly("the peer is asked", END_BOUND, async || at_the_peer(trade, cell).await).await?;
                 give_back(trade, cell, &order).await?;
             }
-            Act::Reversal | Act::Refund => {
+            Operation::Reversal | Operation::Refund => {
                 delivered_and_taken(trade, cell, &order).await?;
-                cell.payer.peer_behaves(trade, cell.case().manner_after).await;
+                cell.payer.peer_behaves(trade, cell.case().faults_after).await;
                 give_back(trade, cell, &order).await?;
             }
         }
@@ -96,15 +96,15 @@ pub(crate) async fn at_step(trade: Trade<'_>, shop: &Shop, cell: &Cell, gate: &G
     let begun = Instant::now();
     let visit = gate.visit(cell);
     let played = async {
-        let order = match cell.outcome.act() {
-            Act::Purchase | Act::CallOffFirst | Act::CallOff => {
+        let order = match cell.outcome.operation() {
+            Operation::Purchase | Operation::CallOffFirst | Operation::CallOff => {
                 visit.turn().await?;
-                cell.payer.peer_behaves(trade, cell.case().manner).await;
+                cell.payer.peer_behaves(trade, cell.case().faults).await;
                 if cell.outcome == Outcome::KilledWhileAsked {
                     stand_while_asked(trade, shop, cell, &visit).await?
                 } else {
                     let order = buy(trade, shop, cell).await?.order()?;
-                    if cell.outcome.act() == Act::CallOff {
+                    if cell.outcome.operation() == Operation::CallOff {
                         first_request_arrived(trade, cell).await?;
                         give_back(trade, cell, &order).await?;
                     }
@@ -112,10 +112,10 @@ pub(crate) async fn at_step(trade: Trade<'_>, shop: &Shop, cell: &Cell, gate: &G
                     order
                 }
             }
-            Act::Reversal | Act::Refund => {
+            Operation::Reversal | Operation::Refund => {
                 let order = buy(trade, shop, cell).await?.order()?;
                 delivered_and_taken(trade, cell, &order).await?;
-                cell.payer.peer_behaves(trade, cell.case().manner_after).await;
+                cell.payer.peer_behaves(trade, cell.case().faults_after).await;
                 visit.turn().await?;
                 give_back(trade, cell, &order).await?;
                 visit.stand(async || stands(trade, cell, &order).await).await?;
@@ -220,7 +220,7 @@ async fn at_the_peer(trade: Trade<'_>, cell: &Cell) -> Result<(), String> {
 
 /// Waits until the external system has received the cell's first request.
 async fn first_request_arrived(trade: Trade<'_>, cell: &Cell) -> Result<(), String> {
-    let planned = cell.case().manner["next"].as_array().map_or(0, Vec::len);
+    let planned = cell.case().faults["next"].as_array().map_or(0, Vec::len);
     slowly("the first request arrives", END_BOUND, async || {
         if cell.payer.still_to_come(trade).await < planned { Ok(()) } else { Err("not yet".to_owned()) }
     })
@@ -301,7 +301,7 @@ async fn ends(trade: Trade<'_>, cell: &Cell, order: Option<&str>, status: &str) 
         }
         calls = seen.calls.into_iter().map(|(name, _)| name).collect();
         let GoodsSeen { handed_out, .. } = goods(trade, cell, order).await?;
-        let bought = cost(status) > 0 || cell.outcome.act() == Act::Reversal;
+        let bought = cost(status) > 0 || cell.outcome.operation() == Operation::Reversal;
         if handed_out != u64::from(bought) {
             return Err(format!("it is {status} and was handed out {handed_out} times"));
         }

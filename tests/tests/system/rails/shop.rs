@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mpss_tests::client::fen;
-use mpss_tests::rail_table::{Act, Flow, PRICE, REFUND, Sp};
+use mpss_tests::rail_table::{Flow, Operation, PRICE, REFUND, Sp};
 use mpss_tests::trade::{Errand, Goods, Kind, Trade, is_final, purchase};
 use serde_json::{Value, json};
 
@@ -76,8 +76,8 @@ pub(crate) async fn buy(trade: Trade<'_>, shop: &Shop, cell: &Cell) -> Result<Ta
 /// Has an order reversed, or partly refunded.
 pub(crate) async fn give_back(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<(), String> {
     let serving = cell.flow.serving();
-    let answer = match cell.outcome.act() {
-        Act::Refund => trade.refund(serving, &cell.key("refund"), order, REFUND).await?,
+    let answer = match cell.outcome.operation() {
+        Operation::Refund => trade.refund(serving, &cell.key("refund"), order, REFUND).await?,
         _ => trade.reverse(serving, &cell.key("reverse"), order).await?,
     };
     if answer.is_success() { Ok(()) } else { Err(told(&answer)) }

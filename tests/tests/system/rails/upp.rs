@@ -3,7 +3,7 @@
 
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::Heard;
-use mpss_tests::rail_table::{Act, Outcome, PRICE, REFUND, Sp};
+use mpss_tests::rail_table::{Operation, Outcome, PRICE, REFUND, Sp};
 use mpss_tests::trade::{PASSWORD, Trade, UppPaid};
 use serde_json::{Value, json};
 
@@ -38,9 +38,9 @@ fn done(heard: &Heard) -> Result<(), String> {
 /// Has it paid.
 pub(crate) async fn pay(trade: Trade<'_>, cell: &Cell) -> Result<Taken, String> {
     let number = number_of(cell);
-    let delivery = match (cell.outcome.act(), cell.outcome.sp()) {
+    let delivery = match (cell.outcome.operation(), cell.outcome.sp()) {
         // It is called off while it is pending, or it waits to be told.
-        (Act::CallOff, _) | (_, Sp::Waiting) => json!({ "fulfilment": "silent" }),
+        (Operation::CallOff, _) | (_, Sp::Waiting) => json!({ "fulfilment": "silent" }),
         (_, Sp::Accepts) => json!({ "fulfilment": "confirmed" }),
         (_, Sp::Refuses) => json!({ "fulfilment": "refused" }),
         (_, Sp::Silent) => json!({ "fulfilment": "refused", "after_ms": SILENT_SP_MS }),
@@ -87,8 +87,8 @@ pub(crate) async fn pay(trade: Trade<'_>, cell: &Cell) -> Result<Taken, String> 
 
 /// The UPP reverses it, or refunds a part.
 pub(crate) async fn give_back(trade: Trade<'_>, cell: &Cell, number: &str) -> Result<(), String> {
-    let heard = match cell.outcome.act() {
-        Act::Refund => {
+    let heard = match cell.outcome.operation() {
+        Operation::Refund => {
             let refund = json!({ "refund_number": format!("F.{number}"), "amount_fen": REFUND });
             asks(trade, cell, "refund", "refund", refund).await?
         }
@@ -139,12 +139,14 @@ pub(crate) async fn was_told(trade: Trade<'_>, cell: &Cell, status: &str) -> Res
     let known = trade.country.outside().upp_knows(trade.client, &number_of(cell)).await;
     let mut answers = known["answers"].as_array().into_iter().flatten();
     let was_pending = answers.any(|answer| answer[0] == "payment" && answer[1]["status"] == 202);
-    let called_off = matches!(cell.outcome.act(), Act::CallOff | Act::CallOffFirst);
+    let called_off = matches!(cell.outcome.operation(), Operation::CallOff | Operation::CallOffFirst);
     let must = match status {
         _ if !was_pending || called_off => Value::Null,
         _ if status.starts_with("declined") => "declined".into(),
         // Nobody knew its end for too long, and nobody has reversed what was paid.
-        "reversed" if cell.outcome.act() == Act::Purchase && cell.outcome.sp() == Sp::Accepts => "reversed".into(),
+        "reversed" if cell.outcome.operation() == Operation::Purchase && cell.outcome.sp() == Sp::Accepts => {
+            "reversed".into()
+        }
         _ => "paid".into(),
     };
     let is = &known["notice"]["status"];
