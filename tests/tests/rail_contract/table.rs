@@ -371,6 +371,9 @@ impl Cell {
             equal("the serving province's claim", -credit("due_from"), if self.away.is_some() { cost } else { 0 })?;
         }
         let notices = &self.upp_notices;
+        if matches!(self.outcome, Outcome::NoticeLost | Outcome::NoticeUnanswered) {
+            ensure(*notices == [UppEnd::Paid; 2], || format!("the UPP was sent {notices:?} instead of two of Paid"))?;
+        }
         ensure(notices.windows(2).all(|pair| pair[0] == pair[1]), || format!("the UPP was sent {notices:?}"))?;
         ensure(home.most_asked() <= 3, || format!("{} queries about one call", home.most_asked()))
     }
