@@ -47,7 +47,7 @@ fn same_seed_twice_gives_equal_traces() {
 #[test]
 fn trace_depends_on_the_seed_and_not_on_the_log_level() {
     let trace = |options: &[&str]| {
-        let report = passes(&[&["run", "--seconds", "5"], options].concat());
+        let report = passes(&[&["run", "--seconds", "10"], options].concat());
         report.lines().find(|line| line.starts_with("trace")).expect("the report has a trace").to_owned()
     };
     let quiet = trace(&["--seed", "6"]);
