@@ -1,4 +1,6 @@
-//! Checks that span the whole repository and start no node: the architecture rules and the decoder corpus.
+//! Checks that span the whole repository and start no node: the architecture rules, the decoder corpus and the
+//! `ship` profile.
 
 mod architecture;
 mod decoders;
+mod ship_profile;
