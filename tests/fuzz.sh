@@ -12,10 +12,14 @@ host="$(rustc -vV | sed -n 's/^host: //p')"
 # Coverage instrumentation is LLVM's own; naming the target keeps it out of build scripts.
 export RUSTFLAGS="-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
 -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
--Cllvm-args=-sanitizer-coverage-trace-compares -Ccodegen-units=1 --cfg fuzzing"
-export CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_DEBUG_ASSERTIONS=true CARGO_PROFILE_RELEASE_OPT_LEVEL=2
+-Cllvm-args=-sanitizer-coverage-trace-compares --cfg fuzzing"
+export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true CARGO_PROFILE_RELEASE_DEBUG_ASSERTIONS=true
+export CARGO_PROFILE_RELEASE_LTO=off
+# An optimised build takes several times as long, which only a long search repays.
+profile=dev directory=debug
+[ "$seconds" -lt 120 ] || profile=release directory=release
 target_dir="${MPSS_FUZZ_TARGET_DIR:-${CARGO_TARGET_DIR:-target}/fuzz}"
-cargo build --release --locked --target "$host" --target-dir "$target_dir" \
+cargo build --profile "$profile" --locked --target "$host" --target-dir "$target_dir" \
     -p mpss-tests --bin mpss-fuzz --features libfuzzer
 
 decoders=("$@")
@@ -25,7 +29,7 @@ failed=()
 for decoder in "${decoders[@]}"; do
     mkdir -p "$work/$decoder/corpus" "$work/$decoder/found"
     log="$work/$decoder/log"
-    if MPSS_FUZZ_TARGET="$decoder" "$target_dir/$host/release/mpss-fuzz" \
+    if MPSS_FUZZ_TARGET="$decoder" "$target_dir/$host/$directory/mpss-fuzz" \
         "$work/$decoder/corpus" "tests/seeds/$decoder" \
         -max_total_time="$seconds" -timeout=10 -rss_limit_mb=2048 -max_len=65536 -print_final_stats=1 \
         -artifact_prefix="$work/$decoder/found/" >"$log" 2>&1; then
