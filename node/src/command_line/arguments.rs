@@ -156,8 +156,8 @@ pub struct DemoArguments {
     #[arg(long, value_name = "PATH")]
     pub ready_file: Option<PathBuf>,
 
-    /// Have every door as in production: TLS, proved callers, the second person. The ready file gets the CA, the doors, people
-    /// of every role and tokens
+    /// Start an empty country with production settings: TLS, authentication and maker-checker. Needs --ready-file, which gets
+    /// the CA, the listeners, accounts of every role and tokens. Cannot be used with --once or --data-dir
     #[arg(long, requires = "ready_file", conflicts_with_all = ["once", "data_dir"])]
     pub secure: bool,
 

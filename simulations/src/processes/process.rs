@@ -65,14 +65,15 @@ impl Process {
         assert!(child.is_none(), "{} runs already", self.name);
         let log = self.open_log();
         let installed = self.installed.lock().unwrap_or_else(std::sync::PoisonError::into_inner).clone();
-        let started = Command::new(installed.as_deref().unwrap_or(&self.program))
+        let program = installed.as_deref().unwrap_or(&self.program);
+        let started = Command::new(program)
             .args(&self.arguments)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())
             .stdout(log.try_clone().expect("a second handle of the log"))
             .stderr(log)
             .spawn()
-            .unwrap_or_else(|error| panic!("{} cannot be started: {error}", self.name));
+            .unwrap_or_else(|error| panic!("{} cannot be started from {}: {error}", self.name, program.display()));
         reaper::born(started.id());
         *child = Some(started);
     }
