@@ -162,7 +162,7 @@ fn a_file_with_a_pepper_is_for_its_owner_alone() {
         // The environment's value does not make the file's one less of a leak.
         assert!(Settings::load(Some(&path), environment(&[PEPPER])).is_err());
     }
-    for mode in [0o600, 0o400] {
+    for mode in [0o400, 0o600] {
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).unwrap();
         assert_eq!(Settings::load(Some(&path), []).unwrap().password.pepper_keys().len(), 1);
     }
