@@ -6,7 +6,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Mutex;
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 
 use super::{clock, patience, reaper};
 
@@ -94,9 +94,15 @@ impl Process {
         self.signal(Signal::TERM);
     }
 
-    /// SIGSTOP: it stands still, with its connections open.
+    /// Sends SIGSTOP and waits until the process has stopped or exited. Its connections stay open.
     pub fn freeze(&self) {
         self.signal(Signal::STOP);
+        // The other threads keep serving requests until the thread that received the signal is scheduled.
+        if let Some(child) = self.lock().as_ref() {
+            let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+            rustix::io::retry_on_intr(|| waitid(WaitId::Pid(Pid::from_child(child)), options))
+                .expect("a child of ours can be waited for");
+        }
     }
 
     /// SIGCONT: it goes on.
