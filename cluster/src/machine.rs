@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{Stream, StreamExt};
-use mpss_domain::{Applied, Outcome, ProvinceId, Refusal, Reply, State, StateVersion};
+use mpss_domain::{Applied, Outcome, ProvinceId, Refusal, Reply, State, StateVersion, Verb};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot};
 use parking_lot::RwLock;
@@ -36,16 +36,15 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// The answer to a command that came with a state version which is not in force here yet.
-    pub(crate) fn not_yet(&self, since: StateVersion) -> Option<Reply> {
-        if since == StateVersion::FIRST {
+    /// The refusal of a command that belongs to a state version that is not active yet.
+    pub(crate) fn refuse_if_too_new(&self, verb: &Verb) -> Option<Reply> {
+        if verb.since() == StateVersion::FIRST {
             return None;
         }
         let state = self.state.read();
-        let refused = Outcome::Refused(Refusal::NotYet);
-        (since > state.version()).then(|| Reply { outcome: refused, index: state.index(), replayed: false })
+        let outcome = Outcome::Refused(Refusal::NotYet);
+        (verb.since() > state.version()).then(|| Reply { outcome, index: state.index(), replayed: false })
     }
-
     pub(crate) fn new(state: State) -> Arc<Self> {
         let index = state.index();
         Arc::new(Self {
@@ -181,7 +180,6 @@ impl RaftStateMachine<Types> for Machine {
             let index = entry.log_id.index;
             let mut replies = Replies::default();
             let mut journal = Vec::new();
-            let mut version = None;
             match &entry.payload {
                 RaftPayload::Blank => {}
                 RaftPayload::Membership(membership) => {
@@ -192,7 +190,6 @@ impl RaftStateMachine<Types> for Machine {
                     self.shared.bytes_since_snapshot.fetch_add(payload.0.len() as u64, Ordering::Relaxed);
                     replies = Replies(applied.replies);
                     journal = applied.journal;
-                    version = Some(self.shared.state.read().version());
                     if applied.effects_added {
                         self.shared.effects.send_replace(index);
                     }
@@ -206,7 +203,7 @@ impl RaftStateMachine<Types> for Machine {
             }
             // The read side comes last; when it lags far behind, it slows everything down instead of
             // growing without bound.
-            self.history.entry(index, journal, version).await;
+            self.history.entry(index, journal).await;
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpss_domain::cold::ColdPolicy;
-use mpss_domain::{Command, LogTime, StateVersion, Verb};
+use mpss_domain::{Command, LogTime, Verb};
 use mpss_runtime::{Clock, Disk};
 use tokio::sync::watch;
 
@@ -99,7 +99,7 @@ impl Timekeeper {
     /// The policy of this replica's options, when another is in force.
     fn new_cold_policy(&self) -> Option<ColdPolicy> {
         let state = self.shared.state.read();
-        self.cold_policy.filter(|ours| state.version() >= StateVersion::COLD_ROWS && state.cold_policy() != Some(*ours))
+        self.cold_policy.filter(|ours| state.cold_policy() != Some(*ours))
     }
 
     /// Waits until this replica leads; false when it has stopped.

@@ -92,7 +92,7 @@ impl ReplicaOptions {
             snapshot_log_bytes: 256 << 20,
             snapshot_interval: Duration::from_secs(3_600),
             digest_interval_entries: 1_000,
-            state_version_max: StateVersion::NEWEST,
+            state_version_max: StateVersion::CURRENT,
             cold_policy: None,
             archive_after: Duration::from_secs(396 * 86_400),
         }

@@ -109,8 +109,7 @@ pub(crate) struct SegmentStart {
 /// Head of a snapshot file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SnapshotHead {
-    /// The version in force; stands in front of the head, see [`crate::snapshot::head`].
-    #[serde(skip, default = "first_version")]
+    /// The active state version. It must remain the first field: see [`crate::snapshot::head`].
     pub(crate) state_version: StateVersion,
     pub(crate) province: ProvinceId,
     pub(crate) last_log_id: Option<LogIdRow>,
@@ -121,10 +120,6 @@ pub(crate) struct SnapshotHead {
     pub(crate) content_digest: u128,
     /// The state's own running digest.
     pub(crate) state_digest: u128,
-}
-
-const fn first_version() -> StateVersion {
-    StateVersion::FIRST
 }
 
 /// Identity of a data folder.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  leader ─ what do you execute? ─▶ every voter and learner          in every round anew
-//!         ◀─ 1 to 2 ───────────────  (one that does not know the question: 1 to 1)
+//!         ◀─ 1 to 2 ───────────────
 //!         └─ all of them, and more than is in force ─▶ RaiseVersion in the log
 //! ```
 //!
@@ -22,7 +22,7 @@ use tokio::sync::watch;
 
 use crate::machine::Shared;
 use crate::network::link::{Link, LinkError};
-use crate::network::wire::{Kind, Refusal, VersionsAnswer, VersionsAsked};
+use crate::network::wire::{Kind, VersionsAnswer, VersionsAsked};
 use crate::proposer::Queue;
 use crate::replica::{ReplicaStatus, Role};
 use crate::{Member, codec};
@@ -31,9 +31,6 @@ use crate::{Member, codec};
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
 /// Rounds it leaves out when there is not: then it asks only for whoever looks at the group.
 const ROUNDS_LEFT_OUT: u32 = 9;
-
-/// A program that does not know the question is from before there was a second version.
-const BEFORE_VERSIONS: VersionRange = VersionRange { oldest: StateVersion::FIRST, newest: StateVersion::FIRST };
 
 /// The versions this replica executes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -127,11 +124,7 @@ pub(crate) async fn ask(
     deadline: Duration,
 ) -> Result<VersionRange, LinkError> {
     let asked = VersionsAsked { known };
-    match link.ask::<_, VersionsAnswer>(node, member, Kind::Versions, &asked, deadline).await {
-        Ok(answer) => Ok(answer.executes),
-        Err(LinkError::Refused(Refusal::Malformed(_))) => Ok(BEFORE_VERSIONS),
-        Err(error) => Err(error),
-    }
+    Ok(link.ask::<_, VersionsAnswer>(node, member, Kind::Versions, &asked, deadline).await?.executes)
 }
 
 /// The leader's part: learns what everyone executes, and raises what is in force.
@@ -210,7 +203,7 @@ pub(crate) fn why_not(node: u64, offered: Option<VersionRange>, in_force: StateV
             "replica {node} executes state versions {range} and the group is at {in_force}: install a program that \
              executes it"
         )),
-        // Programs from before there were versions execute the first.
+        // No binary is too old for the first version, so an unreachable replica may be added.
         None if in_force == StateVersion::FIRST => None,
         None => Some(format!(
             "replica {node} does not say which state versions it executes, and the group is at {in_force}: start it \

@@ -69,7 +69,8 @@ async fn purchase_at(replica: &Replica) -> Command {
     let Outcome::Sp(sp) = propose(replica, admit("shop")).await.outcome else { panic!("not admitted") };
     let (title, application, scope) = ("goods".into(), Application::PayPerUse, Scope::Local);
     let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
-    let upload = Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "u".into() });
+    let upload =
+        Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms, by: "u".into() });
     let Outcome::Product(product) = ask(upload).await else { panic!("not uploaded") };
     ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() })).await;
     ask(Verb::PublishProduct(command::PublishProduct { product })).await;
@@ -83,8 +84,9 @@ async fn purchase_at(replica: &Replica) -> Command {
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
         verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
+        kind: command::PurchaseKind::Plain,
     });
-    Command { request: Some(Request { key: 1, content: 1 }), verb }
+    Command::new(Some(Request { key: 1, content: 1 }), verb)
 }
 
 #[tokio::test(start_paused = true)]

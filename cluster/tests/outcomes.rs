@@ -50,7 +50,7 @@ async fn an_answer_that_is_lost_on_the_way_back_is_unknown_and_asked_again_is_th
     until(group.replica(follower), "the leader", |status| status.leader == Some(leader)).await;
     propose(group.replica(follower), admit("before")).await;
     group.network.set_deaf(&address(follower), &address(leader), true);
-    let command = Command { request: Some(Request { key: 7, content: 7 }), verb: admit("once").verb };
+    let command = Command::new(Some(Request { key: 7, content: 7 }), admit("once").verb);
     let told = group.replica(follower).propose(command.clone()).await;
     assert_eq!(told, Err(ProposeError::Unknown));
     group.network.set_deaf(&address(follower), &address(leader), false);

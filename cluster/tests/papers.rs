@@ -4,7 +4,7 @@
 
 use std::io::{Read, Seek, SeekFrom};
 
-use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::memory_group::MemoryGroup;
 use crate::support::{TcpGroup, admit, propose, until, within};
 use mpss_cluster::papers::{PAPER_BYTES_MAX, PaperError, PaperId, PaperReader, Papers};
 use mpss_runtime::memory::{Crash, Device};
@@ -121,18 +121,6 @@ async fn a_minority_is_told_so_and_in_the_end_everybody_has_the_paper() {
     for device in group.devices.values() {
         until_names(device, &[hex::encode(id)]).await;
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_older_program_is_no_holder() {
-    let (group, [leader, follower, other]) = three().await;
-    group.network.set_before_versions(&address(follower), true);
-    group.network.set_before_versions(&address(other), true);
-    let id = papers(&group, leader).put(b"statement").await.unwrap();
-    assert!(matches!(papers(&group, leader).replicate(id).await, Err(PaperError::NoMajority { holders: 1, .. })));
-    group.network.set_before_versions(&address(other), false);
-    papers(&group, leader).replicate(id).await.unwrap();
-    assert_eq!(group.devices[&follower].names(PAPERS), [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]

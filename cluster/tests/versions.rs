@@ -17,6 +17,7 @@ const ALL: [u64; 3] = [1, 2, 3];
 
 fn quick(options: &mut ReplicaOptions) {
     support::quick(options);
+    options.state_version_max = NEWEST;
     options.digest_interval_entries = 5;
 }
 
@@ -100,6 +101,7 @@ async fn a_group_of_one_program_is_raised_by_itself() {
         let group = MemoryGroup::start_tuned(count, quick).await;
         let nodes: Vec<u64> = (1..=count).collect();
         until_in_force(&group, &nodes, NEWEST).await;
+        assert_eq!(propose(group.replica(1), Verb::NoOp.into()).await.outcome, Outcome::Done);
         all_equal(&group, &nodes).await;
     }
 }
@@ -111,9 +113,8 @@ async fn what_an_older_program_can_not_read_never_comes_into_the_log() {
     let group = MemoryGroup::start_held(3, &ALL, support::quick).await;
     let leader = group.leader_among(&ALL).await;
     let before = propose(group.replica(leader), admit("before")).await.index;
-    let capture = command::RecordCapture { order: mpss_domain::base::ids::IssuedId::from_bits(7) };
     for node in ALL {
-        let newer = Command::internal(Verb::RecordCapture(capture.clone()));
+        let newer = Command::internal(Verb::NoOp);
         let reply = group.replica(node).propose(newer).await.expect("an answer");
         assert_eq!(reply.outcome, Outcome::Refused(Refusal::NotYet), "replica {node}");
     }
@@ -137,28 +138,6 @@ async fn one_old_program_keeps_the_group_at_its_rules() {
     stop_and_start(&mut group, 2).await;
     until_in_force(&group, &ALL, NEWEST).await;
     all_equal(&group, &ALL).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_program_that_does_not_know_the_question_counts_as_the_first() {
-    let mut group = MemoryGroup::start_held(3, &[3], quick).await;
-    if group.leader().await == 3 {
-        group.replica(3).transfer_leadership(1).await.expect("handed over");
-        until(group.replica(1), "the new leader", |status| status.role == Role::Leader).await;
-    }
-    // What it could do does not count: it does not say so.
-    group.network.set_before_versions(&address(3), true);
-    group.state_version_max.clear();
-    stop_and_start(&mut group, 3).await;
-    let mut times = group.network.asked_before_versions();
-    let asked = *times.borrow();
-    within("two rounds", times.wait_for(|times| *times >= asked + 2)).await.expect("the network is there");
-    let known = heard_again(&group, &ALL).await;
-    assert_eq!(known.executed[&3], up_to(FIRST));
-    all_equal(&group, &ALL).await;
-    assert_eq!(group.replica(3).versions().in_force, FIRST);
-    group.network.set_before_versions(&address(3), false);
-    until_in_force(&group, &ALL, NEWEST).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -258,16 +237,12 @@ async fn a_replica_that_is_too_old_is_not_let_in() {
         format!("executes state versions 1 to 1 and the group is at {NEWEST}: install a program that executes it");
     group.start_node(2).await.expect("starts and waits");
     assert_eq!(group.replica(1).add_learner(2, member(&address(2))).await, refused(2, &executes));
-    // One that does not know the question is as old.
     group.state_version_max.remove(&3);
     group.start_node(3).await.expect("starts and waits");
-    group.network.set_before_versions(&address(3), true);
-    assert_eq!(group.replica(1).add_learner(3, member(&address(3))).await, refused(3, &executes));
     let status = group.replica(1).watch().borrow().clone();
     assert!(status.learners.is_empty(), "nothing was changed: {:?}", status.learners);
 
     // The newer program is, and comes to the version by a snapshot or by the log.
-    group.network.set_before_versions(&address(3), false);
     let mut last = 0;
     within("the log to be gone", async {
         for number in 0.. {

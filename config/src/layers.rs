@@ -36,7 +36,7 @@ impl Layer {
     /// The defaults: those of a text, and the state version, which is the program's own.
     pub(crate) fn defaults(text: &str) -> Result<Self, SettingsError> {
         let Self(mut root) = Self::toml(text, DEFAULT, &|_| DEFAULT.to_owned())?;
-        let newest = Value::new(Some(&DEFAULT.to_owned()), StateVersion::NEWEST.0);
+        let newest = Value::new(Some(&DEFAULT.to_owned()), StateVersion::CURRENT.0);
         insert(&mut root, &["replication".to_owned(), "state_version_max".to_owned()], newest);
         Ok(Self(root))
     }

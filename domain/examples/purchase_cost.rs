@@ -15,7 +15,7 @@ use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Batch, Channel, Command, LogTime, Money, Msisdn, OrderId, Outcome,
-    PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Request, Scope, State, StateVersion, Verb,
+    PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Request, Scope, State, Verb,
 };
 
 /// The allocator of the node.
@@ -38,7 +38,7 @@ impl Machine {
             .map(|verb| {
                 // As random as a hash, and the same in every run.
                 self.keys = self.keys.wrapping_mul(0x2360_ED05_1FC6_5DA4_4385_DF64_9FCC_F645).wrapping_add(1);
-                Command { request: keyed.then_some(Request { key: self.keys, content: 1 }), verb }
+                Command::new(keyed.then_some(Request { key: self.keys, content: 1 }), verb)
             })
             .collect();
         let batch = Batch { at: self.now, commands };
@@ -53,8 +53,6 @@ fn main() {
     let province = ProvinceId::new(44).expect("Guangdong");
     let mut machine =
         Machine { state: State::new(province), index: 0, now: LogTime(1_795_437_296_789), keys: 0x1234_5678 };
-    machine.apply(vec![Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST })], false);
-    assert_eq!(machine.state.version(), StateVersion::NEWEST, "the rules that nodes run");
     let product = sell_something(&mut machine);
 
     if std::env::var_os("WARM_MEMORY").is_some() {
@@ -152,7 +150,11 @@ fn sell_something(machine: &mut Machine) -> ProductId {
         price: Money::fen(1),
         delivery_deadline_ms: 3_600_000,
     };
-    let upload = Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "uploader".into() });
+    let upload = Verb::UploadProduct(command::UploadProduct {
+        target: command::UploadTarget::New,
+        terms,
+        by: "uploader".into(),
+    });
     let Outcome::Product(product) = machine.apply(vec![upload], false).remove(0) else { panic!("uploaded") };
     let review = Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "reviewer".into() });
     machine.apply(vec![review, Verb::PublishProduct(command::PublishProduct { product })], false);
@@ -174,6 +176,7 @@ fn open_accounts(machine: &mut Machine, accounts: usize) -> Vec<AccountId> {
                 verdict: PasswordVerdict { verifier_version: 0, matches: false },
                 per_payment_limit: None,
                 daily_limit: None,
+                funding: None,
             })
         };
         let opened = machine.apply(numbers.iter().map(open).collect(), false);
@@ -207,6 +210,7 @@ fn purchase(msisdn: Msisdn, province: ProvinceId, product: ProductId) -> Verb {
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
         verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
+        kind: command::PurchaseKind::Plain,
     })
 }
 

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_domain::command::RaiseVersion;
-use mpss_domain::{Batch, Command, Refusal, State, StateVersion, Verb};
+use mpss_domain::{Batch, Command, Refusal, State};
 
 use crate::script;
 
@@ -23,10 +22,12 @@ fn play_all() -> Vec<(String, script::Played)> {
     assert!(files.len() >= 10, "the scripts are gone: {files:?}");
     let play = |file: &std::path::PathBuf| {
         let name = file.file_name().expect("named").to_string_lossy().into_owned();
-        let played = script::play(&name, &std::fs::read_to_string(file).expect("a script"));
-        (name, played)
+        let text = std::fs::read_to_string(file).expect("a script");
+        std::panic::catch_unwind(|| script::play(&name, &text)).ok().map(|played| (name, played))
     };
-    files.iter().map(play).collect()
+    // Every script runs before the test fails, so that one run shows all differences.
+    let played: Vec<_> = files.iter().map(play).collect();
+    played.into_iter().collect::<Option<_>>().expect("a script has failed; see above")
 }
 
 #[test]
@@ -40,39 +41,23 @@ fn every_script_plays_and_every_refusal_has_a_case() {
     assert!(shown.is_empty(), "{shown:?} can be given by now: take them off the list");
 }
 
-/// Whatever any script does, and at whichever entry accounting begins: its invariants hold from then on, and every day
-/// passes K1 to K8. Nobody drives the calls here, which K9 would find.
+/// Every day of every script passes the checks K1 to K8. K9 is left out, because scripts leave external calls open.
 #[test]
-fn accounting_may_begin_at_any_entry_of_any_script() {
-    let logs =
-        play_all().into_iter().flat_map(|(name, played)| played.logs.into_iter().map(move |log| (name.clone(), log)));
-    for (name, (province, log)) in logs {
-        for begin in (0..log.len()).step_by(log.len() / 12 + 1) {
+fn every_script_passes_the_day_checks() {
+    for (name, played) in play_all() {
+        for (province, log) in played.logs {
             let (mut state, mut journal) = (State::new(province), Vec::new());
-            let mut apply = |state: &mut State, batch: Batch| {
+            let Some(at) = log.last().map(|last| last.at.plus_ms(86_400_000)) else { continue };
+            for batch in log.into_iter().chain([Batch { at, commands: Vec::new() }]) {
                 journal.extend(state.apply(state.index() + 1, &batch).journal);
-                state
-                    .check_all()
-                    .unwrap_or_else(|broken| panic!("{name}, from entry {begin} on, after {batch:?}: {broken}"));
-            };
-            for (place, mut batch) in log.iter().cloned().enumerate() {
-                if place == begin {
-                    batch.commands.insert(
-                        0,
-                        Command::internal(Verb::RaiseVersion(RaiseVersion { to: StateVersion::ACCOUNTING })),
-                    );
-                }
-                apply(&mut state, batch);
             }
-            let at = state.now().plus_ms(86_400_000);
-            apply(&mut state, Batch { at, commands: Vec::new() });
             let rendered = script::accounting::rendered(&state, &journal);
             state.apply(state.index() + 1, &Batch { at, commands: vec![Command::internal(rendered)] });
             for day in state.days().filter(|day| day.cut.entries.0 <= day.cut.entries.1) {
-                let checks = script::accounting::checked(&state, &journal, day.cut.day).map(|told| told.report.checks);
+                let checks = script::accounting::checked(&state, &journal, day.cut.day).map(|day| day.report.checks);
                 let failed: Vec<_> =
                     checks.into_iter().flatten().filter(|check| !check.ok && check.number != 9).collect();
-                assert!(failed.is_empty(), "{name}, from entry {begin} on: {failed:?}");
+                assert!(failed.is_empty(), "{name}: {failed:?}");
             }
         }
     }

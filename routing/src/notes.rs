@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::accounting::cdrs::Goods;
-use mpss_domain::accounting::noted::{ClearingDays, Note, Noted};
+use mpss_domain::accounting::noted::{ClearingDays, Note};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::products::Application;
-use mpss_domain::{AwardId, BusinessDay, Channel, Money, ProvinceId, Verb};
+use mpss_domain::{AwardId, BusinessDay, Channel, Command, Money, Origin, ProvinceId, Verb};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -88,7 +88,7 @@ impl Exchange {
 
     /// `verb`, which records the last answer, with the days that it has named.
     #[must_use]
-    pub fn dated(&self, verb: Verb) -> Verb {
+    pub fn dated(&self, verb: Verb) -> Command {
         let named = self.link.days.lock().clone();
         let day = |text: Option<String>| text?.parse::<BusinessDay>().ok();
         let days = match verb {
@@ -97,11 +97,8 @@ impl Exchange {
             }
             _ => ClearingDays { purchase: day(named.purchase_day), event: day(named.clearing_day) },
         };
-        if days == ClearingDays::default() {
-            verb
-        } else {
-            Verb::Noted(Box::new(Noted { note: Note::Days(days), verb }))
-        }
+        let note = (days != ClearingDays::default()).then(|| Box::new(Note::Days(days)));
+        Command { request: None, origin: Origin::Province { note, evidence: None }, verb }
     }
 }
 

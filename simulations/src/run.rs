@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::products::Application;
-use mpss_domain::{ProvinceId, State, StateVersion};
+use mpss_domain::{ProvinceId, State};
 use mpss_runtime::Clock;
 
 use crate::country::{Country, CountryPlan, number_plan};
@@ -73,7 +73,7 @@ async fn play(plan: &RunPlan) -> Record {
         provinces: plan.scenario.provinces(),
         replicas: plan.scenario.topology.replicas,
         // A program of before can not open an account there.
-        upp_accounts: plan.scenario.upp_accounts().filter(|province| !upgraded.contains(province)).collect(),
+        upp_accounts: plan.scenario.upp_accounts().collect(),
         upgraded,
         hot_ms: plan.scenario.topology.hot_ms.unwrap_or_default(),
         recorded: plan.recorded,
@@ -106,7 +106,7 @@ impl Play {
             started.map_err(|error| error.to_string())??;
         }
         let until = self.country.clock().monotonic() + READY_MAX;
-        while !self.is_ready(scenario) {
+        while !self.is_ready() {
             if self.country.clock().monotonic() > until {
                 return Err(format!("not every province has a leader and a number plan within {READY_MAX:?}"));
             }
@@ -115,7 +115,7 @@ impl Play {
         let mut setting = tokio::task::JoinSet::new();
         for province in self.country.plan().provinces.clone() {
             let (session, people, habits) = (self.session.clone(), scenario.workload.people, scenario.workload.habits);
-            let desk = has_desk(&self.country, scenario, province).then(|| FinanceDesk::new(&session, province));
+            let desk = (!scenario.midnights_ms().is_empty()).then(|| FinanceDesk::new(&session, province));
             setting.spawn(async move { (province, set_province(&session, province, people, &habits, desk).await) });
         }
         let mut parts = BTreeMap::new();
@@ -138,14 +138,10 @@ impl Play {
         Ok(Arc::new(scene))
     }
 
-    fn is_ready(&self, scenario: &Scenario) -> bool {
+    fn is_ready(&self) -> bool {
         self.country.plan().provinces.iter().all(|province| {
             let leader = self.country.leader(*province);
-            // Accounts at the UPP are opened by the newest rules, and terms are agreed by them.
-            let by_newest =
-                self.country.plan().upp_accounts.contains(province) || has_desk(&self.country, scenario, *province);
-            let is_ready =
-                |state: &State| state.plan().epoch > 0 && (!by_newest || state.version() == StateVersion::NEWEST);
+            let is_ready = |state: &State| state.plan().epoch > 0;
             leader.and_then(|leader| self.country.read(&leader, is_ready)) == Some(true)
         })
     }
@@ -169,9 +165,7 @@ impl Play {
         let midnights = calendar.midnights(&plan.scenario.midnights_ms());
         let random = self.country.random().named("calendar");
         lives.spawn(calendar.pass_days(midnights.clone(), plan.scenario.calendar.apart_ms, random));
-        for province in
-            self.country.plan().provinces.iter().filter(|province| has_desk(&self.country, &plan.scenario, **province))
-        {
+        for province in self.country.plan().provinces.iter().filter(|_| !plan.scenario.midnights_ms().is_empty()) {
             lives.spawn(FinanceDesk::new(&self.session, *province).work(midnights.clone()));
         }
         for person in &scene.people {
@@ -324,11 +318,6 @@ fn upgraded(strike: &Strike) -> Option<ProvinceId> {
         (FaultKind::RollingUpgrade, Target::Province(province)) => Some(*province),
         _ => None,
     }
-}
-
-/// True where days end, and the program of a province keeps accounts from the beginning.
-fn has_desk(country: &Country, scenario: &Scenario, province: ProvinceId) -> bool {
-    !scenario.midnights_ms().is_empty() && !country.plan().upgraded.contains(&province)
 }
 
 /// What is on sale in a province and who lives there.

@@ -54,7 +54,6 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
         start(node, "trusted")
     until("three nodes", TIMEOUT, lambda: all(door.is_ready() for door in doors))
     as_before = Door(f"http://{hosts[0]}:{port}", "44", CA)
-    until("the newest rules", TIMEOUT, lambda: as_before.must("GET /v1/cluster")["state_version"] >= 7)
 
     an, bao = (enrol(name, run(f"person first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
     run(f"person first eve --config {nodes[0].config}", code=1)

@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use futures::FutureExt;
 
-use crate::client::Ask;
+use crate::binary;
 use crate::country::{Country, CountryPlan, NATIONAL};
 use crate::trade::{Record, Trade};
-use crate::{binary, patience};
 
 /// Timeout for an event that must happen. It detects a hang and says nothing about speed.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
@@ -61,20 +60,8 @@ pub fn with_country(plan: CountryPlan, test: impl AsyncFnOnce(Trade<'_>)) {
 }
 
 /// Waits until each leader has raised the state version as far as it can, then sets [`PAYMENT_TIMEOUT_MS`].
-///
-/// A new group is ready before its version is raised, and refuses newer commands until then.
-///
-/// # Panics
-/// When a version is not raised within [`TIMEOUT`].
 pub async fn prepare(trade: Trade<'_>) {
     for province in trade.country.provinces() {
-        patience::until(&format!("{province} has raised its state version"), TIMEOUT, async || {
-            let group = trade.ask(&province, &Ask::get("/v1/cluster".into())).await?.body;
-            let replicas = group["replicas"].as_array().into_iter().flatten();
-            let supported = replicas.filter_map(|replica| replica["newest_state_version"].as_u64()).min();
-            if group["state_version"].as_u64() == supported { Ok(()) } else { Err(group.to_string()) }
-        })
-        .await;
         trade.set_payment_timeout(&province, PAYMENT_TIMEOUT_MS).await;
     }
 }

@@ -58,7 +58,6 @@ pub(super) async fn restore(
     let replayed = replay(&source, to, &mut |index, journal| feed.take(index, journal), tell).await?;
     feed.write()?;
     let (mut state, reached) = (replayed.state, replayed.last.index);
-    history.is_read_by(state.version());
     source.history(reached, seams, &history).await?;
     super::papers::restore(from, &seams.disk).await?;
     let told = Reached::by(&state, reached);

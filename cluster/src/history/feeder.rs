@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::{JournalRecord, StateVersion};
+use mpss_domain::JournalRecord;
 use mpss_runtime::Clock;
 use tokio::sync::{mpsc, oneshot};
 
@@ -28,12 +28,10 @@ enum Item {
     Entry {
         index: u64,
         records: Vec<JournalRecord>,
-        version: Option<StateVersion>,
     },
     /// An entry that the feeder has taken.
     Encoded {
         entry: Encoded,
-        version: Option<StateVersion>,
     },
     Jump {
         index: u64,
@@ -64,10 +62,10 @@ pub(crate) fn channel(history: History) -> (Feed, Feeder) {
 }
 
 impl Feed {
-    /// The records of the next entry, which may be none, and the state version in force after its commands.
-    pub(crate) async fn entry(&self, index: u64, records: Vec<JournalRecord>, version: Option<StateVersion>) {
+    /// The records of the next entry, which may be none.
+    pub(crate) async fn entry(&self, index: u64, records: Vec<JournalRecord>) {
         // A feeder that has ended has reported why.
-        let _ = self.queue.send(Item::Entry { index, records, version }).await;
+        let _ = self.queue.send(Item::Entry { index, records }).await;
     }
 
     /// The state is at `index` now without the entries before it.
@@ -153,10 +151,10 @@ impl Feeder {
         loop {
             // At once, while the records are in the processor's cache.
             for item in &mut items[encoded..] {
-                let Item::Entry { index, records, version } = item else { return };
+                let Item::Entry { index, records } = item else { return };
                 let entry = Encoded::of(*index, records);
                 numbered += entry.streams.len();
-                *item = Item::Encoded { entry, version: *version };
+                *item = Item::Encoded { entry };
             }
             encoded = items.len();
             let room = BATCH_ENTRIES_MAX - encoded;
@@ -177,10 +175,8 @@ impl Feeder {
         let mut entries = Vec::with_capacity(items.len());
         for item in items.drain(..) {
             match item {
-                Item::Entry { index, records, version } => {
-                    entries.push(self.read_by(version, Encoded::of(index, &records)))
-                }
-                Item::Encoded { entry, version } => entries.push(self.read_by(version, entry)),
+                Item::Entry { index, records } => entries.push(Encoded::of(index, &records)),
+                Item::Encoded { entry } => entries.push(entry),
                 Item::Jump { index } => {
                     self.history.record_encoded(std::mem::take(&mut entries))?;
                     self.history.jump(index)?;
@@ -196,11 +192,6 @@ impl Feeder {
         }
         self.history.record_encoded(entries)?;
         Ok(closed)
-    }
-
-    fn read_by(&self, version: Option<StateVersion>, entry: Encoded) -> Encoded {
-        version.inspect(|version| self.history.is_read_by(*version));
-        entry
     }
 }
 

@@ -29,9 +29,8 @@ pub(crate) mod streams;
 mod tests;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, Ordering};
 
-use mpss_domain::{BusinessDay, JournalRecord, RecordPosition, StateVersion};
+use mpss_domain::{BusinessDay, JournalRecord, RecordPosition};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -54,8 +53,6 @@ struct Inner {
     progress: Mutex<Progress>,
     /// Raised when the progress changed.
     changed: watch::Sender<u64>,
-    /// No program reads this store that knows less than this state version.
-    read_by: AtomicU16,
 }
 
 /// The read side can not answer.
@@ -200,9 +197,7 @@ impl History {
             None => Progress::default(),
         };
         let changed = watch::Sender::new(progress.cursor);
-        Ok(Self {
-            inner: Arc::new(Inner { store, progress: Mutex::new(progress), changed, read_by: AtomicU16::new(0) }),
-        })
+        Ok(Self { inner: Arc::new(Inner { store, progress: Mutex::new(progress), changed }) })
     }
 
     /// Changes when the store is found damaged, and when it was begun again.
@@ -247,11 +242,6 @@ impl History {
             }
             batch.days.dedup_by_key(|(day, _)| *day);
         })
-    }
-
-    /// Programs that know less than this state version can not go back to this store any more.
-    pub(crate) fn is_read_by(&self, version: StateVersion) {
-        self.inner.read_by.store(version.0, Ordering::Relaxed);
     }
 
     /// Notes that the state jumped to `index`: what is between is a gap.
@@ -321,8 +311,6 @@ impl History {
             return Ok(());
         }
         batch.progress = crate::codec::encode(&next);
-        let read_by = StateVersion(self.inner.read_by.load(Ordering::Relaxed));
-        (batch.in_runs, batch.in_files) = (read_by.has_safeguards(), read_by.has_accounting());
         self.inner.store.write(batch)?;
         self.inner.changed.send_replace(next.cursor);
         *progress = next;

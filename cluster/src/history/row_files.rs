@@ -19,8 +19,6 @@ pub(super) const FILE_BYTES: u64 = 256 << 20;
 /// The folder of archived files, beside that of the others; and the one in it that is being written.
 const ARCHIVE: &str = "archive";
 const UNFINISHED: &str = "unfinished";
-/// First byte of an address. That of a row is its format's version, which is never this.
-const ADDRESS: u8 = 0xff;
 
 /// Where a row is.
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -31,14 +29,6 @@ struct Address {
     starts_bytes: u32,
     /// CRC-32C of both.
     checksum: u32,
-}
-
-impl Address {
-    /// `None` for a row from before there were files, which sled has itself.
-    fn of(stored: &[u8]) -> Result<Option<Self>, StoreError> {
-        let Some((&ADDRESS, address)) = stored.split_first() else { return Ok(None) };
-        Ok(Some(codec::decode_body(address)?))
-    }
 }
 
 /// The files of one store.
@@ -64,7 +54,7 @@ impl RowFiles {
 
     /// Archives the oldest file before that of the row which sled has `stored` for; false when there is none.
     pub(super) fn archive_one_before(&self, stored: &[u8]) -> Result<bool, StoreError> {
-        let Some(address) = Address::of(stored)? else { return Ok(false) };
+        let address: Address = codec::decode(stored)?;
         let archive = || {
             let Some(oldest) = self.numbers()?.into_iter().min().filter(|oldest| *oldest < address.file) else {
                 return Ok(false);
@@ -108,9 +98,7 @@ impl RowFiles {
                 starts_bytes: row.starts.len() as u32,
                 checksum: crc32c::crc32c(&bytes[begin..]),
             };
-            let mut stored = vec![ADDRESS];
-            codec::encode_onto(&address, &mut stored);
-            stored
+            codec::encode(&address)
         });
         let addresses = addresses.collect();
         file.write_all_at(&bytes, length)?;
@@ -133,12 +121,9 @@ impl RowFiles {
         Ok((number, file, length))
     }
 
-    /// The row that sled has `stored` for: by its address, or itself when it is from before there were files.
+    /// Reads the row whose encoded address is `stored`.
     pub(super) fn row(&self, key: RowKey, stored: &[u8]) -> Result<Row, StoreError> {
-        let Some(address) = Address::of(stored)? else {
-            return Ok(Row::new(key, Bytes::copy_from_slice(stored)));
-        };
-
+        let address: Address = codec::decode(stored)?;
         let mut bytes = vec![0; address.value_bytes as usize + address.starts_bytes as usize];
         match File::open(self.path(address.file)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {

@@ -107,10 +107,7 @@ fn number(bytes: &[u8]) -> Result<u64, StoreError> {
 impl JournalStore for SledStore {
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
         let mut all = sled::Batch::default();
-        let stored = match batch.in_files {
-            true => self.files.append(&batch.rows)?,
-            false => batch.rows.iter().map(|row| row.value.to_vec()).collect(),
-        };
+        let stored = self.files.append(&batch.rows)?;
         for (row, stored) in batch.rows.iter().zip(stored) {
             all.insert(&row_key(row.key), stored);
         }
@@ -124,7 +121,7 @@ impl JournalStore for SledStore {
         let mut places = batch.streams;
         places.sort_unstable_by_key(|place| (place.stream, place.number));
         for gapless in places.chunk_by(|one, next| (one.stream, one.number + 1) == (next.stream, next.number)) {
-            for run in gapless.chunks(if batch.in_runs { RUN_MAX } else { 1 }) {
+            for run in gapless.chunks(RUN_MAX) {
                 let value: Vec<u8> = run.iter().flat_map(|place| place.position.to_be_bytes()).collect();
                 all.insert(&stream_key(run[0].stream, run[0].number), value);
             }

@@ -15,10 +15,6 @@ pub(crate) struct WriteBatch {
     pub(crate) days: Vec<(u32, u64)>,
     /// Records that are numbered in a stream.
     pub(crate) streams: Vec<StreamPlace>,
-    /// Places may be written many to a row, which programs before state version 5 can not read.
-    pub(crate) in_runs: bool,
-    /// Rows may be written into files beside sled, which programs before state version 8 can not read.
-    pub(crate) in_files: bool,
     pub(crate) progress: Vec<u8>,
 }
 

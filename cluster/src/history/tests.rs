@@ -3,6 +3,7 @@
 
 use std::fs::File;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpss_domain::base::ids::IssuedId;
@@ -53,16 +54,7 @@ fn rows_are_kept_in_order() {
         assert!(store.last_at_or_before(key(9, 0)).unwrap().is_none());
         assert!(store.progress().unwrap().is_none());
         let rows = vec![row(1, 0, b"a"), row(300, 0, b"b"), row(300, 7, b"c"), row(70_000, 0, b"d")];
-        store
-            .write(WriteBatch {
-                rows: rows.clone(),
-                days: vec![],
-                streams: vec![],
-                in_runs: false,
-                in_files: true,
-                progress: b"p".to_vec(),
-            })
-            .unwrap();
+        store.write(WriteBatch { rows: rows.clone(), days: vec![], streams: vec![], progress: b"p".to_vec() }).unwrap();
         assert_eq!(store.rows_from(key(0, 0), 10).unwrap(), rows);
         assert_eq!(store.rows_from(key(300, 1), 10).unwrap(), rows[2..]);
         assert_eq!(store.rows_from(key(2, 0), 1).unwrap(), rows[1..2]);
@@ -80,14 +72,7 @@ fn the_first_position_of_a_day_counts_whatever_the_order() {
         let store = make();
         for position in [50, 20, 70] {
             store
-                .write(WriteBatch {
-                    rows: vec![],
-                    days: vec![(3, position)],
-                    streams: vec![],
-                    in_runs: false,
-                    in_files: true,
-                    progress: vec![],
-                })
+                .write(WriteBatch { rows: vec![], days: vec![(3, position)], streams: vec![], progress: vec![] })
                 .unwrap();
         }
         assert_eq!(store.day(3).unwrap(), Some(20));
@@ -100,9 +85,8 @@ fn places_of_a_stream_are_found_however_they_were_written() {
     on_both(|make| {
         let store = make();
         let write = |run: std::ops::RangeInclusive<u64>| {
-            let in_runs = run.start() % 2 == 1;
             let streams = run.map(|number| StreamPlace { stream: 7, number, position: number * 10 }).collect();
-            store.write(WriteBatch { streams, in_runs, ..WriteBatch::default() }).unwrap();
+            store.write(WriteBatch { streams, ..WriteBatch::default() }).unwrap();
         };
         // A long run, a part of it once more as another replica cut it, and one behind a gap.
         for run in [5..=204, 60..=61, 100..=101, 300..=300] {
@@ -452,7 +436,6 @@ fn a_part_of_a_stream_tells_its_end_from_a_gap() {
 fn a_late_answer_of_another_replica_does_not_shorten_a_run_that_was_fed_meanwhile() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
-        history.is_read_by(StateVersion::NEWEST);
         history.jump(2).unwrap();
         history.record(&[told(1, 7, 1, 2), told(2, 7, 3, 2)]).unwrap();
         history.fill(0, 1, row::rows_of(&told(1, 7, 1, 2).1)).unwrap();
@@ -461,13 +444,11 @@ fn a_late_answer_of_another_replica_does_not_shorten_a_run_that_was_fed_meanwhil
 }
 
 #[test]
-fn rows_in_files_are_found_beside_older_ones_and_a_turned_bit_is_damage() {
+fn row_files_survive_a_torn_tail_and_detect_a_flipped_bit() {
     let folder = tempfile::tempdir().unwrap();
     let history = History::open(Box::new(sled_at(folder.path()))).unwrap();
     let entries = [told(1, 7, 1, 2), told(2, 7, 3, 2_000), told(3, 7, 2_003, 2)];
     history.record(&entries[..1]).unwrap();
-    assert!(!folder.path().join("rows").exists(), "an older program could not read them");
-    history.is_read_by(StateVersion::NEWEST);
     history.record(&entries[1..2]).unwrap();
     history.flush().unwrap();
     drop(history);
@@ -476,14 +457,14 @@ fn rows_in_files_are_found_beside_older_ones_and_a_turned_bit_is_damage() {
     let mut bytes = std::fs::read(&file).unwrap();
     std::fs::write(&file, [&bytes[..], b"half of a row"].concat()).unwrap();
     let history = History::open(Box::new(sled_at(folder.path()))).unwrap();
-    history.is_read_by(StateVersion::NEWEST);
     history.record(&entries[2..]).unwrap();
     let all: Vec<_> = entries.into_iter().flat_map(|(_, records)| records).collect();
     let numbered: Vec<_> = all.iter().filter(|record| record.body.stream().is_some()).cloned().collect();
     assert_eq!(history.stream(7, 0, usize::MAX).unwrap().len(), numbered.len());
     assert!(all.iter().all(|record| history.get(record.position).unwrap() == *record));
 
-    bytes[100] ^= 1;
+    let middle = bytes.len() / 8;
+    bytes[middle] ^= 1;
     std::fs::write(&file, bytes).unwrap();
     assert!(history.get(RecordPosition::new(2, 0)).is_err());
     assert!(*history.damaged().borrow());

@@ -432,8 +432,7 @@ impl Service {
                 // Checked one by one, so that none can spoil the entry for its neighbours, nor stop a replica that
                 // can not read it: whoever passes it on may be a program that does not ask.
                 let decoded = codec::decode_command(&command).map_err(|_| ProposeRefusal::Malformed)?;
-                let since = decoded.verb.readable_since();
-                if let Some(reply) = self.shared.not_yet(since) {
+                if let Some(reply) = self.shared.refuse_if_too_new(&decoded.verb) {
                     return Ok(Either::Left(ready(Ok(reply))));
                 }
                 self.queue.push(command, deadline, true).map(Either::Right).map_err(refusal)

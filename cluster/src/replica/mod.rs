@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use mpss_domain::{Command, Outcome, Reply, State, StateVersion, Verb, VersionRange};
+use mpss_domain::{Command, Outcome, Reply, State, Verb, VersionRange};
 use mpss_runtime::{Clock, Seams};
 use openraft::ReadPolicy;
 use openraft::errors::RaftError;
@@ -124,15 +124,14 @@ impl Replica {
     /// See [`ProposeError`]; only `Unknown` may have happened.
     pub fn propose(&self, command: Command) -> BoxFuture<'_, Result<Reply, ProposeError>> {
         Box::pin(async move {
-            let (version, is_cold) = self.read(|state| (state.version(), state.names_cold_rows(&command.verb)));
-            let verb = command.verb.worded_for(version);
-            let command = Command { verb, ..command };
-            let since = command.verb.readable_since();
-            if !self.is_readable(since).await?
-                && let Some(reply) = self.inner.shared.not_yet(since)
-            {
-                return Ok(reply);
+            if self.inner.shared.refuse_if_too_new(&command.verb).is_some() {
+                // This replica may lag, and the command may be the retry of one that was applied.
+                self.linearized().await?;
+                if let Some(refusal) = self.inner.shared.refuse_if_too_new(&command.verb) {
+                    return Ok(refusal);
+                }
             }
+            let is_cold = self.read(|state| state.names_cold_rows(&command.verb));
             let deadline = self.deadline();
             if !is_cold {
                 let reply = self.inner.queue.push(codec::encode_command(&command).into(), deadline, false)?.await?;
@@ -149,18 +148,6 @@ impl Replica {
     /// The end of what begins now, in the clock's monotonic time.
     pub(crate) fn deadline(&self) -> Duration {
         self.inner.clock.monotonic() + self.inner.options.propose_deadline
-    }
-
-    /// Whether every replica can read what came with a state version.
-    ///
-    /// A replica that is behind asks before it says no: what it would refuse may have been done long ago, and a
-    /// repetition gets its first answer.
-    ///
-    /// # Errors
-    /// See [`ReadError`].
-    pub async fn is_readable(&self, since: StateVersion) -> Result<bool, ReadError> {
-        let known = |state: &State| since <= state.version();
-        Ok(since == StateVersion::FIRST || self.read(known) || self.read_linearizable(known).await?)
     }
 
     /// Reads this replica's state as it is, which on a follower may be behind.

@@ -5,11 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use mpss_domain::state::rows::{ReadRows, WriteRows};
-use mpss_domain::{State, StateVersion};
+use mpss_domain::State;
 use mpss_runtime::{Disk, DiskFile};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::head::{self, corrupt};
@@ -68,7 +65,7 @@ pub(crate) async fn write(
         content_bytes: 0,
         digest: Xxh3::new(),
     };
-    state.write_rows(&mut chunks)?;
+    codec::encode_stream(state, &mut chunks)?;
     chunks.end_chunk()?;
     for (offset, bytes) in std::mem::take(&mut chunks.waiting) {
         file.write_at(offset, &bytes).await?;
@@ -80,7 +77,7 @@ pub(crate) async fn write(
         state_digest: state.digest(),
         ..head
     };
-    let mut sealed = head::seal(&head);
+    let mut sealed = crate::sealed_file::seal(&head);
     if sealed.len() as u64 > HEAD_BYTES {
         return Err(corrupt("the head of the snapshot is too large"));
     }
@@ -89,14 +86,6 @@ pub(crate) async fn write(
     file.set_len(file_bytes(head.content_bytes)).await?;
     file.sync().await?;
     Ok(SnapshotFile { disk: disk.clone(), file, name: name.to_owned(), head })
-}
-
-impl WriteRows for ChunkWriter {
-    type Error = io::Error;
-
-    fn write_set<T: Serialize>(&mut self, rows: &T) -> io::Result<()> {
-        codec::encode_stream(rows, self)
-    }
 }
 
 /// Cuts what is written into checked chunks.
@@ -307,14 +296,6 @@ impl ChunkReader {
     }
 }
 
-impl ReadRows for ChunkReader {
-    type Error = io::Error;
-
-    fn read_set<T: Serialize + DeserializeOwned>(&mut self, _: StateVersion) -> io::Result<T> {
-        codec::decode_stream(self)
-    }
-}
-
 impl Read for ChunkReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.at == self.chunk.len() && !self.next_chunk()? {
@@ -340,7 +321,7 @@ pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io:
 pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<State> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
     let mut chunks = ChunkReader::new(source, &snapshot.head);
-    let state = State::read_rows(snapshot.head.state_version, &mut chunks)?;
+    let state: State = codec::decode_stream(&mut chunks)?;
     chunks.finish(&snapshot.head)?;
     if state.digest() != snapshot.head.state_digest || state.province() != snapshot.head.province {
         return Err(corrupt("the state is another one than the head says"));

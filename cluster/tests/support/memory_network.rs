@@ -10,7 +10,6 @@ use bytes::Bytes;
 use mpss_runtime::transport::ServeGuard;
 use mpss_runtime::{BoxFuture, CallError, Handler, NodeName, Transport};
 use parking_lot::Mutex;
-use tokio::sync::watch;
 
 #[derive(Default)]
 struct Wires {
@@ -20,28 +19,9 @@ struct Wires {
     deaf: BTreeSet<(String, String)>,
     /// Appends on these links are answered as if the log did not fit.
     lying: BTreeSet<(String, String)>,
-    /// Programs from before there were state versions.
-    before_versions: BTreeSet<String>,
-    /// Number of requests for their versions.
-    asked_before_versions: watch::Sender<u64>,
     /// Bytes that arrive as others in appends to an address.
     damaged: BTreeMap<String, (Vec<u8>, Vec<u8>)>,
     next: u64,
-}
-
-/// The kind of request by which a leader asks for state versions.
-const ASKS_FOR_VERSIONS: u8 = 11;
-/// The kinds of request about papers, which came later still.
-const ABOUT_PAPERS: [u8; 2] = [16, 17];
-
-/// What a program that does not know a kind answers, byte for byte.
-fn no_kind_of_request(kind: u8) -> Bytes {
-    let what = format!("{kind} is no kind of request");
-    let mut answer = vec![1, 1];
-    answer.extend_from_slice(&77_u64.to_le_bytes());
-    answer.extend_from_slice(&[0, u8::try_from(what.len()).expect("short")]);
-    answer.extend_from_slice(what.as_bytes());
-    Bytes::from(answer)
 }
 
 /// The network.
@@ -67,21 +47,6 @@ impl MemoryNetwork {
                 }
             }
         }
-    }
-
-    /// The replica at `address` runs a program from before there were state versions, or no more.
-    pub fn set_before_versions(&self, address: &str, before: bool) {
-        let mut wires = self.wires.lock();
-        if before {
-            wires.before_versions.insert(address.to_owned());
-        } else {
-            wires.before_versions.remove(address);
-        }
-    }
-
-    /// How often programs from before there were state versions were asked for them.
-    pub fn asked_before_versions(&self) -> watch::Receiver<u64> {
-        self.wires.lock().asked_before_versions.subscribe()
     }
 
     /// Requests from `from` to `to` do not arrive; those the other way do.
@@ -145,11 +110,11 @@ impl Transport for MemoryTransport {
         deadline: Duration,
     ) -> BoxFuture<'static, Result<Bytes, CallError>> {
         let link = (self.address.clone(), address.to_owned());
-        let (handler, deaf, before_versions) = {
+        let (handler, deaf) = {
             let wires = self.wires.lock();
             let handler = wires.serving.get(address).map(|(_, handler)| handler.clone());
             let handler = handler.filter(|_| !wires.cut.contains(&link));
-            (handler, wires.deaf.contains(&link), wires.before_versions.contains(address))
+            (handler, wires.deaf.contains(&link))
         };
         let damage = self.wires.lock().damaged.get(address).filter(|_| request.get(1) == Some(&APPEND)).cloned();
         let request = damage.map_or_else(|| request.clone(), |damage| with_others(&request, &damage));
@@ -158,13 +123,6 @@ impl Transport for MemoryTransport {
         let Some(handler) = handler else {
             return Box::pin(std::future::ready(Err(CallError::Unreachable(address))));
         };
-        if before_versions && request.get(1).is_some_and(|kind| ABOUT_PAPERS.contains(kind)) {
-            return Box::pin(std::future::ready(Ok(no_kind_of_request(request[1]))));
-        }
-        if before_versions && request.get(1) == Some(&ASKS_FOR_VERSIONS) {
-            self.wires.lock().asked_before_versions.send_modify(|times| *times += 1);
-            return Box::pin(std::future::ready(Ok(no_kind_of_request(ASKS_FOR_VERSIONS))));
-        }
         let Some(work) = handler.handle(Some(self.name), request) else {
             return Box::pin(std::future::ready(Err(CallError::Unknown(address))));
         };

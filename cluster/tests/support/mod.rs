@@ -256,6 +256,7 @@ pub fn open_account(number: u64) -> Command {
         verdict: PasswordVerdict { verifier_version: 0, matches: false },
         per_payment_limit: None,
         daily_limit: None,
+        funding: None,
     }))
 }
 

@@ -130,7 +130,7 @@ pub(crate) fn pools(state: &State) -> Vec<Compared> {
 }
 
 /// What stands in each SP's account for orders that are not delivered, by the orders and their payments; in fen.
-pub(crate) fn pending_by_orders(state: &State) -> BTreeMap<SpId, Money> {
+fn pending_by_orders(state: &State) -> BTreeMap<SpId, Money> {
     let mut pending = BTreeMap::new();
     for order in state.orders().filter(|order| !order.status.is_final() && !order.was_delivered()) {
         let credited = match state.payment(order.payment).filter(|_| order.home == state.province) {
@@ -148,9 +148,6 @@ pub(crate) fn pending_by_orders(state: &State) -> BTreeMap<SpId, Money> {
 
 /// See [`State::check_all`].
 pub(crate) fn check_accounting(state: &State) -> Result<(), String> {
-    if !state.version.has_accounting() {
-        return Ok(());
-    }
     let (rows, books) = (&state.accounting, &state.books);
     let by_orders = pending_by_orders(state);
     let pending = state.sps().map(|sp| {

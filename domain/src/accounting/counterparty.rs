@@ -50,15 +50,13 @@ pub enum Counterparty {
     EverySp,
     /// Every agent without an agreement of its own.
     EveryAgent,
-    /// Nobody: what stood in suspense before it had items.
-    CarriedOver,
 }
 
 /// A counterparty as a key of tables; also the journal's stream of its lines.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PartyKey(pub u64);
 
-const WORDS: [(&str, Counterparty); 10] = [
+const WORDS: [(&str, Counterparty); 9] = [
     ("bank", Counterparty::Bank),
     ("ismp", Counterparty::Ismp),
     ("recharge", Counterparty::Recharge),
@@ -68,7 +66,6 @@ const WORDS: [(&str, Counterparty); 10] = [
     ("custody", Counterparty::Custody),
     ("sp:*", Counterparty::EverySp),
     ("agent:*", Counterparty::EveryAgent),
-    ("carried_over", Counterparty::CarriedOver),
 ];
 
 impl Counterparty {
@@ -126,7 +123,7 @@ impl Counterparty {
             Self::Upp => LedgerAccount::DueToUpp,
             Self::Agent(_) => LedgerAccount::AgentCash,
             Self::Custody => LedgerAccount::SettlementAccount,
-            Self::Province(_) | Self::Billing | Self::EverySp | Self::EveryAgent | Self::CarriedOver => return None,
+            Self::Province(_) | Self::Billing | Self::EverySp | Self::EveryAgent => return None,
         })
     }
 

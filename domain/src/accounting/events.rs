@@ -1,12 +1,12 @@
 //! What each event of trade means for accounting: its charging record, its lines, what is pending or in flight. The rules of
-//! trade call these beside their postings; before state version 8 they do nothing.
+//! trade call these beside their postings.
 
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind, Source};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::fees::accrue;
 use crate::accounting::lines::{ClearingLine, Detail, LineKind, provinces, write};
-use crate::accounting::noted::{Note, Noted};
+use crate::accounting::noted::Note;
 use crate::accounting::settlement::awaited;
 use crate::accounts::transfer::Transfer;
 use crate::base::ids::{
@@ -21,20 +21,11 @@ use crate::rails::call::{Call, CallStep, Subject};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Leaves the function before state version 8.
-macro_rules! since_accounting {
-    ($state:ident) => {
-        if !$state.version.has_accounting() {
-            return;
-        }
-    };
-}
-
 /// Runs a command with its note, and keeps what later records need of it.
-pub(crate) fn with_note<V>(state: &mut State, ask: &Noted<V>, run: impl FnOnce(&mut State, &V) -> Outcome) -> Outcome {
+pub(crate) fn with_note(state: &mut State, note: Note, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
     let is_known = |state: &State, id| state.payment(id).is_some() || state.confirmation(id).is_some();
     // Only the message that makes a payment or a prize says what it is.
-    let notes = match ask.note {
+    let notes = match note {
         Note::Goods(id, goods) if !is_known(state, id) => (Some((id, goods)), None),
         Note::Tax(id, tax) if state.prize(id).is_none() && tax.check_request().is_ok() => (None, Some((id, tax))),
         Note::Days(days) => {
@@ -44,7 +35,7 @@ pub(crate) fn with_note<V>(state: &mut State, ask: &Noted<V>, run: impl FnOnce(&
         Note::Goods(..) | Note::Tax(..) => (None, None),
     };
     (state.entry.notes.goods, state.entry.notes.tax) = notes;
-    let outcome = run(state, &ask.verb);
+    let outcome = run(state);
     if !matches!(outcome, Outcome::Refused(_)) {
         state.entry.digest.feed(&notes);
         notes.0.map(|(id, goods)| state.accounting.cdrs.goods.insert(id, goods));
@@ -55,7 +46,6 @@ pub(crate) fn with_note<V>(state: &mut State, ask: &Noted<V>, run: impl FnOnce(&
 
 /// The records of this command take what an order buys from `order`, which is out of its table.
 pub(crate) fn note_goods(state: &mut State, order: &Order) {
-    since_accounting!(state);
     state.entry.notes.goods = state.goods_of(order).map(|goods| (order.payment, goods));
 }
 
@@ -78,7 +68,6 @@ pub(crate) enum Owed {
 
 /// At home: a payment has moved `amount` on the account `against`.
 pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAccount, how: Owed, amount: Money) {
-    since_accounting!(state);
     let payment = AnyId::of(id);
     match against {
         LedgerAccount::SpPayable(sp) => {
@@ -113,7 +102,7 @@ pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAcc
                 .notes
                 .upp_event
                 .or(state.entry.notes.upp)
-                .or_else(|| state.outside.upp.numbers.get(&id).copied());
+                .or_else(|| state.rails.upp.numbers.get(&id).copied());
             let theirs = number.map(|number| number.to_string()).unwrap_or_default();
             write::write(
                 state,
@@ -153,7 +142,6 @@ pub(crate) const fn kind_of(step: CallStep) -> Option<LineKind> {
 
 /// A rail has approved a call, and said perhaps when it settles.
 pub(crate) fn call_approved(state: &mut State, id: CallId, their_day: Option<BusinessDay>) {
-    since_accounting!(state);
     let call = state.call(id).expect("it has just ended");
     // A payout has its line from its instruction on.
     let Some(kind) = kind_of(call.step).filter(|_| call.rail != RailName::Custody) else { return };
@@ -184,7 +172,6 @@ pub(crate) fn call_charged(state: &mut State, call: &Call) {
 
 /// In the serving province: an order has moved on; `order` has the event already.
 pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
-    since_accounting!(state);
     #[cfg(feature = "mutants")]
     let event = match event {
         OrderEvent::Paid if state.is_mutant(crate::base::mutant::Mutant::SaleLineBeforeDelivery) => {
@@ -207,12 +194,11 @@ pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
 
 /// In the serving province: home has taken or holds the money of an order, and the SP is credited.
 pub(crate) fn order_booked(state: &mut State, order: &Order) {
-    since_accounting!(state);
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending += order.amount;
     if !order.booked {
         return;
     }
-    if state.outside.holds.get(&order.id).is_some() {
+    if state.orders.holds.get(&order.id).is_some() {
         provinces::take_off(state, AnyId::of(order.payment), LedgerAccount::DueFrom(order.home), order.amount);
     } else {
         purchase_answered(state, order);
@@ -226,7 +212,6 @@ fn purchase_answered(state: &mut State, order: &Order) {
 
 /// In the serving province: home has answered a capture. Of an order that is being reversed it may have had nothing to take.
 pub(crate) fn capture_answered(state: &mut State, order: &Order) {
-    since_accounting!(state);
     let is_taken = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
     if is_taken && provinces::land(state, AnyId::of(order.payment)) {
         purchase_answered(state, order);
@@ -235,7 +220,6 @@ pub(crate) fn capture_answered(state: &mut State, order: &Order) {
 
 /// In the serving province: home has made a refund.
 pub(crate) fn refund_answered(state: &mut State, order: &Order, refund: AnyId, amount: Money) {
-    since_accounting!(state);
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= amount;
     capture_answered(state, order);
     provinces::answered(state, order.home, LineKind::Refund, refund, amount, state.entry.notes.days.event);
@@ -243,7 +227,6 @@ pub(crate) fn refund_answered(state: &mut State, order: &Order, refund: AnyId, a
 
 /// In the serving province: home has acknowledged a reversal, and `order` still says whether it was booked here.
 pub(crate) fn reversal_answered(state: &mut State, order: &Order) {
-    since_accounting!(state);
     if order.booked {
         write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= order.amount;
     }
@@ -276,7 +259,6 @@ fn transfer_record(
 
 /// The payer of a transfer was debited.
 pub(crate) fn transfer_sent(state: &mut State, transfer: &Transfer) {
-    since_accounting!(state);
     let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
     transfer_record(state, CdrKind::TransferOut, id, (payer, payee), amount, "");
     if payee_home != state.province {
@@ -286,7 +268,6 @@ pub(crate) fn transfer_sent(state: &mut State, transfer: &Transfer) {
 
 /// The payee of a transfer was credited.
 pub(crate) fn transfer_credited(state: &mut State, id: TransferId, (payer, payee): (Msisdn, Msisdn), amount: Money) {
-    since_accounting!(state);
     transfer_record(state, CdrKind::TransferIn, id, (payee, payer), amount, "");
     if let Some(peer) = id.province().filter(|peer| *peer != state.province) {
         provinces::asked(state, peer, LineKind::Transfer, AnyId::of(id), amount);
@@ -295,7 +276,6 @@ pub(crate) fn transfer_credited(state: &mut State, id: TransferId, (payer, payee
 
 /// The payee's province has answered a transfer; after a refusal the payer has the money back.
 pub(crate) fn transfer_answered(state: &mut State, transfer: &Transfer, result: Result<(), Refusal>) {
-    since_accounting!(state);
     let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
     provinces::land(state, AnyId::of(id));
     match result {
@@ -313,7 +293,6 @@ pub(crate) fn transfer_answered(state: &mut State, transfer: &Transfer, result: 
 
 /// At home: a prize is owed to its winner.
 pub(crate) fn prize_accepted(state: &mut State, id: AwardId, serving: ProvinceId, amount: Money) {
-    since_accounting!(state);
     if serving != state.province {
         provinces::asked(state, serving, LineKind::Prize, AnyId::of(id), amount);
     }
@@ -326,7 +305,6 @@ pub(crate) fn prize_in_wallet(state: &mut State, id: AwardId, msisdn: Msisdn, am
 
 /// In the serving province: the winner's home has taken an award.
 pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
-    since_accounting!(state);
     let award = state.award(id).expect("the caller has found it");
     let (sp, home, prize, tax, ours) = (award.sp, award.home, award.prize, award.tax, AnyId::of(id));
     let theirs = award.reference.clone();
@@ -342,7 +320,6 @@ pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
 
 /// An SP's prize pool was funded from the custody account, or by a negative amount paid back to it.
 pub(crate) fn pool_funded(state: &mut State, sp: SpId, amount: Money) {
-    since_accounting!(state);
     let kind = if amount.is_positive() { LineKind::PoolIn } else { LineKind::PoolOut };
     write::write(state, write::plain(state, Counterparty::Sp(sp), kind, None, amount.abs()));
     awaited::expect(state, Counterparty::Sp(sp), amount, None);
@@ -350,14 +327,12 @@ pub(crate) fn pool_funded(state: &mut State, sp: SpId, amount: Money) {
 
 /// An agent has taken cash for a top-up.
 pub(crate) fn cash_taken(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, agent: &str) {
-    since_accounting!(state);
     let record = cdrs::plain(state, CdrKind::TopUp, msisdn, amount).about(id);
     cash(state, Cdr { reason: agent.to_owned(), ..record }, LineKind::CashIn, AnyId::of(id), agent);
 }
 
 /// An agent has paid out the balance of a closed account.
 pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, amount: Money, agent: &str) {
-    since_accounting!(state);
     cash(state, cdrs::plain(state, CdrKind::PayOut, msisdn, amount), LineKind::CashOut, AnyId::of(account), agent);
 }
 
@@ -369,7 +344,6 @@ fn cash(state: &mut State, record: Cdr, kind: LineKind, id: AnyId, agent: &str) 
 
 /// The bank has pushed a top-up, under its own `reference`.
 pub(crate) fn top_up_pushed(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, reference: &str) {
-    since_accounting!(state);
     let rail = RailName::BankRealTime;
     cdrs::charge(state, |state| Cdr {
         source: Source::Rail(rail),

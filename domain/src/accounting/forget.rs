@@ -153,7 +153,7 @@ fn forget(state: &mut State) -> bool {
         |row| row.met_in.map_or(row.settlement.is_none() && row.day < long_ago, |run| then.run(run).is_none()),
     );
     for call in differences.iter().flat_map(|row| &row.calls).chain(settlements.iter().flat_map(|row| &row.calls)) {
-        state.outside.calls.remove(call);
+        state.rails.calls.remove(call);
     }
     [files.len(), adjustments.len(), runs.len(), differences.len(), settlements.len(), payouts.len()]
         .contains(&ROWS_MAX)

@@ -1,4 +1,4 @@
-//! Accounting (计费话单, 对账, 平账, 结算, 轧账; source §5.2, §8). It came with state version 8.
+//! Accounting (计费话单, 对账, 平账, 结算, 轧账; source §5.2, §8).
 //!
 //! ```text
 //!  money moves ─▶ cdrs/   one charging record, at home ───────▶ files for billing, and their receipts
@@ -21,7 +21,6 @@ pub mod fees;
 pub(crate) mod forget;
 pub mod lines;
 pub mod noted;
-pub(crate) mod opening;
 pub(crate) mod posting;
 pub mod reconciliation;
 pub mod settlement;
@@ -46,7 +45,7 @@ pub const fn certificate_stream(day: BusinessDay) -> u64 {
     counterparty::stream(counterparty::CERTIFICATES, day.0 as u64)
 }
 
-/// The rows of state version 8, apart from the others, so that a snapshot of a lower version ends before them.
+/// The accounting tables.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct AccountingRows {
     pub(crate) terms: terms::TermsRows,

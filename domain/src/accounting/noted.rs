@@ -1,4 +1,4 @@
-//! What accounting has to know of a command that the command itself does not say: its encoding is frozen.
+//! Accounting data that another province sends with a clearing message or its response.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,15 +7,6 @@ use crate::base::ids::{AwardId, PaymentId, UppNumber};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::orders::ReversalReason;
-
-/// A command of clearing between provinces, with what the other province has said beside it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Noted<V> {
-    /// From the request's header, or from the answer.
-    pub note: Note,
-    /// The command.
-    pub verb: V,
-}
 
 /// What another province has said beside a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -50,12 +50,12 @@ pub(crate) fn change_account(
 
     // From here it must succeed.
     if let Some(verifier) = verifier {
-        let credential = &mut state.subscribers.get_mut(&msisdn).expect("it has an account").credential;
+        let credential = &mut state.accounts.subscribers.get_mut(&msisdn).expect("it has an account").credential;
         // The day's count stays: it is the subscriber's, not the password's.
         credential.version += 1;
         credential.verifier = verifier.clone();
     }
-    let account = state.accounts.get_mut(&id).expect("it has an owner");
+    let account = state.accounts.by_id.get_mut(&id).expect("it has an owner");
     (account.per_payment_limit, account.daily_limit) = limits;
     let password = verifier.is_some();
     movement::record_change(state, id, AccountChange::Changed { password, limits });

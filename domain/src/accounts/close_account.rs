@@ -84,7 +84,7 @@ pub(crate) fn close_account(
         movement::credit_from_wallet(state, successor, rest, PostingReason::PayOut(id), msisdn);
     }
     if !closed_before {
-        state.accounts.get_mut(&id).expect("it has an owner").status = AccountStatus::Closed;
+        state.accounts.by_id.get_mut(&id).expect("it has an owner").status = AccountStatus::Closed;
         movement::record_change(state, id, AccountChange::Closed);
     }
     sms::tell::tell(state, msisdn, SmsText::AccountClosed { kind, paid_out: cash });

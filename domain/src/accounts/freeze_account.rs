@@ -53,7 +53,7 @@ pub(crate) fn freeze(state: &mut State, id: AccountId, until: Option<LogTime>) -
     check_thaw_date(state, until)?;
 
     // From here it must succeed.
-    let account = state.accounts.get_mut(&id).expect("it has an owner");
+    let account = state.accounts.by_id.get_mut(&id).expect("it has an owner");
     account.status = AccountStatus::Frozen { until };
     let kind = account.kind;
     if let Some(until) = until {
@@ -95,7 +95,7 @@ pub(crate) fn unfreeze_account(
     if !matches!(state.account(id).expect("it has an owner").status, AccountStatus::Frozen { .. }) {
         return Err(Refusal::AccountNotFrozen);
     }
-    if state.bounds.office_freezes.get(&id).is_some() {
+    if state.accounts.office_freezes.get(&id).is_some() {
         return Err(Refusal::FrozenByOffice);
     }
 
@@ -112,7 +112,7 @@ pub(crate) fn unfreeze(state: &mut State, id: AccountId) {
 
 /// Ends a freeze without a word: the caller says what comes after it.
 pub(crate) fn lay_aside(state: &mut State, id: AccountId) {
-    let account = state.accounts.get_mut(&id).expect("a frozen account is kept");
+    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account is kept");
     let before = std::mem::replace(&mut account.status, AccountStatus::Active);
     if let AccountStatus::Frozen { until: Some(until) } = before {
         state.timers.remove(&Timer::new(until, TimerKind::Thaw(id)));
@@ -133,10 +133,10 @@ pub(crate) fn thaw_due(state: &mut State, timer: Timer, id: AccountId) {
 
 /// Puts a frozen account in use again.
 fn thaw(state: &mut State, id: AccountId) {
-    let account = state.accounts.get_mut(&id).expect("a frozen account is kept");
+    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account is kept");
     let (msisdn, kind) = (account.msisdn, account.kind);
     account.status = AccountStatus::Active;
-    state.bounds.office_freezes.remove(&id);
+    state.accounts.office_freezes.remove(&id);
     movement::record_change(state, id, AccountChange::Thawed);
     sms::tell::tell(state, msisdn, SmsText::AccountThawed { kind });
     awards::credit::wake_prizes(state, msisdn);

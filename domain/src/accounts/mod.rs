@@ -19,10 +19,32 @@ pub(crate) mod transfer_money;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::password::Credential;
+use crate::accounts::transfer::IncomingTransfer;
+use crate::accounts::transfer::Transfer;
+use crate::base::ids::TransferId;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, RecordPosition};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
+
+/// Subscribers, their accounts and transfers.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct AccountRows {
+    /// The number of customer codes issued.
+    pub(crate) customers: u64,
+    pub(crate) subscribers: Table<Msisdn, Subscriber, 64>,
+    pub(crate) by_id: Table<AccountId, Account, 32>,
+    pub(crate) transfers: Table<TransferId, Transfer, 64>,
+    /// Transfers from other provinces.
+    pub(crate) incoming: Table<TransferId, IncomingTransfer, 64>,
+    /// Cash paid into a stored-value account less cash paid out, in fen. An account without a row holds only cash.
+    pub(crate) cash: Table<AccountId, Money, 64>,
+    /// Cash that was spent from a stored-value account and not refunded, in fen.
+    pub(crate) cash_spent: Table<AccountId, Money, 64>,
+    /// Accounts frozen by the bank or customer service, with the name of the party that froze each.
+    pub(crate) office_freezes: Table<AccountId, String, 32>,
+}
 
 /// The three kinds of account. They stand behind one contract: reserve, capture, release, reverse,
 /// credit, query.

@@ -138,14 +138,14 @@ impl Mutant {
 /// # Panics
 /// When the account does not exist or a floor is broken: the verb has not checked what it must.
 pub(crate) fn move_money(state: &mut State, id: AccountId, movement: Movement) -> Money {
-    move_money_at(state, state.accounts.find(&id).expect("the verb has found the account"), movement)
+    move_money_at(state, state.accounts.by_id.find(&id).expect("the verb has found the account"), movement)
 }
 
 /// As [`State::move_money`], with the place of the account's row.
 pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement) -> Money {
     let today = state.now.business_day();
     let cash = movement.cash_flow();
-    let account = state.accounts.at_mut(account);
+    let account = state.accounts.by_id.at_mut(account);
     let id = account.id;
     let change = step(account, &movement, today);
     state.books.wallet_changed(change);
@@ -194,7 +194,7 @@ pub(crate) fn credit_from_wallet(
     reason: PostingReason,
     payer: Msisdn,
 ) -> Money {
-    let account = state.accounts.get_mut(&id).expect("the verb has found the account");
+    let account = state.accounts.by_id.get_mut(&id).expect("the verb has found the account");
     let before = account.available + account.held;
     StoredValue(account).credit(amount);
     state.books.wallet_changed(amount);
@@ -221,21 +221,17 @@ pub(crate) fn post(
 
 /// Records who brought the money of a top-up.
 pub(crate) fn record_source(state: &mut State, top_up: TopUpId, source: TopUpSource) {
-    if state.version.has_safeguards() {
-        state.entry.record(None, JournalBody::TopUpFrom { top_up, source });
-    }
+    state.entry.record(None, JournalBody::TopUpFrom { top_up, source });
 }
 
 /// Records which agent has paid out the balance of an account in cash.
 pub(crate) fn record_payout_agent(state: &mut State, account: AccountId, agent: &str) {
-    if state.version.has_tight_bounds() {
-        state.entry.record(None, JournalBody::PaidOutBy { account, agent: agent.to_owned() });
-    }
+    state.entry.record(None, JournalBody::PaidOutBy { account, agent: agent.to_owned() });
 }
 
 /// Records a change of an account that moves no money.
 pub(crate) fn record_change(state: &mut State, id: AccountId, change: AccountChange) {
-    let account = state.accounts.get_mut(&id).expect("the verb has found the account");
+    let account = state.accounts.by_id.get_mut(&id).expect("the verb has found the account");
     let body = JournalBody::AccountChanged { account: id, change };
     account.last_record = Some(state.entry.record(account.last_record, body));
 }

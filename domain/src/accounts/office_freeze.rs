@@ -31,18 +31,15 @@ pub(crate) fn freeze_by_office(
     &FreezeByOffice { account: id, until, ref by }: &FreezeByOffice,
 ) -> Result<Outcome, Refusal> {
     let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
-    if !state.version.has_tight_bounds() {
-        return freeze_account::freeze(state, id, until);
-    }
     let is_frozen = matches!(account.status, AccountStatus::Frozen { .. });
-    if is_frozen && state.bounds.office_freezes.get(&id).is_none() {
+    if is_frozen && state.accounts.office_freezes.get(&id).is_none() {
         freeze_account::check_thaw_date(state, until)?;
         freeze_account::lay_aside(state, id);
     }
     let outcome = freeze_account::freeze(state, id, until)?;
     state.entry.digest.feed(&(id, by));
-    state.bounds.office_freezes.insert(id, by.clone());
-    state.entry.record_ordered(state.version, OrderedChange::Frozen(id), by, "");
+    state.accounts.office_freezes.insert(id, by.clone());
+    state.entry.record_ordered(OrderedChange::Frozen(id), by, "");
     Ok(outcome)
 }
 
@@ -64,17 +61,17 @@ pub(crate) fn unfreeze_by_office(
     &UnfreezeByOffice { account: id, ref by }: &UnfreezeByOffice,
 ) -> Result<Outcome, Refusal> {
     state.account(id).ok_or(Refusal::AccountNotFound)?;
-    state.bounds.office_freezes.get(&id).ok_or(Refusal::AccountNotFrozen)?;
+    state.accounts.office_freezes.get(&id).ok_or(Refusal::AccountNotFrozen)?;
 
     // From here it must succeed.
     freeze_account::unfreeze(state, id);
-    state.entry.record_ordered(state.version, OrderedChange::Unfrozen(id), by, "");
+    state.entry.record_ordered(OrderedChange::Unfrozen(id), by, "");
     Ok(open_account::view_of(state, id, Money::ZERO))
 }
 
 /// See [`State::check_all`].
 pub(crate) fn check_office_freezes(state: &State) -> Result<(), String> {
-    for (id, by) in state.bounds.office_freezes.iter() {
+    for (id, by) in state.accounts.office_freezes.iter() {
         let is_frozen = state.account(*id).is_some_and(|row| matches!(row.status, AccountStatus::Frozen { .. }));
         if !is_frozen {
             return Err(format!("{id} was frozen by {by} and is not frozen"));

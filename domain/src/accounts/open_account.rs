@@ -38,15 +38,8 @@ pub struct OpenAccount {
     pub per_payment_limit: Option<Money>,
     /// Limit for one business day, in fen; `None`: the ceiling.
     pub daily_limit: Option<Money>,
-}
-
-/// The kind of an account whose money is outside.
-pub(crate) const fn kind_of(means: &FundingSource) -> AccountKind {
-    match means {
-        FundingSource::PhoneBill(_) => AccountKind::Communication,
-        FundingSource::Card(_) => AccountKind::Bank,
-        FundingSource::Upp => AccountKind::StoredValue,
-    }
+    /// The external source of the funds, which the proposer has verified; `None` for stored value that is kept here.
+    pub funding: Option<FundingSource>,
 }
 
 /// Checks these limits (per payment, per day) against the ceilings.
@@ -70,83 +63,36 @@ pub(crate) fn check_limits((per_payment, daily): (Money, Money), ceilings: &Ceil
 /// In this order: the number ([`State::check_home_is_here`]), the kind, the account exists, the
 /// password of a subscriber who has one, the limits.
 pub(crate) fn open_account(state: &mut State, opening: &OpenAccount) -> Result<Outcome, Refusal> {
-    if opening.kind != AccountKind::StoredValue {
+    if opening.kind != opening.funding.as_ref().map_or(AccountKind::StoredValue, FundingSource::account_kind) {
         home_check::check_home_is_here(state, opening.msisdn)?;
         return Err(Refusal::AccountKindUnsupported);
     }
     let id = open(state, opening)?;
-    Ok(view_of(state, id, Money::ZERO))
-}
-
-/// 开户 of an account whose money is outside: phone bill, bank card or UPP. Home province.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct OpenOutside {
-    /// The subscriber's number.
-    pub msisdn: Msisdn,
-    /// Real-name tier as the operator knows it.
-    pub tier: Tier,
-    /// Language of messages.
-    pub language: Language,
-    /// Verifier of the new payment password; used when the subscriber has none yet.
-    pub verifier: PasswordVerifier,
-    /// Result of checking the payment password; used when the subscriber has one.
-    pub verdict: PasswordVerdict,
-    /// Limit for one payment, in fen; `None`: the ceiling.
-    pub per_payment_limit: Option<Money>,
-    /// Limit for one business day, in fen; `None`: the ceiling.
-    pub daily_limit: Option<Money>,
-    /// The funding source behind the account.
-    pub means: FundingSource,
-}
-
-/// See [`OpenOutside`].
-pub(crate) fn open_linked(state: &mut State, ask: &OpenOutside) -> Result<Outcome, Refusal> {
-    let opening = OpenAccount {
-        msisdn: ask.msisdn,
-        kind: kind_of(&ask.means),
-        tier: ask.tier,
-        language: ask.language,
-        verifier: ask.verifier.clone(),
-        verdict: ask.verdict,
-        per_payment_limit: ask.per_payment_limit,
-        daily_limit: ask.daily_limit,
-    };
-    open_outside(state, &opening, &ask.means)
-}
-
-/// Opens an account whose money is outside. Whoever asks has found out there that it may be used.
-///
-/// # Errors
-/// As [`State::open_account`].
-pub(crate) fn open_outside(
-    state: &mut State,
-    opening: &OpenAccount,
-    means: &FundingSource,
-) -> Result<Outcome, Refusal> {
-    let id = open(state, opening)?;
-    state.outside.links.insert(id, Link { means: means.clone(), open_calls: 0 });
+    if let Some(means) = opening.funding.clone() {
+        state.rails.links.insert(id, Link { means, open_calls: 0 });
+    }
     Ok(view_of(state, id, Money::ZERO))
 }
 
 fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> {
     let &OpenAccount { msisdn, kind, tier, language, .. } = opening;
     home_check::check_home_is_here(state, msisdn)?;
-    let known = state.subscribers.find(&msisdn);
+    let known = state.accounts.subscribers.find(&msisdn);
     let mut used = (Money::ZERO, BusinessDay(0));
     if let Some(subscriber) = known {
-        let accounts = state.subscribers.at(subscriber).accounts;
+        let accounts = state.accounts.subscribers.at(subscriber).accounts;
         let same_kind = accounts[kind as usize].and_then(|id| state.account(id));
         if same_kind.is_some_and(|account| account.status != AccountStatus::Closed) {
             return Err(Refusal::AccountExists);
         }
         // The day's limit is the subscriber's, and not this account's alone.
-        if let Some(closed) = same_kind.filter(|_| state.version.has_tight_bounds()) {
+        if let Some(closed) = same_kind {
             used = (closed.used, closed.used_day);
         }
         let told = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
         password_check::check_password(state, subscriber, told, opening.verdict)?;
     }
-    let tier = real_name::tier_at_opening(state.version, state.subscribers.get(&msisdn), tier);
+    let tier = real_name::tier_at_opening(state.accounts.subscribers.get(&msisdn), tier);
     let ceilings = state.policy.ceilings(kind, tier);
     let daily = opening.daily_limit.unwrap_or(ceilings.daily);
     let per_payment = opening.per_payment_limit.unwrap_or(ceilings.per_payment.min(daily));
@@ -157,7 +103,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     if known.is_none() {
         register(state, opening);
     }
-    let subscriber = state.subscribers.get_mut(&msisdn).expect("registered");
+    let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("registered");
     subscriber.accounts[kind as usize] = Some(id);
     (subscriber.tier, subscriber.language) = (tier, language);
     let account = Account {
@@ -175,7 +121,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
         opened_at: state.now,
         last_record: None,
     };
-    state.accounts.insert(id, account);
+    state.accounts.by_id.insert(id, account);
     movement::record_change(state, id, AccountChange::Opened);
     sms::tell::tell(state, msisdn, SmsText::AccountOpened { kind, limits: (per_payment, daily) });
     awards::credit::wake_prizes(state, msisdn);
@@ -184,10 +130,10 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
 
 /// Makes a subscriber of a number: a customer code and the payment password.
 fn register(state: &mut State, opening: &OpenAccount) {
-    state.customers += 1;
+    state.accounts.customers += 1;
     let subscriber = Subscriber {
         msisdn: opening.msisdn,
-        customer_code: CustomerCode::issue(state.province, state.customers),
+        customer_code: CustomerCode::issue(state.province, state.accounts.customers),
         tier: opening.tier,
         language: opening.language,
         credential: Credential {
@@ -199,7 +145,7 @@ fn register(state: &mut State, opening: &OpenAccount) {
         },
         accounts: [None; 3],
     };
-    state.subscribers.insert(opening.msisdn, subscriber);
+    state.accounts.subscribers.insert(opening.msisdn, subscriber);
 }
 
 /// An account as it is now, for the reply to what changed it. What was used is told for today, so

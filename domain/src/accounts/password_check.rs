@@ -41,7 +41,7 @@ pub(crate) fn check_password(
     account: AccountId,
     verdict: PasswordVerdict,
 ) -> Result<(), Refusal> {
-    let credential = &state.subscribers.at(subscriber).credential;
+    let credential = &state.accounts.subscribers.at(subscriber).credential;
     if credential.locked_until > state.now {
         return Err(Refusal::PasswordLocked(credential.locked_until));
     }
@@ -53,7 +53,7 @@ pub(crate) fn check_password(
         return Ok(());
     }
     let max = state.policy.password_failures_max;
-    let credential = &mut state.subscribers.at_mut(subscriber).credential;
+    let credential = &mut state.accounts.subscribers.at_mut(subscriber).credential;
     if let Some(until) = count_failure(credential, state.now, max) {
         movement::record_change(state, account, AccountChange::PasswordLocked { until });
         sms::tell::tell_at(state, subscriber, SmsText::PasswordLocked { until });
@@ -80,8 +80,8 @@ pub(crate) fn check_password_alone(
     &CheckPassword { msisdn, verdict }: &CheckPassword,
 ) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
-    let subscriber = state.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
-    let accounts = state.subscribers.at(subscriber).accounts;
+    let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
+    let accounts = state.accounts.subscribers.at(subscriber).accounts;
     let told = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
     check_password(state, subscriber, told, verdict)?;
     Ok(Outcome::Done)
@@ -93,7 +93,7 @@ pub(crate) fn check_password_alone(
 /// [`Refusal::AccountNotFound`], then what [`State::check_password`] refuses.
 pub(crate) fn owner_of(state: &mut State, account: AccountId, verdict: PasswordVerdict) -> Result<Msisdn, Refusal> {
     let msisdn = state.account(account).ok_or(Refusal::AccountNotFound)?.msisdn;
-    let subscriber = state.subscribers.find(&msisdn).expect("an account belongs to a subscriber");
+    let subscriber = state.accounts.subscribers.find(&msisdn).expect("an account belongs to a subscriber");
     check_password(state, subscriber, account, verdict)?;
     Ok(msisdn)
 }

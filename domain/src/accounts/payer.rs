@@ -62,14 +62,14 @@ pub(crate) fn check_payer(
     amount: Money,
 ) -> Result<Payer, Refusal> {
     // Found once: nothing of the way to the debit adds or takes out a subscriber or an account.
-    let subscriber = state.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
+    let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
     let id = match selector {
         AccountSelector::Id(id) => Some(id),
-        AccountSelector::Kind(kind) => state.subscribers.at(subscriber).accounts[kind as usize],
+        AccountSelector::Kind(kind) => state.accounts.subscribers.at(subscriber).accounts[kind as usize],
     };
     let (id, account) =
-        id.and_then(|id| state.accounts.find(&id).map(|slot| (id, slot))).ok_or(Refusal::AccountNotFound)?;
-    let row = state.accounts.at(account);
+        id.and_then(|id| state.accounts.by_id.find(&id).map(|slot| (id, slot))).ok_or(Refusal::AccountNotFound)?;
+    let row = state.accounts.by_id.at(account);
     if row.msisdn != msisdn {
         return Err(Refusal::AccountNotFound);
     }
@@ -82,7 +82,7 @@ pub(crate) fn check_payer(
     let limit = row.per_payment_limit;
     match approval {
         Approval::Consent => {
-            let locked_until = state.subscribers.at(subscriber).credential.locked_until;
+            let locked_until = state.accounts.subscribers.at(subscriber).credential.locked_until;
             if locked_until > state.now {
                 return Err(Refusal::PasswordLocked(locked_until));
             }
@@ -91,10 +91,16 @@ pub(crate) fn check_payer(
             password_check::check_password(state, subscriber, id, verdict)?;
         }
         Approval::Bill(customer, None) => {
-            allowance::check_without_password(state, state.subscribers.at(subscriber), limit, customer, amount)?;
+            allowance::check_without_password(
+                state,
+                state.accounts.subscribers.at(subscriber),
+                limit,
+                customer,
+                amount,
+            )?;
         }
     }
-    let (row, owner) = (state.accounts.at(account), state.subscribers.at(subscriber));
+    let (row, owner) = (state.accounts.by_id.at(account), state.accounts.subscribers.at(subscriber));
     let (today, is_here) = (state.now.business_day(), rail.is_none());
     let bill = match approval {
         Approval::Password(_) | Approval::Consent => {

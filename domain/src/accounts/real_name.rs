@@ -1,11 +1,10 @@
 //! 实名等级, real-name tiers: who has checked a subscriber's identity records what was found. Nobody vouches for themselves:
-//! from [`StateVersion::SAFEGUARDS`] on, opening an account changes no tier, and a new subscriber begins with what the
+//! opening an account changes no tier, and a new subscriber begins with what the
 //! operator knows of every number, [`Tier::Basic`], or less.
 
 use crate::accounts::{Subscriber, Tier, movement};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
-use crate::base::version::StateVersion;
 use crate::fulfilment::lottery::awards;
 use crate::number_plan::home_check;
 use crate::state::State;
@@ -14,10 +13,7 @@ use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 /// The tier of whoever opens an account and says `claimed`.
-pub(crate) fn tier_at_opening(version: StateVersion, known: Option<&Subscriber>, claimed: Tier) -> Tier {
-    if !version.has_safeguards() {
-        return claimed;
-    }
+pub(crate) fn tier_at_opening(known: Option<&Subscriber>, claimed: Tier) -> Tier {
     known.map_or(claimed.min(Tier::Basic), |subscriber| subscriber.tier)
 }
 
@@ -42,7 +38,7 @@ pub(crate) fn record_tier(
     RecordTier { msisdn, tier, checked_by }: &RecordTier,
 ) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, *msisdn)?;
-    let subscriber = state.subscribers.get_mut(msisdn).ok_or(Refusal::AccountNotFound)?;
+    let subscriber = state.accounts.subscribers.get_mut(msisdn).ok_or(Refusal::AccountNotFound)?;
 
     // From here it must succeed.
     subscriber.tier = *tier;

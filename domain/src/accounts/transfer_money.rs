@@ -109,7 +109,7 @@ pub(crate) fn transfer_money(state: &mut State, asked: &TransferOrder) -> Result
         }
         None => transfer.waits_for = send_transfer(state, &transfer),
     }
-    state.transfers.insert(id, transfer);
+    state.accounts.transfers.insert(id, transfer);
     Ok(Outcome::Transfer(id))
 }
 
@@ -186,7 +186,7 @@ pub(crate) fn credit_transfer(state: &mut State, asked: &CreditTransfer) -> Resu
     let Some(payer_home) = asked.transfer.province().filter(|home| *home != state.province) else {
         return Err(Refusal::PaymentMismatch);
     };
-    if let Some(known) = state.incoming.get(&asked.transfer) {
+    if let Some(known) = state.accounts.incoming.get(&asked.transfer) {
         if known.payee != asked.payee || known.amount != asked.amount {
             return Err(Refusal::PaymentMismatch);
         }
@@ -221,7 +221,7 @@ pub(crate) fn credit_transfer(state: &mut State, asked: &CreditTransfer) -> Resu
         at: state.now,
         index: state.index,
     };
-    state.incoming.insert(asked.transfer, row);
+    state.accounts.incoming.insert(asked.transfer, row);
     result.map(Outcome::Credited)
 }
 
@@ -263,7 +263,7 @@ pub(crate) fn record_transfer_credit(
     state.end_effect(transfer.waits_for);
     match result {
         Ok(()) => {
-            let account = state.accounts.get_mut(&transfer.payer_account).expect("an account is kept for ever");
+            let account = state.accounts.by_id.get_mut(&transfer.payer_account).expect("an account is kept for ever");
             close_one(account);
         }
         #[cfg(feature = "mutants")]
@@ -271,7 +271,7 @@ pub(crate) fn record_transfer_credit(
         Err(_) => return_transfer(state, &transfer),
     }
     accounting::transfer_answered(state, &transfer, result);
-    let row = state.transfers.get_mut(&id).expect("just found");
+    let row = state.accounts.transfers.get_mut(&id).expect("just found");
     row.status = result.map_or_else(TransferStatus::Returned, |()| TransferStatus::Completed);
     row.final_at = Some((state.now, state.index));
     row.waits_for = EffectId(0);

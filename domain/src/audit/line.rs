@@ -89,7 +89,7 @@ pub(crate) fn append(state: &mut State, mut line: Line, outcome: LineOutcome<'_>
     // The order of keys would follow a Cargo feature otherwise.
     whole.sort_all_objects();
     let line = whole.to_string();
-    state.access.audit.tree.push(tree::leaf(line.as_bytes()));
+    state.audit.tree.push(tree::leaf(line.as_bytes()));
     state.entry.record(None, JournalBody::Audited { number, line });
 }
 
@@ -97,13 +97,13 @@ impl State {
     /// The tree over all lines.
     #[must_use]
     pub fn audit_tree(&self) -> &Tree {
-        &self.access.audit.tree
+        &self.audit.tree
     }
 
     /// A subscriber as lines name them: the masked number, and a keyed digest to search by.
     #[must_use]
     pub fn audit_name_of(&self, msisdn: Msisdn) -> String {
-        let Some(salt) = self.access.audit.salt else { return msisdn.masked() };
+        let Some(salt) = self.audit.salt else { return msisdn.masked() };
         let digest =
             Sha256::new().chain_update(salt.to_be_bytes()).chain_update(msisdn.number().to_be_bytes()).finalize();
         format!("{}#{}", msisdn.masked(), hex::encode(&digest[..8]))

@@ -8,26 +8,24 @@ use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
 
-/// A command for a debit, with the signature that the door has verified.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Signed<V> {
+/// The serving province's signature of a payment request, already verified by the listener.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DebitEvidence {
     /// The request.
     pub debit: SignedDebit,
     /// The certificates of its key, unless the state has them.
     pub certificates: Option<String>,
-    /// The command.
-    pub verb: V,
 }
 
 /// Runs the command, and keeps the signature of the request that made the payment.
-pub(crate) fn keep<V>(state: &mut State, ask: &Signed<V>, run: impl FnOnce(&mut State, &V) -> Outcome) -> Outcome {
+pub(crate) fn keep(state: &mut State, ask: &DebitEvidence, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
     let is_new = state.payment(ask.debit.payment).is_none() && state.confirmation(ask.debit.payment).is_none();
-    let outcome = run(state, &ask.verb);
+    let outcome = run(state);
     if is_new && !matches!(outcome, Outcome::Refused(_)) {
         state.entry.record(None, JournalBody::DebitSigned(Box::new(ask.debit.clone())));
         if let Some((province, certificates)) = ask.debit.payment.province().zip(ask.certificates.clone()) {
             state.entry.digest.feed(&certificates);
-            state.access.audit.signers.insert((province, ask.debit.signature.key), certificates);
+            state.audit.signers.insert((province, ask.debit.signature.key), certificates);
         }
     }
     outcome
@@ -37,6 +35,6 @@ impl State {
     /// The certificates of a key with which `province` has signed a debit.
     #[must_use]
     pub fn signer(&self, province: ProvinceId, key: [u8; 32]) -> Option<&str> {
-        self.access.audit.signers.get(&(province, key)).map(String::as_str)
+        self.audit.signers.get(&(province, key)).map(String::as_str)
     }
 }

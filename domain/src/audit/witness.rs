@@ -12,10 +12,10 @@ use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
 
 pub(crate) fn record_checkpoint(state: &mut State, new: &Checkpoint) -> Outcome {
-    let last = state.access.audit.checkpoint.as_ref();
+    let last = state.audit.checkpoint.as_ref();
     if last.is_none_or(|(_, last)| (last.size, last.keys.len()) < (new.size, new.keys.len())) {
         let number = last.map_or(0, |(number, _)| *number) + 1;
-        state.access.audit.checkpoint = Some((number, new.clone()));
+        state.audit.checkpoint = Some((number, new.clone()));
         state.entry.record(None, JournalBody::Checkpointed { number, checkpoint: Box::new(new.clone()) });
     }
     Outcome::Done
@@ -43,7 +43,7 @@ pub(crate) fn witness_tree(state: &mut State, ask: &WitnessTree) -> Result<Outco
         return Err(Refusal::AnotherHistory);
     }
     state.entry.digest.feed(&(ask.province, &tree));
-    state.access.audit.witnessed.insert(ask.province, tree);
+    state.audit.witnessed.insert(ask.province, tree);
     Ok(Outcome::Done)
 }
 
@@ -55,7 +55,7 @@ pub struct WitnessAnew {
 }
 
 pub(crate) fn witness_anew(state: &mut State, ask: &WitnessAnew) -> Outcome {
-    state.access.audit.witnessed.remove(&ask.province);
+    state.audit.witnessed.remove(&ask.province);
     Outcome::Done
 }
 
@@ -63,12 +63,12 @@ impl State {
     /// The newest checkpoint, with its number.
     #[must_use]
     pub fn audit_checkpoint(&self) -> Option<&(u64, Checkpoint)> {
-        self.access.audit.checkpoint.as_ref()
+        self.audit.checkpoint.as_ref()
     }
 
     /// The tree of another province as far as it was shown here.
     #[must_use]
     pub fn witnessed_tree(&self, province: ProvinceId) -> Tree {
-        self.access.audit.witnessed.get(&province).cloned().unwrap_or_default()
+        self.audit.witnessed.get(&province).cloned().unwrap_or_default()
     }
 }

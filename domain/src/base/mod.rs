@@ -8,7 +8,6 @@ pub mod ids;
 pub mod money;
 #[cfg(feature = "mutants")]
 pub mod mutant;
-pub(crate) mod person;
 pub mod refusal;
 pub mod sealed;
 pub mod table;

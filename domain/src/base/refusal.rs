@@ -11,7 +11,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::time::LogTime;
-use crate::base::version::StateVersion;
 
 macro_rules! refusals {
     ($($(#[$doc:meta])* $name:ident $(($data:ty))? = $number:literal $code:literal $kind:ident $zh:literal $en:literal;)*) => {
@@ -585,24 +584,7 @@ refusals! {
         "The positions are not those of this province's lines.";
 }
 
-/// State versions that brought refusals, each with the number of its first. Numbers ascend by age, as places do.
-const FIRST_OF: [(u16, StateVersion); 6] = [
-    (Refusal::NotYet.number(), StateVersion::OUTSIDE_RAILS),
-    (Refusal::SpKeyUnusable.number(), StateVersion::DOORS),
-    (Refusal::BalanceNotCash.number(), StateVersion::SAFEGUARDS),
-    (Refusal::FrozenByOffice.number(), StateVersion::TIGHT_BOUNDS),
-    (Refusal::NotPermitted.number(), StateVersion::STAFF),
-    (Refusal::NoAgreement.number(), StateVersion::ACCOUNTING),
-];
-
 impl Refusal {
-    /// The state version that brought a refusal: programs of an older one can not read it in the log.
-    #[must_use]
-    pub fn since(self) -> StateVersion {
-        let brought = FIRST_OF.iter().rev().find(|(first, _)| self.number() >= *first);
-        brought.map_or(StateVersion::FIRST, |(_, version)| *version)
-    }
-
     /// True when the refusal tells of the moment, a race inside the platform or a line at the SP, and not of the request: it
     /// is not remembered under the request id, so the same request may be proposed again.
     #[must_use]

@@ -97,7 +97,7 @@ impl State {
     pub fn may_be_cold(&self, name: Name) -> bool {
         self.cold.policy.is_some()
             && match name {
-                Name::Serial(serial) => serial <= self.outside.last_serial && self.call_with_serial(serial).is_none(),
+                Name::Serial(serial) => serial <= self.rails.last_serial && self.call_with_serial(serial).is_none(),
                 Name::Id(id)
                     if id.as_id().is_some_and(|id| is_past_retention(self, id) && self.order(id).is_none()) =>
                 {

@@ -39,7 +39,7 @@ fn record(state: &mut State, records: impl IntoIterator<Item = ColdRecord>) {
 }
 
 fn order_age_ms(state: &State, policy: ColdPolicy) -> u64 {
-    policy.age_ms(state.orders.len().max(state.payments.len()))
+    policy.age_ms(state.orders.by_id.len().max(state.orders.payments.len()))
 }
 
 /// The next keys of each table that the shelf has to pass, `most` of each.
@@ -53,10 +53,10 @@ fn next_keys(state: &State, most: usize) -> [Vec<u64>; 5] {
     }
     let from = state.cold.orders.passed + 1;
     [
-        of(&state.orders, (IssuedId::from_bits(from), most), IssuedId::bits),
-        of(&state.payments, (IssuedId::from_bits(from), most), IssuedId::bits),
-        of(&state.doors.confirmations.rows, (IssuedId::from_bits(from), most), IssuedId::bits),
-        of(&state.outside.calls, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.orders.by_id, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.orders.payments, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.orders.confirmations.rows, (IssuedId::from_bits(from), most), IssuedId::bits),
+        of(&state.rails.calls, (IssuedId::from_bits(from), most), IssuedId::bits),
         of(&state.cold.signposts, (from, most), |key| key),
     ]
 }
@@ -191,14 +191,14 @@ pub(crate) fn before_forgetting(state: &mut State, id: OrderId) {
 
 /// Log time at which [`prune`] has something to do; rows are kept for `keep_ms`.
 pub(crate) fn prune_due(state: &State, keep_ms: u64) -> Option<LogTime> {
-    let (cold, outside) = (&state.cold, &state.outside);
+    let cold = &state.cold;
     cold.policy?;
     let is_cold = |id: &OrderId| state.order(*id).is_none();
     let keys = [
         cold.orders.first_page().map(|(last, _)| last),
         cold.late.first().map(|(key, _)| *key),
         cold.paid_bills.first().map(|(id, _)| id.bits()),
-        outside.draws.of_order.first().map(|(id, _)| *id).filter(is_cold).map(IssuedId::bits),
+        state.lottery.draws.of_order.first().map(|(id, _)| *id).filter(is_cold).map(IssuedId::bits),
     ];
     let sales = cold.sales.first().map(|((day, _), _)| BusinessDay(day.0 + SALES_DAYS + 1).start());
     keys.into_iter().flatten().map(|key| time_of(key).plus_ms(keep_ms)).chain(sales).min()
@@ -222,7 +222,7 @@ pub(crate) fn prune(state: &mut State, before: LogTime, rows_max: usize) {
     let sales: Vec<_> = old(&state.cold.sales, (first_day, IssuedId::from_bits(0))).take(rows_max).collect();
     let (is_cold, end) = (|id: &OrderId| state.order(*id).is_none(), OrderId::from_bits(end));
     let bills: Vec<_> = old(&state.cold.paid_bills, end).take(rows_max).collect();
-    let bets: Vec<_> = old(&state.outside.draws.of_order, end).filter(is_cold).take(rows_max).collect();
+    let bets: Vec<_> = old(&state.lottery.draws.of_order, end).filter(is_cold).take(rows_max).collect();
     if [late.len(), pins.len(), sales.len(), bills.len(), bets.len()].contains(&rows_max) {
         state.retention.due = state.now;
     }
@@ -230,8 +230,8 @@ pub(crate) fn prune(state: &mut State, before: LogTime, rows_max: usize) {
     late.iter().for_each(|key| _ = state.cold.late.remove(key));
     pins.iter().for_each(|key| _ = state.cold.pins.remove(key));
     sales.iter().for_each(|key| _ = state.cold.sales.remove(key));
-    bets.iter().for_each(|id| _ = state.outside.draws.of_order.remove(id));
+    bets.iter().for_each(|id| _ = state.lottery.draws.of_order.remove(id));
     for bill in bills.iter().filter_map(|id| state.cold.paid_bills.remove(id)) {
-        state.outside.bills.held.remove(&bill);
+        state.bills.held.remove(&bill);
     }
 }

@@ -1,5 +1,4 @@
 //! Cold rows: what is over leaves memory for the journal, and comes back with a proof when a command names it (decision 0113).
-//! It came with state version 9.
 //!
 //! ```text
 //!  in memory ── over for a while ──▶ a record of the journal, on every replica's disk; the state keeps a digest
@@ -97,7 +96,7 @@ pub struct Sales {
     pub sold: Money,
 }
 
-/// The rows of state version 9, apart from the others, so that a snapshot of a lower version ends before them.
+/// The eviction policy and the commitments to evicted rows.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ColdRows {
     pub(crate) policy: Option<ColdPolicy>,

@@ -80,10 +80,10 @@ macro_rules! pieces {
         fn put(state: &mut State, ids: Ids, piece: Piece) {
             match piece {
                 Piece::Signpost(key, serial) => drop(state.cold.signposts.insert(ids.order.bits(), (key, serial))),
-                Piece::Call(call) => drop(state.outside.calls.insert(call.id, call)),
+                Piece::Call(call) => drop(state.rails.calls.insert(call.id, call)),
                 Piece::NamedDay(bits, day) => drop(state.accounting.lines.named_days.insert(bits, day)),
                 Piece::Answer(key, answer) => drop(state.requests.by_order.insert((ids.order, key), answer)),
-                Piece::Approval(act, row) => drop(state.access.staff.approvals.insert((ids.order, act), row)),
+                Piece::Approval(act, row) => drop(state.staff.approvals.insert((ids.order, act), row)),
                 $(Piece::$name(row) => drop(state.$($table).+.insert(ids.$id, row)),)*
             }
         }
@@ -94,18 +94,18 @@ macro_rules! pieces {
 
 // One line for each table that has a row for an order or a payment. One that stays is walked by a rule.
 pieces! {
-    Order(Order) by order in orders;
-    Payment(Payment) by payment in payments;
-    RailPayment(RailPayment) by payment in outside.payments;
-    Hold(EffectId) by order in outside.holds;
-    Reservation(()) by order in doors.reservations;
+    Order(Order) by order in orders.by_id;
+    Payment(Payment) by payment in orders.payments;
+    RailPayment(RailPayment) by payment in rails.payments;
+    Hold(EffectId) by order in orders.holds;
+    Reservation(()) by order in orders.reservations;
     Priced(Priced) by order in accounting.fees.priced;
     Goods(Goods) by payment in accounting.cdrs.goods;
-    Tickets(Vec<Ticket>) by order in outside.tickets.issued;
-    Shipment(Shipment) by order in outside.shipping.rows;
-    BillPayment(BillPayment) by payment in outside.bills.allowances.payments;
-    Bill(Bill) by order in outside.bills.of_order;
-    Draw(Draw) by order in outside.draws.of_order, stays;
+    Tickets(Vec<Ticket>) by order in tickets.issued;
+    Shipment(Shipment) by order in shipping.rows;
+    BillPayment(BillPayment) by payment in bills.allowances.payments;
+    Bill(Bill) by order in bills.of_order;
+    Draw(Draw) by order in lottery.draws.of_order, stays;
 }
 
 pub(super) fn append(piece: &Piece, to: &mut Vec<u8>) {
@@ -130,7 +130,7 @@ pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut
         }
     });
     for id in calls {
-        let Some(call) = how.of(&mut state.outside.calls, &id) else { continue };
+        let Some(call) = how.of(&mut state.rails.calls, &id) else { continue };
         if how == Row::Leaves && id.bits() > passed {
             state.cold.signposts.insert(id.bits(), (key, call.keys.serial));
         }
@@ -144,7 +144,7 @@ pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut
     for (request, answer) in of_order(&mut state.requests.by_order, (ids.order, 0), how) {
         append(&Piece::Answer(request, answer), to);
     }
-    for (act, row) in of_order(&mut state.access.staff.approvals, (ids.order, ActId::from_bits(0)), how) {
+    for (act, row) in of_order(&mut state.staff.approvals, (ids.order, ActId::from_bits(0)), how) {
         append(&Piece::Approval(act, row), to);
     }
     if how == Row::Leaves {
@@ -234,8 +234,8 @@ fn order_is_over(state: &State, order: &Order, since: LogTime) -> bool {
     order.status.is_final()
         && order.timeline.last().is_some_and(|last| last.at <= since)
         && !order.refund_pending.is_positive()
-        && state.outside.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0))
-        && state.outside.vault.dealt.get(&order.id).is_none()
+        && state.orders.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0))
+        && state.pin_cards.dealt.get(&order.id).is_none()
         && !tickets::issue::has_tickets_to_check(state, order)
         // The journal is never edited, and a recipient's address is erased once the goods are there.
         && state.shipment_of(order.id).is_none_or(|row| row.to.is_none())

@@ -9,7 +9,7 @@ use crate::state::outcome::Outcome;
 pub(crate) fn change_directory(state: &mut State, change: &DirectoryChange) -> Outcome {
     if let Some(new) = state.directory().changed(change) {
         state.entry.digest.feed(&new);
-        state.access.directory = Arc::new(new);
+        state.directory = Arc::new(new);
     }
     Outcome::Done
 }
@@ -18,6 +18,6 @@ impl State {
     /// The directory as it is known here.
     #[must_use]
     pub fn directory(&self) -> &Arc<Directory> {
-        &self.access.directory
+        &self.directory
     }
 }

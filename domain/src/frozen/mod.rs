@@ -11,7 +11,6 @@
 //!  └────┴─ the enum, and the place in it
 //! ```
 
-use std::convert::Infallible;
 use std::fmt::Write;
 
 use serde::Serialize;
@@ -21,9 +20,8 @@ use self::sampler::{Enums, sample};
 use crate::cold::ColdRecord;
 use crate::cold::rows::Piece;
 use crate::state::journal::{JournalBody, JournalRecord, PostingReason};
-use crate::state::rows::ReadRows;
 use crate::state::timer::TimerKind;
-use crate::{Batch, Effect, Outcome, Refusal, Reply, SmsText, State, StateVersion, Verb};
+use crate::{Batch, Effect, Outcome, Refusal, Reply, SmsText, State, Verb};
 
 mod sampler;
 
@@ -60,20 +58,6 @@ fn whole<T: Serialize + DeserializeOwned>(name: &str, enums: &mut Enums, lines: 
     value
 }
 
-/// One line for the rows of each state version.
-struct Sampled<'a> {
-    enums: &'a mut Enums,
-    lines: &'a mut Vec<String>,
-}
-
-impl ReadRows for Sampled<'_> {
-    type Error = Infallible;
-
-    fn read_set<T: Serialize + DeserializeOwned>(&mut self, since: StateVersion) -> Result<T, Infallible> {
-        Ok(whole(&format!("rows of version {since}"), self.enums, self.lines))
-    }
-}
-
 /// All of it as the program has it.
 fn places() -> Vec<String> {
     let (mut lines, mut enums) = (Vec::new(), Enums::new());
@@ -91,7 +75,7 @@ fn places() -> Vec<String> {
     whole::<Batch>("Batch", &mut enums, &mut lines);
     whole::<Reply>("Reply", &mut enums, &mut lines);
     whole::<JournalRecord>("JournalRecord", &mut enums, &mut lines);
-    let Ok(_) = State::read_rows(StateVersion::NEWEST, &mut Sampled { enums: &mut enums, lines: &mut lines });
+    whole::<State>("State", &mut enums, &mut lines);
     // Enums inside of all these: their bytes are their places.
     for (name, variants) in &enums {
         if !lines.iter().any(|line| line.starts_with(&format!("{name} 0 |"))) {
@@ -103,8 +87,13 @@ fn places() -> Vec<String> {
 }
 
 #[test]
-fn what_is_written_by_position_stays_where_it_is() {
+fn wire_tags_equal_the_golden_file() {
     let now = places();
+    #[expect(clippy::disallowed_methods, reason = "the test rewrites its own golden file on request")]
+    if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/frozen/places.txt");
+        return std::fs::write(path, now.join("\n") + "\n").expect("the source tree is writable");
+    }
     let frozen: Vec<_> = PLACES.lines().collect();
     let key = |line: &str| line.split(" | ").next().unwrap_or_default().to_owned();
     for line in &frozen {

@@ -22,7 +22,7 @@ pub(crate) fn acknowledge_effects(
     AcknowledgeEffects { effects: ids }: &AcknowledgeEffects,
 ) -> Outcome {
     for &id in ids {
-        let Some(row) = state.effects.get(&id) else { continue };
+        let Some(row) = state.outbox.effects.get(&id) else { continue };
         if !row.effect.ends_when_acknowledged() {
             continue;
         }

@@ -50,6 +50,7 @@ fn check_books(state: &State) -> Result<(), String> {
     ensure(debits == credits, || format!("debits are {debits} fen, credits {credits} fen"))?;
     let hold: i128 = state
         .accounts
+        .by_id
         .iter()
         .map(|(_, account)| i128::from(account.available.as_fen()) + i128::from(account.held.as_fen()))
         .sum();
@@ -57,14 +58,14 @@ fn check_books(state: &State) -> Result<(), String> {
         format!("wallets hold {hold} fen, the books say {}", state.books.wallets_hold())
     })?;
     // By trade alone, what we owe an SP never turns into a claim: no more is taken back than was sold.
-    for (id, _) in state.sps.iter() {
+    for (id, _) in state.sps.by_id.iter() {
         ensure(state.traded(LedgerAccount::SpPayable(*id)) <= 0, || format!("the SP {id} owes us"))?;
     }
     Ok(())
 }
 
 fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
-    for (id, order) in state.orders.iter() {
+    for (id, order) in state.orders.by_id.iter() {
         let then = order.as_of(state.index);
         ensure(
             (then.status, then.refunded, then.refund_pending) == (order.status, order.refunded, order.refund_pending),
@@ -83,7 +84,7 @@ fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
                 format!("{id} is {:?} and nothing ends it", order.status)
             })?;
         }
-        let effect = state.effects.get(&order.waits_for).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(&order.waits_for).map(|row| &row.effect);
         let waits_rightly = match (order.status, effect) {
             (OrderStatus::Delivering, Some(Effect::DeliveryNotice { order, .. }))
             | (OrderStatus::Paying, Some(Effect::ResolvePayment { order, .. }))
@@ -115,12 +116,12 @@ fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
         };
         ensure(order.booked == in_books, || format!("{id} is {:?} and booked: {}", order.status, order.booked))?;
         let awaits = order.status == OrderStatus::AwaitingConfirmation;
-        ensure(!here || awaits || state.payments.get(&order.payment).is_some(), || {
+        ensure(!here || awaits || state.orders.payments.get(&order.payment).is_some(), || {
             format!("{id} has lost its payment")
         })?;
         let holds_open = matches!(order.status, OrderStatus::Delivering | OrderStatus::Paying | OrderStatus::Reserved);
         if here && holds_open {
-            let account = state.payments.get(&order.payment).and_then(|payment| payment.account);
+            let account = state.orders.payments.get(&order.payment).and_then(|payment| payment.account);
             *open.entry(account.ok_or_else(|| format!("{id} was paid from nowhere"))?).or_default() += 1;
         }
     }
@@ -129,7 +130,7 @@ fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
 
 fn check_payments(state: &State) -> Result<(), String> {
     let mut held = BTreeMap::<AccountId, Money>::new();
-    for (id, payment) in state.payments.iter() {
+    for (id, payment) in state.orders.payments.iter() {
         if payment.status == PaymentStatus::Reserved && state.rail_payment(*id).is_none() {
             *held.entry(payment.account.ok_or_else(|| format!("{id} is held nowhere"))?).or_default() += payment.amount;
         }
@@ -150,7 +151,7 @@ fn check_payments(state: &State) -> Result<(), String> {
         };
         ensure(by_status, || format!("{id} is {:?} and was refunded {}", payment.status, payment.refunded))?;
     }
-    for (id, account) in state.accounts.iter() {
+    for (id, account) in state.accounts.by_id.iter() {
         let counted = held.get(id).copied().unwrap_or_default();
         ensure(account.held == counted, || format!("{id} holds {}, its payments {counted}", account.held))?;
     }
@@ -158,9 +159,9 @@ fn check_payments(state: &State) -> Result<(), String> {
 }
 
 fn check_transfers(state: &State, open: &mut OpenOrders) -> Result<(), String> {
-    for (id, transfer) in state.transfers.iter() {
+    for (id, transfer) in state.accounts.transfers.iter() {
         let crediting = transfer.status == TransferStatus::Crediting;
-        let effect = state.effects.get(&transfer.waits_for).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(&transfer.waits_for).map(|row| &row.effect);
         let forwarded = matches!(effect, Some(Effect::CreditTransfer { transfer, .. }) if transfer == id);
         ensure(crediting == forwarded && crediting == transfer.final_at.is_none(), || {
             format!("{id} is {:?} and waits for {effect:?}", transfer.status)
@@ -177,7 +178,7 @@ fn check_calls(state: &State) -> Result<(), String> {
     let mut add = |account, amount: Money| *expected.entry(account).or_default() += i128::from(amount.as_fen());
     for call in state.calls() {
         let id = call.id;
-        let waits = state.effects.get(&call.waits_for).map(|row| &row.effect);
+        let waits = state.outbox.effects.get(&call.waits_for).map(|row| &row.effect);
         let forwarded = matches!(waits, Some(Effect::Call { call, .. }) if *call == id);
         let moves = !call.phase.is_final() && call.phase != Phase::Queued && call.rail != RailName::Custody;
         ensure(moves == forwarded, || format!("{id} is {:?} and waits for {waits:?}", call.phase))?;
@@ -201,8 +202,8 @@ fn check_calls(state: &State) -> Result<(), String> {
             _ => {}
         }
     }
-    for (id, outside) in state.outside.payments.iter() {
-        let payment = state.payments.get(id).ok_or_else(|| format!("{id} has lost its payment"))?;
+    for (id, outside) in state.rails.payments.iter() {
+        let payment = state.orders.payments.get(id).ok_or_else(|| format!("{id} has lost its payment"))?;
         if payment.status == PaymentStatus::Reserved && outside.rail.profile().holds {
             add(LedgerAccount::RailHeld(outside.rail), payment.amount);
         }
@@ -215,7 +216,7 @@ fn check_calls(state: &State) -> Result<(), String> {
         let moving = state.calls_of(*id).filter(|call| !call.phase.is_final() && call.phase != Phase::Queued).count();
         ensure(moving <= 1 && (!queued || moving == 1), || format!("{id} has {moving} calls under way"))?;
     }
-    for (id, binding) in state.outside.bindings.iter() {
+    for (id, binding) in state.rails.bindings.iter() {
         let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingLapses(*id))).is_some();
         let waits = binding.status == BindingStatus::Waiting;
         ensure(timer == waits, || format!("{id} is {:?} and its timer is set: {timer}", binding.status))?;
@@ -228,7 +229,7 @@ fn check_calls(state: &State) -> Result<(), String> {
             ensure(balance == rows, || format!("{account} is {balance} fen in the books and {rows} by its rows"))?;
         }
     }
-    for (id, link) in state.outside.links.iter() {
+    for (id, link) in state.rails.links.iter() {
         let counted = open.get(id).copied().unwrap_or_default();
         ensure(link.open_calls == counted, || {
             format!("{id} counts {} open calls, there are {counted}", link.open_calls)
@@ -246,7 +247,7 @@ fn check_awards(state: &State) -> Result<(), String> {
     let mut pending = 0;
     for award in state.awards() {
         let id = award.id;
-        let effect = state.effects.get(&award.waits_for).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(&award.waits_for).map(|row| &row.effect);
         let forwarded = matches!(effect, Some(Effect::CreditAward { award, .. }) if *award == id);
         let crediting = award.status == AwardStatus::Crediting;
         ensure(crediting == forwarded, || format!("{id} is {:?} and waits for {effect:?}", award.status))?;
@@ -271,7 +272,7 @@ fn check_awards(state: &State) -> Result<(), String> {
     let mut waiting = 0;
     for prize in state.prizes() {
         let waits = prize.status == PrizeStatus::Waiting;
-        let listed = state.outside.awards.waiting.get(&(prize.msisdn, prize.id)).is_some();
+        let listed = state.lottery.awards.waiting.get(&(prize.msisdn, prize.id)).is_some();
         let timer = state.timers.get(&Timer::new(prize.next_at, TimerKind::PrizeDue(prize.id))).is_some();
         ensure(waits == listed && waits == timer, || {
             format!("{} is {:?} and never looked at", prize.id, prize.status)
@@ -287,7 +288,7 @@ fn check_awards(state: &State) -> Result<(), String> {
     ensure(owed(LedgerAccount::AwardsWaiting) == waiting, || {
         format!("prizes of {waiting} fen wait, the books say {}", owed(LedgerAccount::AwardsWaiting))
     })?;
-    for (id, _) in state.sps.iter() {
+    for (id, _) in state.sps.by_id.iter() {
         let pool = owed(LedgerAccount::PrizePool(*id));
         ensure(pool >= 0, || format!("the prize pool of {id} is {pool} fen"))?;
     }
@@ -295,14 +296,14 @@ fn check_awards(state: &State) -> Result<(), String> {
 }
 
 fn check_accounts(state: &State, open: &OpenOrders) -> Result<(), String> {
-    for (id, account) in state.accounts.iter() {
+    for (id, account) in state.accounts.by_id.iter() {
         ensure(!account.available.is_negative() && !account.held.is_negative(), || format!("{id} is below zero"))?;
         ensure(!account.used.is_negative(), || format!("{id} has used less than nothing"))?;
         let counted = open.get(id).copied().unwrap_or_default();
         ensure(account.open_orders == counted, || {
             format!("{id} counts {} open orders, there are {counted}", account.open_orders)
         })?;
-        ensure(state.subscribers.get(&account.msisdn).is_some(), || format!("{id} belongs to nobody"))?;
+        ensure(state.accounts.subscribers.get(&account.msisdn).is_some(), || format!("{id} belongs to nobody"))?;
         if let AccountStatus::Frozen { until: Some(until) } = account.status {
             ensure(state.timers.get(&Timer::new(until, TimerKind::Thaw(*id))).is_some(), || {
                 format!("{id} never thaws")

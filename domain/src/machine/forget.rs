@@ -51,11 +51,11 @@ fn walk_on<I: IssuedId, V: Clone, const LEAF: usize>(
 pub(crate) fn prune_due(state: &State) -> Option<LogTime> {
     let (keep, longer) = (state.policy.retention_ms, state.policy.retention_ms.saturating_add(FORWARDING_MS));
     let oldest = [
-        state.orders.first().map(|(id, _)| id.issued_at().plus_ms(keep)),
-        state.payments.first().map(|(id, _)| id.issued_at().plus_ms(longer)),
-        state.transfers.first().map(|(id, _)| id.issued_at().plus_ms(longer)),
-        state.incoming.first().map(|(id, _)| id.issued_at().plus_ms(longer)),
-        state.outside.vault.batches.first().map(|(_, batch)| batch.at.plus_ms(keep)),
+        state.orders.by_id.first().map(|(id, _)| id.issued_at().plus_ms(keep)),
+        state.orders.payments.first().map(|(id, _)| id.issued_at().plus_ms(longer)),
+        state.accounts.transfers.first().map(|(id, _)| id.issued_at().plus_ms(longer)),
+        state.accounts.incoming.first().map(|(id, _)| id.issued_at().plus_ms(longer)),
+        state.pin_cards.batches.first().map(|(_, batch)| batch.at.plus_ms(keep)),
     ];
     let rows = CAPABILITIES.iter().map(|capability| (capability.prune_due)(state, longer));
     let first = oldest.into_iter().chain(rows).flatten().min()?;
@@ -75,9 +75,9 @@ pub(crate) fn prune(state: &mut State) {
 
     let mut walk = Retention { due: state.now.plus_ms(WALK_EVERY_MS), ..state.retention.clone() };
     let ended_before = |at: LogTime, before: LogTime| at < before;
-    let orders = walk_on(&state.orders, &mut walk.orders, orders_before, |order: &Order| {
+    let orders = walk_on(&state.orders.by_id, &mut walk.orders, orders_before, |order: &Order| {
         let last = order.timeline.last().expect("an order has a beginning").at;
-        let captured = state.outside.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0));
+        let captured = state.orders.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0));
         order.status.is_final()
             && !order.refund_pending.is_positive()
             && captured
@@ -86,17 +86,18 @@ pub(crate) fn prune(state: &mut State) {
             && !shipping::follow::is_on_its_way(state, order)
             && ended_before(last, orders_before)
     });
-    let payments = walk_on(&state.payments, &mut walk.payments, before, |payment| {
+    let payments = walk_on(&state.orders.payments, &mut walk.payments, before, |payment| {
         let order_kept = payment.serving == state.province && payment.order.is_some_and(|id| state.order(id).is_some());
         let open = state.calls_of(payment.id).any(|call| !call.phase.is_final());
         // One that was asked for long ago and is held only since is not over.
         let held = payment.status == PaymentStatus::Reserved;
         ended_before(payment.at, before) && !order_kept && !open && !held
     });
-    let transfers = walk_on(&state.transfers, &mut walk.transfers, before, |transfer| {
+    let transfers = walk_on(&state.accounts.transfers, &mut walk.transfers, before, |transfer| {
         transfer.final_at.is_some_and(|(at, _)| ended_before(at, before))
     });
-    let incoming = walk_on(&state.incoming, &mut walk.incoming, before, |transfer| ended_before(transfer.at, before));
+    let incoming =
+        walk_on(&state.accounts.incoming, &mut walk.incoming, before, |transfer| ended_before(transfer.at, before));
     if [walk.orders, walk.payments, walk.transfers, walk.incoming] != [0; 4] {
         walk.due = state.now;
     }
@@ -104,32 +105,32 @@ pub(crate) fn prune(state: &mut State) {
 
     for id in orders {
         leave::before_forgetting(state, id);
-        if let Some(order) = state.orders.remove(&id) {
+        if let Some(order) = state.orders.by_id.remove(&id) {
             bills::queries::forget_bill(state, &order);
         }
-        state.outside.holds.remove(&id);
-        state.doors.reservations.remove(&id);
+        state.orders.holds.remove(&id);
+        state.orders.reservations.remove(&id);
         pin_cards::reservation::forget_cards_of(state, id);
-        state.outside.tickets.issued.remove(&id);
-        state.outside.shipping.rows.remove(&id);
-        state.outside.draws.of_order.remove(&id);
+        state.tickets.issued.remove(&id);
+        state.shipping.rows.remove(&id);
+        state.lottery.draws.of_order.remove(&id);
         state.accounting.fees.priced.remove(&id);
         state.requests.forget_order(id);
     }
     for id in payments {
-        if let Some(payment) = state.payments.remove(&id) {
+        if let Some(payment) = state.orders.payments.remove(&id) {
             upp::queries::forget_upp(state, &payment);
             bills::count::forget_bill_payment(state, id);
         }
-        if let Some(outside) = state.outside.payments.remove(&id) {
+        if let Some(outside) = state.rails.payments.remove(&id) {
             for call in outside.calls {
-                state.outside.calls.remove(&call);
+                state.rails.calls.remove(&call);
             }
         }
     }
     // Few, and each looked at once a walk.
     let over: Vec<BindingId> = state
-        .outside
+        .rails
         .bindings
         .iter()
         .take_while(|(id, _)| id.issued_at() < before)
@@ -138,15 +139,15 @@ pub(crate) fn prune(state: &mut State) {
         .take(ROWS_PER_TICK_MAX)
         .collect();
     for id in over {
-        state.outside.bindings.remove(&id);
+        state.rails.bindings.remove(&id);
     }
     for capability in CAPABILITIES {
         (capability.prune)(state, before, ROWS_PER_TICK_MAX);
     }
     for id in transfers {
-        state.transfers.remove(&id);
+        state.accounts.transfers.remove(&id);
     }
     for id in incoming {
-        state.incoming.remove(&id);
+        state.accounts.incoming.remove(&id);
     }
 }

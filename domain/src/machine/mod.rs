@@ -10,7 +10,6 @@ pub mod compare_digest;
 pub(crate) mod forget;
 mod prefetch;
 pub(crate) mod raise_version;
-pub(crate) mod readable;
 pub mod reseal;
 pub(crate) mod tick;
 
@@ -23,7 +22,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::cold::{gate, leave};
-use crate::machine::batch::{Batch, Command};
+use crate::machine::batch::{Batch, Command, Origin};
 use crate::machine::command::{RefundOrder, RevealCards, ReverseOrder, Verb};
 use crate::staff::approval;
 use crate::state::State;
@@ -48,10 +47,14 @@ impl State {
         if let Some(to) = batch.raises_to() {
             assert!(to <= StateVersion::NEWEST, "log entry {index} asks for state version {to}");
         }
+        let is_first = self.now == LogTime(0);
         self.index = index;
         self.now = self.now.max(batch.at).min(LOG_TIME_MAX);
         self.entry.index = index;
         self.entry.at = self.now;
+        if is_first {
+            cut::open_first_day(self);
+        }
         self.requests.rotate(self.now, self.policy.duplicate_window_ms);
         #[cfg(feature = "mutants")]
         let cuts_first =
@@ -61,10 +64,7 @@ impl State {
         if cuts_first {
             cut::begin_entry(self);
         }
-        // Only when there are any: entries of older versions have none, and their digests are frozen.
-        if !self.entry.journal.is_empty() {
-            self.entry.digest.feed(&self.entry.journal);
-        }
+        self.entry.digest.feed(&self.entry.journal);
 
         let mut replies = Vec::with_capacity(batch.commands.len());
         // A purchase, the usual command, leaves six records; a delivery, of which one command has many, three.
@@ -106,7 +106,7 @@ fn answer(state: &mut State, command: &Command) -> Reply {
         return not_in_memory;
     }
     let Some(request) = command.request else {
-        return Reply { outcome: execute(state, &command.verb), index: state.index, replayed: false };
+        return Reply { outcome: execute(state, command), index: state.index, replayed: false };
     };
     let asked = if let Verb::AskAct(ask) = &command.verb { &ask.verb } else { &command.verb };
     let order = match *asked {
@@ -119,7 +119,7 @@ fn answer(state: &mut State, command: &Command) -> Reply {
         Known::Nothing(place) => place,
         #[cfg(feature = "mutants")]
         Known::Same(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {
-            return Reply { outcome: execute(state, &command.verb), index: state.index, replayed: false };
+            return Reply { outcome: execute(state, command), index: state.index, replayed: false };
         }
         // Whoever asked reads the rows that the answer names.
         Known::Same(first) if !gate::admits(state, &first.outcome) => return not_in_memory,
@@ -130,7 +130,7 @@ fn answer(state: &mut State, command: &Command) -> Reply {
             return Reply { outcome, index: state.index, replayed: false };
         }
     };
-    let outcome = execute(state, &command.verb);
+    let outcome = execute(state, command);
     if !matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient()) {
         // With an order that is not kept its answers would never be forgotten.
         let kept = order.filter(|id| state.order(*id).is_some());
@@ -139,29 +139,38 @@ fn answer(state: &mut State, command: &Command) -> Reply {
     Reply { outcome, index: state.index, replayed: false }
 }
 
-fn execute(state: &mut State, verb: &Verb) -> Outcome {
-    // The refusal is transient: whoever asked asks again.
-    if verb.since() > state.version || state.version.has_accounting() && state.entry.is_full() {
+fn execute(state: &mut State, Command { origin, verb, .. }: &Command) -> Outcome {
+    // This refusal is transient, so the caller may retry.
+    if verb.since() > state.version || state.entry.is_full() {
         return Outcome::Refused(Refusal::NotYet);
     }
-    let result = match verb {
-        Verb::AskAct(ask) => approval::ask_act(state, ask),
-        Verb::DecideAct(decision) => approval::decide_act(state, decision),
-        Verb::Signed(ask) => Ok(signatures::keep(state, ask, execute)),
-        Verb::Noted(ask) => Ok(events::with_note(state, ask, execute)),
-        _ => verb.decide(state),
+    let run = |state: &mut State| {
+        let result = match verb {
+            Verb::AskAct(ask) => approval::ask_act(state, ask),
+            Verb::DecideAct(decision) => approval::decide_act(state, decision),
+            _ => verb.decide(state),
+        };
+        result.unwrap_or_else(Outcome::Refused)
     };
-    result.unwrap_or_else(Outcome::Refused)
+    match origin {
+        Origin::Local => run(state),
+        Origin::Province { note, evidence } => {
+            let run = |state: &mut State| match note {
+                Some(note) => events::with_note(state, **note, run),
+                None => run(state),
+            };
+            match evidence {
+                Some(evidence) => signatures::keep(state, evidence, run),
+                None => run(state),
+            }
+        }
+    }
 }
 
 /// Chains the digest of what this entry did, and hands it out.
 fn finish_entry(state: &mut State, replies: Vec<Reply>) -> Applied {
     let journal = std::mem::take(&mut state.entry.journal);
-    state.entry.digest.feed(&(state.index, state.now));
-    if state.version > StateVersion::FIRST {
-        // Programs from before there were versions know no more than what stands above.
-        state.entry.digest.feed(&state.version);
-    }
+    state.entry.digest.feed(&(state.index, state.now, state.version));
     state.digest = state.entry.digest.chain(state.digest);
     state.digests.push(state.index, state.digest);
     Applied {

@@ -21,7 +21,7 @@ const ROWS_MIN: usize = 2_048;
 
 pub(super) fn rows_of(state: &State, commands: &[Command]) {
     if commands.len() >= SEARCHES_MIN {
-        if state.subscribers.len() >= ROWS_MIN {
+        if state.accounts.subscribers.len() >= ROWS_MIN {
             buyers(state, commands);
         }
         if state.cold.answers.len() >= ROWS_MIN {
@@ -29,7 +29,7 @@ pub(super) fn rows_of(state: &State, commands: &[Command]) {
             state.cold.answers.prefetch(&requests);
         }
     }
-    if state.orders.len() >= ROWS_MIN {
+    if state.orders.by_id.len() >= ROWS_MIN {
         let answers = commands.iter().flat_map(|command| match &command.verb {
             Verb::RecordDeliveries(told) => told.answers.as_slice(),
             _ => &[],
@@ -44,7 +44,7 @@ fn buyers(state: &State, commands: &[Command]) {
         _ => None,
     });
     let (numbers, selectors): (Vec<_>, Vec<_>) = purchases.unzip();
-    let subscribers = state.subscribers.get_many(&numbers);
+    let subscribers = state.accounts.subscribers.get_many(&numbers);
     let accounts = subscribers.into_iter().zip(selectors).filter_map(|(subscriber, selector)| {
         let subscriber = subscriber?;
         black_box((subscriber.credential.version, subscriber.tier));
@@ -54,10 +54,10 @@ fn buyers(state: &State, commands: &[Command]) {
         }
     });
     let accounts: Vec<_> = accounts.collect();
-    for account in state.accounts.get_many(&accounts).into_iter().flatten() {
+    for account in state.accounts.by_id.get_many(&accounts).into_iter().flatten() {
         black_box((account.msisdn, account.available, account.open_orders));
     }
-    for table in [&state.safeguards.cash, &state.bounds.cash_spent] {
+    for table in [&state.accounts.cash, &state.accounts.cash_spent] {
         for money in table.get_many(&accounts).into_iter().flatten() {
             black_box(*money);
         }
@@ -68,10 +68,10 @@ fn delivered(state: &State, orders: &[OrderId]) {
     if orders.len() < SEARCHES_MIN {
         return;
     }
-    let notices = state.orders.get_many(orders).into_iter().flatten().map(|order| {
+    let notices = state.orders.by_id.get_many(orders).into_iter().flatten().map(|order| {
         black_box((order.status, order.timeline.last().map(|entry| entry.index)));
         order.waits_for
     });
     let notices: Vec<_> = notices.collect();
-    black_box((state.effects.get_many(&notices), state.doors.sp_events.notices.get_many(&notices)));
+    black_box((state.outbox.effects.get_many(&notices), state.sps.events.notices.get_many(&notices)));
 }

@@ -45,14 +45,14 @@ pub(crate) fn reseal(state: &mut State, ask: &Reseal) -> Outcome {
 
 fn bytes_at<'a>(state: &'a mut State, place: &SealedPlace) -> Option<&'a mut Vec<u8>> {
     Some(match place {
-        SealedPlace::Card(serial, ..) => &mut state.outside.vault.cards.get_mut(serial)?.pin.0,
-        SealedPlace::Recharge(id, _) => &mut state.outside.recharges.rows.get_mut(id)?.pin.0,
-        SealedPlace::Binding(id, _) => &mut state.outside.binding_requests.rows.get_mut(id)?.number.0,
-        SealedPlace::BankAccount(id, _) => &mut state.doors.admissions.rows.get_mut(id)?.account.number.0,
+        SealedPlace::Card(serial, ..) => &mut state.pin_cards.cards.get_mut(serial)?.pin.0,
+        SealedPlace::Recharge(id, _) => &mut state.rails.recharges.rows.get_mut(id)?.pin.0,
+        SealedPlace::Binding(id, _) => &mut state.rails.binding_requests.rows.get_mut(id)?.number.0,
+        SealedPlace::BankAccount(id, _) => &mut state.sps.admissions.rows.get_mut(id)?.account.number.0,
         SealedPlace::PayoutAccount(party, place, _) => {
             &mut state.accounting.settlements.accounts.get_mut(party)?.get_mut(*place as usize)?.account.number.0
         }
-        SealedPlace::SpSecret(sp, key) => match &mut state.doors.sp_keys.rows.get_mut(&(*sp, *key))?.material {
+        SealedPlace::SpSecret(sp, key) => match &mut state.sps.keys.rows.get_mut(&(*sp, *key))?.material {
             SpKeyMaterial::Secret(secret) => &mut secret.0,
             SpKeyMaterial::Public(_) => return None,
         },
@@ -63,18 +63,19 @@ impl State {
     /// All values that are sealed with the vault's key, but for payment codes, which last a minute.
     pub fn sealed_values(&self) -> impl Iterator<Item = (SealedPlace, &[u8])> {
         use SealedPlace::*;
-        let (outside, doors) = (&self.outside, &self.doors);
         let cards =
-            outside.vault.cards.iter().map(|(id, row)| (Card(*id, row.product, row.number), row.pin.as_bytes()));
-        let recharges = outside.recharges.rows.iter().map(|(id, row)| (Recharge(*id, row.account), row.pin.as_bytes()));
+            self.pin_cards.cards.iter().map(|(id, row)| (Card(*id, row.product, row.number), row.pin.as_bytes()));
+        let recharges =
+            self.rails.recharges.rows.iter().map(|(id, row)| (Recharge(*id, row.account), row.pin.as_bytes()));
         let bindings =
-            outside.binding_requests.rows.iter().map(|(id, row)| (Binding(*id, row.msisdn), row.number.as_bytes()));
-        let accounts = doors
+            self.rails.binding_requests.rows.iter().map(|(id, row)| (Binding(*id, row.msisdn), row.number.as_bytes()));
+        let accounts = self
+            .sps
             .admissions
             .rows
             .iter()
             .map(|(id, row)| (BankAccount(*id, row.name.clone()), row.account.number.as_bytes()));
-        let secrets = doors.sp_keys.rows.iter().filter_map(|(&(sp, key), row)| match &row.material {
+        let secrets = self.sps.keys.rows.iter().filter_map(|(&(sp, key), row)| match &row.material {
             SpKeyMaterial::Secret(secret) => Some((SpSecret(sp, key), secret.as_bytes())),
             SpKeyMaterial::Public(_) => None,
         });

@@ -12,10 +12,10 @@ use crate::state::State;
 /// # Errors
 /// [`Refusal::UnknownNumber`], [`Refusal::ForeignOperator`] or [`Refusal::NotHome`].
 pub(crate) fn check_home(state: &State, msisdn: Msisdn, home: ProvinceId, epoch: u64) -> Result<(), Refusal> {
-    if state.plan.epoch == 0 || epoch > state.plan.epoch {
+    if state.number_plan.active.epoch == 0 || epoch > state.number_plan.active.epoch {
         return Ok(());
     }
-    let belonging = state.plan.home_of(msisdn, state.now)?;
+    let belonging = state.number_plan.active.home_of(msisdn, state.now)?;
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::DebitAtWrongProvince) {
         return Ok(());
@@ -31,5 +31,5 @@ pub(crate) fn check_home_is_here(state: &State, msisdn: Msisdn) -> Result<(), Re
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }
-    check_home(state, msisdn, state.province, state.plan.epoch)
+    check_home(state, msisdn, state.province, state.number_plan.active.epoch)
 }

@@ -20,15 +20,15 @@ use crate::state::outcome::Outcome;
 pub(crate) fn install_number_plan(state: &mut State, plan: &NumberPlan) -> Result<Outcome, Refusal> {
     let ascending = plan.ranges.iter().all(|range| range.first <= range.last)
         && plan.ranges.windows(2).all(|pair| pair[0].last < pair[1].first);
-    if plan.epoch <= state.plan.epoch || !ascending {
+    if plan.epoch <= state.number_plan.active.epoch || !ascending {
         return Err(Refusal::PlanNotNewer);
     }
     let mut plan = plan.clone();
-    for (&msisdn, &ported) in &state.plan.ported {
+    for (&msisdn, &ported) in &state.number_plan.active.ported {
         plan.ported.entry(msisdn).or_insert(ported);
     }
     previous_home::remember_former_homes(state, &plan);
-    state.plan = Arc::new(plan);
+    state.number_plan.active = Arc::new(plan);
     Ok(Outcome::Done)
 }
 
@@ -53,15 +53,16 @@ pub(crate) fn port_number(
     state: &mut State,
     &PortNumber { msisdn, operator, from }: &PortNumber,
 ) -> Result<Outcome, Refusal> {
-    if state.plan.epoch > 0 && state.plan.lookup(msisdn, state.now).is_none() {
+    if state.number_plan.active.epoch > 0 && state.number_plan.active.lookup(msisdn, state.now).is_none() {
         return Err(Refusal::UnknownNumber);
     }
     let before = state
-        .plan
+        .number_plan
+        .active
         .ported
         .get(&msisdn)
         .and_then(|known| if known.from <= state.now { Some(known.operator) } else { known.before });
-    Arc::make_mut(&mut state.plan).ported.insert(msisdn, Ported { operator, from, before });
+    Arc::make_mut(&mut state.number_plan.active).ported.insert(msisdn, Ported { operator, from, before });
     Ok(Outcome::Done)
 }
 

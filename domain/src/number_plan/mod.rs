@@ -13,6 +13,15 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use std::sync::Arc;
+
+/// The active number plan and its history.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct NumberPlanRows {
+    pub(crate) active: Arc<NumberPlan>,
+    /// Former home provinces of numbers, oldest first.
+    pub(crate) former_homes: Vec<FormerHome>,
+}
 
 /// The operator that serves a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -39,7 +39,7 @@ impl State {
     pub fn former_homes(&self, msisdn: Msisdn) -> Vec<ProvinceId> {
         let prefix = msisdn.prefix();
         let mut homes = Vec::new();
-        for row in self.outside.former_homes.iter().rev() {
+        for row in self.number_plan.former_homes.iter().rev() {
             let is_kept = self.now.ms_since(row.until) <= self.policy.retention_ms;
             if (row.first..=row.last).contains(&prefix) && is_kept && row.province != self.province {
                 homes.push(row.province);
@@ -53,13 +53,10 @@ impl State {
 
 /// A newer plan takes the place of the one in force.
 pub(crate) fn remember_former_homes(state: &mut State, newer: &NumberPlan) {
-    if !state.version.has_outside_rails() {
-        return;
-    }
     let (now, retention_ms) = (state.now, state.policy.retention_ms);
-    let former = &mut state.outside.former_homes;
+    let former = &mut state.number_plan.former_homes;
     former.retain(|row| now.ms_since(row.until) <= retention_ms);
-    former.extend(moved(&state.plan.ranges, &newer.ranges).map(|(first, last, province)| FormerHome {
+    former.extend(moved(&state.number_plan.active.ranges, &newer.ranges).map(|(first, last, province)| FormerHome {
         first,
         last,
         province,

@@ -86,7 +86,7 @@ pub(crate) fn debit(state: &mut State, debit: Debit) {
         epoch: debit.epoch,
         ..progress::payment_decided(state, debit.payment, debit.serving, status)
     };
-    state.payments.insert(debit.payment, payment);
+    state.orders.payments.insert(debit.payment, payment);
     bills::count::count_if_bill(state, &debit);
     if hold {
         payment_calls::bound_hold(state, debit.payment);

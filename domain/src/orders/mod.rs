@@ -21,9 +21,28 @@ use crate::accounts::password::PasswordVerdict;
 use crate::base::ids::{EffectId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RefundId, ReversalId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
+use crate::base::table::Table;
 use crate::base::time::LogTime;
+use crate::fulfilment::bills::Bill;
+use crate::fulfilment::payment_codes::PaymentCode;
+use crate::fulfilment::shipping::Recipient;
 use crate::number_plan::visibility::Scope;
+use crate::orders::confirmation::ConfirmationRequest;
 use crate::products::ProductRef;
+
+/// Orders taken here and payments made here.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct OrderRows {
+    pub(crate) by_id: Table<OrderId, Order, 64>,
+    pub(crate) payments: Table<PaymentId, payment::Payment, 64>,
+    /// The effect that forwards each refund in flight.
+    pub(crate) refund_effects: Table<RefundId, EffectId, 64>,
+    /// Orders whose home province holds the funds, with the effect that captures them after delivery.
+    pub(crate) holds: Table<OrderId, EffectId, 64>,
+    /// Orders that only reserve funds in the home province, until they are charged or released.
+    pub(crate) reservations: Table<OrderId, (), 64>,
+    pub(crate) confirmations: confirmation::Confirmations,
+}
 
 /// Sales channel that an order came through.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -468,6 +487,42 @@ pub struct Purchase {
     pub channel: Channel,
     /// Result of checking the password; `None` when another province is home and checks it.
     pub verdict: Option<PasswordVerdict>,
+    /// The kind of purchase, with the data that only this kind has.
+    pub kind: PurchaseKind,
+}
+
+/// The kind of a [`Purchase`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum PurchaseKind {
+    /// A purchase that the payment password authorises.
+    Plain,
+    /// A bill payment (缴费).
+    Bill {
+        /// The bill to pay.
+        bill: Box<Bill>,
+        /// True when the payer gives no password.
+        without_password: bool,
+    },
+    /// A purchase of products that are shipped to this recipient (购物).
+    Shipped(Box<Recipient>),
+    /// A purchase that a one-time payment code authorises; `None` when another province is home and verifies the code.
+    Code(Option<PaymentCode>),
+    /// A purchase that the subscriber confirms by SMS (二次确认).
+    Confirmed(ConfirmationRequest),
+}
+
+impl PurchaseKind {
+    /// The bill of a bill payment.
+    #[must_use]
+    pub fn bill(&self) -> Option<Bill> {
+        if let Self::Bill { bill, .. } = self { Some(**bill) } else { None }
+    }
+
+    /// The recipient of shipped products.
+    #[must_use]
+    pub fn recipient(&self) -> Option<&Recipient> {
+        if let Self::Shipped(recipient) = self { Some(recipient) } else { None }
+    }
 }
 
 impl Purchase {

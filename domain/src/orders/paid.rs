@@ -28,10 +28,10 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
     orders::progress::order_event(state, order, OrderEvent::Delivered);
     if order.home == state.province {
-        let payment = state.payments.get(&order.payment).expect("a payment is kept with its order");
+        let payment = state.orders.payments.get(&order.payment).expect("a payment is kept with its order");
         let account = payment.account.expect("what was captured has an account");
         let (payment, amount) = (payment.id, order.amount);
-        let account = state.accounts.get_mut(&account).expect("an account is kept for ever");
+        let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
         account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
         accounting::note_goods(state, order);
         payment_calls::capture_held(state, payment, amount);
@@ -69,9 +69,9 @@ pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline
 
 /// An order was delivered whose money the home province holds: asks home to capture it.
 pub(crate) fn have_captured(state: &mut State, order: &Order) {
-    if state.outside.holds.get(&order.id).is_some_and(|effect| *effect == EffectId(0)) {
+    if state.orders.holds.get(&order.id).is_some_and(|effect| *effect == EffectId(0)) {
         let effect = state.add_effect(Effect::CapturePayment { order: order.id, home: order.home });
-        state.outside.holds.insert(order.id, effect);
+        state.orders.holds.insert(order.id, effect);
     }
 }
 

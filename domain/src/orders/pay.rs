@@ -9,14 +9,13 @@ use crate::accounts::payer::{Approval, Debit};
 use crate::base::ids::{AccountId, IssuedId, OrderId, PaymentId, RefundId, ReversalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::fulfilment::bills::{BillCustomer, PayForBill};
 use crate::fulfilment::payment_codes;
-use crate::fulfilment::payment_codes::{PayByCode, PaymentCode, Presenter};
+use crate::fulfilment::payment_codes::Presenter;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::number_plan::visibility::{Scope, visible};
-use crate::orders::confirmation::{AskConfirmation, Confirmation};
-use crate::orders::pay_request::PayRequest;
+use crate::orders::confirmation::Confirmation;
+use crate::orders::pay_request::{PayRequest, PaymentKind};
 use crate::orders::payment::{Payment, PaymentStatus};
 use crate::orders::progress;
 use crate::orders::{confirmation, debit, refund, reversal};
@@ -34,21 +33,6 @@ pub struct ReversePayment {
     pub reversal: ReversalId,
     /// The order, named in the subscriber's text message.
     pub order: OrderId,
-}
-
-/// How a payment is approved, and whether it is captured at once.
-#[derive(Clone, Copy)]
-pub(crate) enum PaymentMode<'a> {
-    /// By the password; captured at once.
-    Take,
-    /// By the password; only held, whatever the rail.
-    Hold,
-    /// By a one-time payment code; captured at once.
-    ByCode(PaymentCode),
-    /// A customer's bill, by the password or (`true`) without it; captured at once.
-    Bill(Option<BillCustomer>, bool),
-    /// By purchase confirmation, which is asked for first; then captured or held.
-    Consent(&'a AskConfirmation),
 }
 
 /// The reply for a payment that is neither refused nor reversed.
@@ -91,31 +75,6 @@ fn answer_again(known: &Payment, request: &PayRequest) -> Result<Outcome, Refusa
     }
 }
 
-/// Debits for an order that was taken elsewhere.
-pub(crate) fn take(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
-    pay(state, request, PaymentMode::Take)
-}
-
-/// As [`take`], but only holds the money, by whatever rail, until it is captured.
-pub(crate) fn hold(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
-    pay(state, request, PaymentMode::Hold)
-}
-
-/// As [`take`], by a one-time payment code.
-pub(crate) fn pay_by_code(state: &mut State, ask: &PayByCode) -> Result<Outcome, Refusal> {
-    pay(state, &ask.request, PaymentMode::ByCode(ask.code))
-}
-
-/// As [`take`], for a bill.
-pub(crate) fn pay_for_bill(state: &mut State, ask: &PayForBill) -> Result<Outcome, Refusal> {
-    pay(state, &ask.request, PaymentMode::Bill(ask.customer, ask.without_password))
-}
-
-/// As [`take`], once the subscriber has confirmed it by text.
-pub(crate) fn ask_to_confirm(state: &mut State, ask: &AskConfirmation) -> Result<Outcome, Refusal> {
-    pay(state, &ask.request, PaymentMode::Consent(ask))
-}
-
 /// Pays for an order taken by another province or the national platform.
 ///
 /// # Errors
@@ -126,11 +85,11 @@ pub(crate) fn ask_to_confirm(state: &mut State, ask: &AskConfirmation) -> Result
 /// from 7 on. From the amount on, a refusal is kept under the payment id unless it is transient.
 /// By a code the list of [`State::check_payer_by_code`] stands in the place of 7 and 8: the same payment asked
 /// again gets the same answer, though the code is used.
-pub(crate) fn pay(state: &mut State, request: &PayRequest, mode: PaymentMode<'_>) -> Result<Outcome, Refusal> {
+pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     if request.payment.province() != Some(request.serving) || request.serving == state.province {
         return Err(Refusal::PaymentMismatch);
     }
-    match state.payments.get(&request.payment) {
+    match state.orders.payments.get(&request.payment) {
         #[cfg(feature = "mutants")]
         Some(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {}
         #[cfg(feature = "mutants")]
@@ -146,16 +105,16 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest, mode: PaymentMode<'_>
     if state.is_too_old(request.payment.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
-    match try_pay(state, request, mode) {
+    match try_pay(state, request) {
         Err(refusal) if !refusal.is_transient() => {
-            state.payments.insert(request.payment, declined(state, request, refusal));
+            state.orders.payments.insert(request.payment, declined(state, request, refusal));
             Err(refusal)
         }
         decided => decided,
     }
 }
 
-fn try_pay(state: &mut State, request: &PayRequest, mode: PaymentMode<'_>) -> Result<Outcome, Refusal> {
+fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     request.amount.check_request()?;
     if state.province.is_national() {
         return Err(Refusal::NotHome);
@@ -167,15 +126,15 @@ fn try_pay(state: &mut State, request: &PayRequest, mode: PaymentMode<'_>) -> Re
     }
     visible(request.scope, request.serving, state.province, request.location).map_err(Refusal::NotVisible)?;
     let &PayRequest { payment, serving, msisdn, account, amount, .. } = request;
-    let payer = match mode {
-        PaymentMode::Take | PaymentMode::Hold => {
+    let payer = match request.kind {
+        PaymentKind::Plain | PaymentKind::Hold => {
             payer::check_payer(state, msisdn, account, Approval::Password(request.verdict), amount)?
         }
-        PaymentMode::Bill(customer, without_password) => {
+        PaymentKind::Bill { customer, without_password } => {
             let verdict = (!without_password).then_some(request.verdict);
             payer::check_payer(state, msisdn, account, Approval::Bill(customer, verdict), amount)?
         }
-        PaymentMode::ByCode(code) => payment_codes::present::check_payer_by_code(
+        PaymentKind::Code(code) => payment_codes::present::check_payer_by_code(
             state,
             code,
             Presenter::Province(serving),
@@ -183,11 +142,13 @@ fn try_pay(state: &mut State, request: &PayRequest, mode: PaymentMode<'_>) -> Re
             account,
             amount,
         )?,
-        PaymentMode::Consent(ask) => return confirmation::ask::ask_for_province(state, ask),
+        PaymentKind::Confirmed { ref merchant, confirmation: terms } => {
+            return confirmation::ask::ask_for_province(state, request, merchant, terms);
+        }
     };
 
     // From here it must succeed.
-    if let PaymentMode::ByCode(code) = mode {
+    if let PaymentKind::Code(code) = request.kind {
         payment_codes::present::use_code(state, code, payment);
     }
     debit::debit(
@@ -205,7 +166,7 @@ fn try_pay(state: &mut State, request: &PayRequest, mode: PaymentMode<'_>) -> Re
             // open; what comes back after a closing lands all the same.
             open_orders: OpenOrders::Same,
             title: request.title.clone(),
-            hold: matches!(mode, PaymentMode::Hold),
+            hold: request.kind == PaymentKind::Hold,
         },
     );
     let status = state.payment(payment).expect("just made").status;
@@ -234,16 +195,16 @@ pub(crate) fn reverse_payment(state: &mut State, asked: &ReversePayment) -> Resu
         confirmation::answer::recall_confirmation(state, asked.payment, asked.reversal);
         return Ok(Outcome::Reversed);
     }
-    let Some(slot) = state.payments.find(&asked.payment) else {
+    let Some(slot) = state.orders.payments.find(&asked.payment) else {
         // One this old may have been paid and forgotten: to say that it is reversed could be a lie.
         if state.can_be_forgotten(asked.payment.issued_at()) {
             return Err(Refusal::RequestTooOld);
         }
         let tombstone = progress::payment_decided(state, asked.payment, serving, PaymentStatus::Reversed);
-        state.payments.insert(asked.payment, Payment { reversal: Some(asked.reversal), ..tombstone });
+        state.orders.payments.insert(asked.payment, Payment { reversal: Some(asked.reversal), ..tombstone });
         return Ok(Outcome::Reversed);
     };
-    let payment = state.payments.at(slot);
+    let payment = state.orders.payments.at(slot);
     if payment.order.is_some_and(|order| order != asked.order) {
         return Err(Refusal::PaymentMismatch);
     }
@@ -252,7 +213,7 @@ pub(crate) fn reverse_payment(state: &mut State, asked: &ReversePayment) -> Resu
         PaymentStatus::Reversed
             if payment.account.is_some() && state.is_mutant(crate::base::mutant::Mutant::ReversedTwice) =>
         {
-            state.payments.at_mut(slot).status = PaymentStatus::Captured;
+            state.orders.payments.at_mut(slot).status = PaymentStatus::Captured;
             reversal::undo_payment(
                 state,
                 asked.payment,
@@ -273,7 +234,7 @@ pub(crate) fn reverse_payment(state: &mut State, asked: &ReversePayment) -> Resu
             );
         }
         PaymentStatus::Released | PaymentStatus::Declined(_) => {
-            let payment = state.payments.at_mut(slot);
+            let payment = state.orders.payments.at_mut(slot);
             payment.status = PaymentStatus::Reversed;
             payment.reversal = Some(asked.reversal);
         }

@@ -6,7 +6,10 @@ use crate::accounts::AccountSelector;
 use crate::accounts::password::PasswordVerdict;
 use crate::base::ids::{Msisdn, OrderId, PaymentId, ProvinceId};
 use crate::base::money::Money;
+use crate::fulfilment::bills::BillCustomer;
+use crate::fulfilment::payment_codes::PaymentCode;
 use crate::number_plan::visibility::Scope;
+use crate::orders::confirmation::ConfirmationRequest;
 
 /// A payment request of a serving province to the payer's home province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,4 +36,31 @@ pub struct PayRequest {
     pub title: String,
     /// Result of checking the password, reached in the home province.
     pub verdict: PasswordVerdict,
+    /// How the payment is authorised.
+    pub kind: PaymentKind,
+}
+
+/// How a [`PayRequest`] is authorised, and whether it is captured at once.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PaymentKind {
+    /// Authorised by the payment password and captured at once.
+    Plain,
+    /// Authorised by the payment password and held, on any rail, until it is captured.
+    Hold,
+    /// Authorised by a one-time payment code; the request's `verdict` is ignored.
+    Code(PaymentCode),
+    /// A bill payment (缴费).
+    Bill {
+        /// The billed customer; `None` when the SP does not name one.
+        customer: Option<BillCustomer>,
+        /// True when the payer gives no password; the request's `verdict` is then ignored.
+        without_password: bool,
+    },
+    /// Authorised by the subscriber's confirmation by SMS; the request's `verdict` is ignored.
+    Confirmed {
+        /// The SP's name, for the SMS.
+        merchant: String,
+        /// The code, and whether the amount is only reserved.
+        confirmation: ConfirmationRequest,
+    },
 }

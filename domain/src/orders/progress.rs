@@ -45,12 +45,12 @@ pub(crate) fn end_wait(state: &mut State, order: &mut Order) {
 /// # Panics
 /// When there is no such order: the verb has not checked what it must.
 pub(crate) fn change_order<R>(state: &mut State, id: OrderId, change: impl FnOnce(&mut State, &mut Order) -> R) -> R {
-    let slot = state.orders.find(&id).expect("the verb has found the order");
-    let row = state.orders.at_mut(slot);
+    let slot = state.orders.by_id.find(&id).expect("the verb has found the order");
+    let row = state.orders.by_id.at_mut(slot);
     // Everything but the timeline is plain data, so this copies no more than one row.
     let mut order = Order { timeline: std::mem::take(&mut row.timeline), ..*row };
     let result = change(state, &mut order);
-    *state.orders.at_mut(slot) = order;
+    *state.orders.by_id.at_mut(slot) = order;
     result
 }
 

@@ -40,108 +40,42 @@ use crate::base::ids::{EffectId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::fulfilment::bills::{Bill, PayBill};
 use crate::fulfilment::lottery::{Draw, draws};
-use crate::fulfilment::payment_codes::{BuyByCode, PaymentCode, Presenter};
+use crate::fulfilment::payment_codes::Presenter;
 use crate::fulfilment::pin_cards::reservation::CARDS_PER_ORDER_MAX;
-use crate::fulfilment::shipping::{BuyShipped, Recipient};
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping};
 use crate::number_plan::home_check;
 use crate::number_plan::visibility::{Scope, visible};
 use crate::orders;
-use crate::orders::confirmation::{AskPurchase, CONFIRM_WITHIN_MS, Confirmation};
+use crate::orders::confirmation::{CONFIRM_WITHIN_MS, Confirmation, ConfirmationRequest};
 use crate::orders::progress::TIMELINE_USUAL;
-use crate::orders::{Order, OrderEvent, OrderStatus, Purchase, confirmation, debit};
-use crate::products::{Application, ProductRef, ProductStatus, Terms};
+use crate::orders::{Order, OrderEvent, OrderStatus, Purchase, PurchaseKind, confirmation, debit};
+use crate::products::{Application, ProductRef, ProductStatus};
 use crate::sps::busy;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
-/// The kind of a purchase, and its data.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum PurchaseKind<'a> {
-    /// A plain purchase.
-    Nothing,
-    /// 缴费: the bill to pay, and how.
-    Bill(&'a PayBill),
-    /// 购物: recipient and delivery address.
-    Recipient(&'a Recipient),
-    /// The one-time payment code; `None` when another province is home and checks it.
-    Code(Option<PaymentCode>),
-    /// 二次确认: the subscriber confirms by text message.
-    Consent(&'a AskPurchase),
-}
-
-impl<'a> PurchaseKind<'a> {
-    const fn bill(self) -> Option<Bill> {
-        match self {
-            Self::Bill(ask) => Some(ask.bill),
-            _ => None,
-        }
-    }
-
-    /// Checks that the product is pay-per-use when a payment code pays.
-    fn check_code(self, terms: &Terms) -> Result<(), Refusal> {
-        let by_code = matches!(self, Self::Code(_));
-        if by_code && terms.application != Application::PayPerUse { Err(Refusal::NotPayPerUse) } else { Ok(()) }
-    }
-
-    const fn recipient(self) -> Option<&'a Recipient> {
-        match self {
-            Self::Recipient(to) => Some(to),
-            _ => None,
-        }
-    }
-}
-
 /// A quote: the product, its price and its version, as far as an order needs them.
 #[derive(Clone, Copy)]
-struct Quote<'a> {
+struct Quote {
     product: ProductRef,
     sp: SpId,
     scope: Scope,
     amount: Money,
     /// True when it is sold from our own stock of cards.
     from_vault: bool,
-    /// The kind of purchase.
-    with: PurchaseKind<'a>,
     /// The draw of a bet; `None` for other products.
     draw: Option<Draw>,
-}
-
-/// A plain purchase.
-pub(crate) fn buy(state: &mut State, purchase: &Purchase) -> Result<Outcome, Refusal> {
-    place_order(state, purchase, PurchaseKind::Nothing)
-}
-
-/// 缴费: a purchase that pays a bill.
-pub(crate) fn pay_bill(state: &mut State, ask: &PayBill) -> Result<Outcome, Refusal> {
-    place_order(state, &ask.purchase, PurchaseKind::Bill(ask))
-}
-
-/// 购物: a purchase of goods that are shipped.
-pub(crate) fn buy_shipped(state: &mut State, ask: &BuyShipped) -> Result<Outcome, Refusal> {
-    place_order(state, &ask.purchase, PurchaseKind::Recipient(&ask.to))
-}
-
-/// A purchase that a one-time payment code pays.
-pub(crate) fn buy_by_code(state: &mut State, ask: &BuyByCode) -> Result<Outcome, Refusal> {
-    place_order(state, &ask.purchase, PurchaseKind::Code(ask.code))
-}
-
-/// A purchase that the subscriber confirms by text.
-pub(crate) fn ask_subscriber(state: &mut State, ask: &AskPurchase) -> Result<Outcome, Refusal> {
-    place_order(state, &ask.purchase, PurchaseKind::Consent(ask))
 }
 
 /// Takes an order.
 ///
 /// # Errors
 /// In the order of the module's list.
-pub(crate) fn place_order(state: &mut State, purchase: &Purchase, with: PurchaseKind<'_>) -> Result<Outcome, Refusal> {
-    let quote = check_deal(state, purchase, with)?;
+pub(crate) fn place_order(state: &mut State, purchase: &Purchase) -> Result<Outcome, Refusal> {
+    let quote = check_deal(state, purchase)?;
     if purchase.home == state.province {
         sell_at_home(state, purchase, &quote)
     } else {
@@ -150,13 +84,13 @@ pub(crate) fn place_order(state: &mut State, purchase: &Purchase, with: Purchase
 }
 
 /// The checks of the serving province.
-fn check_deal<'a>(state: &State, purchase: &Purchase, with: PurchaseKind<'a>) -> Result<Quote<'a>, Refusal> {
+fn check_deal(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> {
     let product = state.product(purchase.product);
     // No price is below one fen, so a quantity can be too large whatever the product.
     if purchase.quantity == 0 || i64::from(purchase.quantity) > Money::REQUEST_MAX.as_fen() {
         return Err(Refusal::AmountOutOfRange);
     }
-    let amount = product.map(|product| match with.bill() {
+    let amount = product.map(|product| match purchase.kind.bill() {
         Some(bill) => (purchase.quantity == 1 && bill.amount <= product.terms().price).then_some(bill.amount),
         None => product.terms().price.checked_mul(purchase.quantity),
     });
@@ -184,9 +118,11 @@ fn check_deal<'a>(state: &State, purchase: &Purchase, with: PurchaseKind<'a>) ->
     if from_vault && !pin_cards::reservation::has_in_stock(state, product.id, purchase.quantity) {
         return Err(Refusal::OutOfStock);
     }
-    bills::queries::check_bill(state, terms, with.bill().as_ref())?;
-    shipping::steps::check_recipient(state, terms, with.recipient())?;
-    with.check_code(terms)?;
+    bills::queries::check_bill(state, terms, purchase.kind.bill().as_ref())?;
+    shipping::steps::check_recipient(terms, purchase.kind.recipient())?;
+    if matches!(purchase.kind, PurchaseKind::Code(_)) && terms.application != Application::PayPerUse {
+        return Err(Refusal::NotPayPerUse);
+    }
     if !from_vault {
         busy::check_line(state, terms.sp, terms.delivery_deadline_ms)?;
     }
@@ -196,14 +132,13 @@ fn check_deal<'a>(state: &State, purchase: &Purchase, with: PurchaseKind<'a>) ->
         scope: terms.scope,
         amount,
         from_vault,
-        with,
         draw: draws::open_draw(state, product.id, terms)?,
     })
 }
 
-fn sell_at_home(state: &mut State, purchase: &Purchase, quote: &Quote<'_>) -> Result<Outcome, Refusal> {
+fn sell_at_home(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
     let &Purchase { msisdn, account, .. } = purchase;
-    let payer = match quote.with {
+    let payer = match purchase.kind {
         PurchaseKind::Code(code) => {
             // Without it the edge took another province for home: let it look again.
             let code = code.ok_or(Refusal::PasswordChanged)?;
@@ -216,25 +151,25 @@ fn sell_at_home(state: &mut State, purchase: &Purchase, quote: &Quote<'_>) -> Re
                 quote.amount,
             )?
         }
-        PurchaseKind::Bill(ask) => {
-            let verdict = if ask.without_password { None } else { Some(purchase.password()?) };
-            payer::check_payer(state, msisdn, account, Approval::Bill(ask.bill.customer, verdict), quote.amount)?
+        PurchaseKind::Bill { ref bill, without_password } => {
+            let verdict = if without_password { None } else { Some(purchase.password()?) };
+            payer::check_payer(state, msisdn, account, Approval::Bill(bill.customer, verdict), quote.amount)?
         }
-        PurchaseKind::Nothing | PurchaseKind::Recipient(_) => {
+        PurchaseKind::Plain | PurchaseKind::Shipped(_) => {
             payer::check_payer(state, msisdn, account, Approval::Password(purchase.password()?), quote.amount)?
         }
-        PurchaseKind::Consent(ask) => return ask_at_home(state, purchase, quote, ask),
+        PurchaseKind::Confirmed(ask) => return ask_at_home(state, purchase, quote, ask),
     };
 
     // From here it must succeed.
     let mut order = new_order(state, purchase, quote);
-    if let PurchaseKind::Code(Some(code)) = quote.with {
+    if let PurchaseKind::Code(Some(code)) = purchase.kind {
         payment_codes::present::use_code(state, code, order.payment);
     }
     orders::progress::order_event(state, &mut order, OrderEvent::Created);
     debit::pay_here(state, &mut order, payer, false);
     let id = order.id;
-    state.orders.insert(id, order);
+    state.orders.by_id.insert(id, order);
     Ok(Outcome::Order(id))
 }
 
@@ -242,8 +177,8 @@ fn sell_at_home(state: &mut State, purchase: &Purchase, quote: &Quote<'_>) -> Re
 fn ask_at_home(
     state: &mut State,
     purchase: &Purchase,
-    quote: &Quote<'_>,
-    ask: &AskPurchase,
+    quote: &Quote,
+    ask: ConfirmationRequest,
 ) -> Result<Outcome, Refusal> {
     confirmation::ask::check_askable(state, purchase.msisdn, purchase.account, quote.amount)?;
 
@@ -267,26 +202,26 @@ fn ask_at_home(
         reserve: ask.reserve,
     };
     let merchant = state.sp(order.sp).expect("the deal has found the SP").name.clone();
-    state.orders.insert(id, order);
+    state.orders.by_id.insert(id, order);
     confirmation::ask::ask_subscriber(state, row, &merchant);
     Ok(Outcome::Order(id))
 }
 
-fn sell_away(state: &mut State, purchase: &Purchase, quote: &Quote<'_>) -> Result<Outcome, Refusal> {
+fn sell_away(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
     // From here it must succeed.
     let mut order = new_order(state, purchase, quote);
     let id = order.id;
     orders::progress::order_event(state, &mut order, OrderEvent::Created);
-    if let PurchaseKind::Consent(ask) = quote.with {
+    if let PurchaseKind::Confirmed(ask) = purchase.kind {
         orders::progress::order_event(state, &mut order, OrderEvent::ConfirmationAsked);
         order.waits_for = state.add_effect(Effect::AskConfirmation { order: id, home: order.home });
         // Home has its own bound and says so; this one is for a home that is never heard of.
         order.waits_until = state.now.plus_ms(CONFIRM_WITHIN_MS + state.policy.payment_bound_ms);
         state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(id)), ());
         if ask.reserve {
-            state.doors.reservations.insert(id, ());
+            state.orders.reservations.insert(id, ());
         }
-        state.orders.insert(id, order);
+        state.orders.by_id.insert(id, order);
         return Ok(Outcome::Order(id));
     }
     orders::progress::order_event(state, &mut order, OrderEvent::PaymentAsked);
@@ -297,11 +232,11 @@ fn sell_away(state: &mut State, purchase: &Purchase, quote: &Quote<'_>) -> Resul
     order.waits_for = state.add_effect_not_before(takeover, resolve);
     order.waits_until = state.now.plus_ms(state.policy.payment_bound_ms);
     state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(id)), ());
-    state.orders.insert(id, order);
+    state.orders.by_id.insert(id, order);
     Ok(Outcome::Order(id))
 }
 
-fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote<'_>) -> Order {
+fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
     let order = Order {
         id: state.ids.issue(state.now, state.province),
         payment: state.ids.issue(state.now, state.province),
@@ -331,10 +266,10 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote<'_>) -> Order
     if let Some(draw) = quote.draw {
         draws::bet_on(state, order.id, draw);
     }
-    match quote.with {
-        PurchaseKind::Nothing | PurchaseKind::Code(_) | PurchaseKind::Consent(_) => {}
-        PurchaseKind::Bill(ask) => bills::queries::hold_bill(state, &order, ask.bill),
-        PurchaseKind::Recipient(to) => shipping::follow::keep_recipient(state, &order, to),
+    match &purchase.kind {
+        PurchaseKind::Plain | PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) => {}
+        PurchaseKind::Bill { bill, .. } => bills::queries::hold_bill(state, &order, **bill),
+        PurchaseKind::Shipped(to) => shipping::follow::keep_recipient(state, &order, to),
     }
     order
 }

@@ -82,7 +82,7 @@ pub(crate) fn record_hold(state: &mut State, &RecordHold { order: id }: &RecordH
         return Ok(Outcome::Order(id));
     }
     if matches!(order.status, OrderStatus::Paying | OrderStatus::AwaitingConfirmation) {
-        state.outside.holds.insert(id, EffectId(0));
+        state.orders.holds.insert(id, EffectId(0));
     }
     record_payment(state, id, Ok(()))
 }
@@ -104,8 +104,8 @@ pub(crate) fn record_capture(
     &RecordCapture { order: id }: &RecordCapture,
 ) -> Result<Outcome, Refusal> {
     state.order(id).ok_or(Refusal::OrderNotFound)?;
-    if let Some(effect) = state.outside.holds.get(&id).copied().filter(|effect| *effect != EffectId(0)) {
-        state.outside.holds.remove(&id);
+    if let Some(effect) = state.orders.holds.get(&id).copied().filter(|effect| *effect != EffectId(0)) {
+        state.orders.holds.remove(&id);
         state.end_effect(effect);
         orders::progress::change_order(state, id, |state, order| accounting::capture_answered(state, order));
     }

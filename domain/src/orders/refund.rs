@@ -79,7 +79,7 @@ pub(crate) fn refund_order(
     bills::queries::check_bill_to_refund(state, order, amount)?;
     awards::ask::check_not_awarded(state, id)?;
     let refund = begin_refund(state, id, amount);
-    state.entry.record_ordered(state.version, OrderedChange::Refund(id, refund), "", note);
+    state.entry.record_ordered(OrderedChange::Refund(id, refund), "", note);
     Ok(Outcome::Refund(id, refund))
 }
 
@@ -94,7 +94,7 @@ pub(crate) fn begin_refund(state: &mut State, id: OrderId, amount: Money) -> Ref
         } else {
             let forward = Effect::RefundPayment { order: order.id, refund, amount, home: order.home };
             let effect = state.add_effect(forward);
-            state.refund_effects.insert(refund, effect);
+            state.orders.refund_effects.insert(refund, effect);
         }
     });
     refund
@@ -126,7 +126,7 @@ pub(crate) fn record_refund(
     });
     let amount = asked.ok_or(Refusal::WrongOrderStatus)?;
     // The effect is there exactly as long as the answer is waited for.
-    if let Some(effect) = state.refund_effects.remove(&refund) {
+    if let Some(effect) = state.orders.refund_effects.remove(&refund) {
         state.end_effect(effect);
         orders::progress::change_order(state, id, |state, order| match result {
             Ok(()) => {
@@ -144,7 +144,7 @@ pub(crate) fn record_refund(
 /// Gives part or all of a payment back as a refund, and tells the subscriber. It lands whatever
 /// the account's status, and gives nothing of the day's limit back: it is a new transaction.
 pub(crate) fn give_back(state: &mut State, id: PaymentId, refund: RefundId, amount: Money, against: LedgerAccount) {
-    let payment = state.payments.get_mut(&id).expect("the verb has found the payment");
+    let payment = state.orders.payments.get_mut(&id).expect("the verb has found the payment");
     payment.refunded += amount;
     assert!(payment.refunded <= payment.amount, "broken invariant: more is refunded than was paid");
     payment.refunds.push((refund, amount));

@@ -23,7 +23,7 @@ impl State {
     /// True when the home province, another one, is asked to hold the money of this order instead of capturing it.
     #[must_use]
     pub fn is_reservation(&self, id: OrderId) -> bool {
-        self.doors.reservations.get(&id).is_some()
+        self.orders.reservations.get(&id).is_some()
     }
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn charge_reservation(
             order.booked = true;
             orders::paid::order_paid(state, order, deadline_ms);
         } else {
-            state.outside.holds.insert(id, EffectId(0));
+            state.orders.holds.insert(id, EffectId(0));
             if part {
                 orders::paid::have_captured(state, order);
             }

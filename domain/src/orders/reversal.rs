@@ -76,7 +76,7 @@ pub(crate) fn reverse_order(
     }
     awards::ask::check_not_awarded(state, id)?;
     begin_reversal(state, id, reason);
-    state.entry.record_ordered(state.version, OrderedChange::Reversal(id), "", note);
+    state.entry.record_ordered(OrderedChange::Reversal(id), "", note);
     Ok(Outcome::Order(id))
 }
 
@@ -197,7 +197,7 @@ pub(crate) fn undo_payment(
         give_up::undo_outside(state, id, reversal, open_orders);
         return;
     }
-    let payment = state.payments.get_mut(&id).expect("a payment is kept with its order");
+    let payment = state.orders.payments.get_mut(&id).expect("a payment is kept with its order");
     if payment.status == PaymentStatus::Reserved {
         payment_calls::release_held(state, id, reversal, against, open_orders);
         return;

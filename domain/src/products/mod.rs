@@ -12,6 +12,14 @@ use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::number_plan::visibility::Scope;
 
+/// The product catalogue.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct ProductRows {
+    pub(crate) by_id: Table<ProductId, Product, 32>,
+    pub(crate) references: GoodsReferences,
+    pub(crate) national: national_goods::NationalGoods,
+}
+
 /// Name of the uploader where the caller gives none.
 pub const UNNAMED_UPLOADER: &str = "uploader";
 
@@ -165,17 +173,6 @@ pub struct ProductRef {
     pub id: ProductId,
     /// Version of the terms, counting from 1.
     pub version: u32,
-}
-
-/// Upload under the SP's own number. See [`crate::Verb::UploadListed`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UploadListed {
-    /// Goods reference; issued by the SP.
-    pub reference: GoodsReference,
-    /// The terms to sell it on.
-    pub terms: Terms,
-    /// The operator who uploads; must not review it.
-    pub by: String,
 }
 
 /// Products by the SP's own numbers. As many rows as products: nothing goes.

@@ -5,10 +5,8 @@
 //! version it bought, and the newest one is the only one that is ever for sale. Another delivery deadline alone is
 //! nothing that a reviewer looks at, so a product that has passed its review stays where it is.
 
-use crate::base::ids::ProductId;
-use crate::base::person::is_same_person;
+use crate::base::ids::{GoodsReference, ProductId};
 use crate::base::refusal::Refusal;
-use crate::base::version::StateVersion;
 use crate::number_plan::visibility::Scope;
 use crate::products::{Product, ProductStatus, Terms, UNNAMED_UPLOADER, national_goods};
 use crate::sps::admission;
@@ -20,29 +18,49 @@ use serde::{Deserialize, Serialize};
 /// Upload a product, or a new version of one (which goes back to review).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct UploadProduct {
-    /// The product to change; `None` makes a new one.
-    pub product: Option<ProductId>,
+    /// The product to create or change.
+    pub target: UploadTarget,
     /// The terms of the new version.
     pub terms: Terms,
     /// The operator who uploads; neither they nor who uploaded it before may review it.
     pub by: String,
 }
 
+/// The product that an [`UploadProduct`] creates or changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum UploadTarget {
+    /// A new product.
+    New,
+    /// A new product under the SP's own reference, which makes the upload idempotent.
+    Referenced(GoodsReference),
+    /// A new version of an existing product.
+    Existing(ProductId),
+}
+
+impl From<Option<ProductId>> for UploadTarget {
+    fn from(product: Option<ProductId>) -> Self {
+        product.map_or(Self::New, Self::Existing)
+    }
+}
+
 /// Stands between the names of several who have worked on what is in review.
 const BETWEEN_NAMES: &str = "、";
 
-/// True when `by` is one of those named.
-fn is_one_of(version: StateVersion, names: &str, by: &str) -> bool {
-    is_same_person(version, names, by)
-        || version.has_tight_bounds() && names.split(BETWEEN_NAMES).any(|name| is_same_person(version, name, by))
+/// True when `by` is one of `names`.
+fn is_one_of(names: &str, by: &str) -> bool {
+    names.eq_ignore_ascii_case(by) || names.split(BETWEEN_NAMES).any(|name| name.eq_ignore_ascii_case(by))
 }
 
 /// See [`UploadProduct`].
 pub(crate) fn upload(
     state: &mut State,
-    UploadProduct { product, terms, by }: &UploadProduct,
+    upload @ UploadProduct { target, terms, by }: &UploadProduct,
 ) -> Result<Outcome, Refusal> {
-    upload_product(state, *product, terms, by)
+    match *target {
+        UploadTarget::New => upload_product(state, None, terms, by),
+        UploadTarget::Existing(product) => upload_product(state, Some(product), terms, by),
+        UploadTarget::Referenced(reference) => super::goods_reference::upload_referenced(state, reference, upload),
+    }
 }
 
 /// Uploads a product, or a new version of one of the same SP.
@@ -70,22 +88,21 @@ pub(crate) fn upload_product(
         let known = state.listed_product(id).filter(|product| product.terms().sp == terms.sp);
         let known = known.ok_or(Refusal::ProductNotFound)?;
         let passed = matches!(known.status, ProductStatus::Approved | ProductStatus::Published);
-        if passed && state.version.has_doors() && terms.differs_in_deadline_only(known.terms()) {
+        if passed && terms.differs_in_deadline_only(known.terms()) {
             return Ok(change_deadline(state, id, terms));
         }
     }
 
     // From here it must succeed.
-    let counts_all = state.version.has_tight_bounds();
     let id = product.unwrap_or_else(|| state.ids.issue(state.now, state.province));
-    let was_on_sale = match state.products.get_mut(&id) {
+    let was_on_sale = match state.products.by_id.get_mut(&id) {
         Some(product) => {
             product.versions.push(terms);
             // What nobody has approved yet is still the work of whoever uploaded it before.
             let in_work = matches!(product.status, ProductStatus::InReview | ProductStatus::Rejected { .. });
-            if !(counts_all && in_work) {
+            if !in_work {
                 by.clone_into(&mut product.uploaded_by);
-            } else if !is_one_of(state.version, &product.uploaded_by, by) {
+            } else if !is_one_of(&product.uploaded_by, by) {
                 product.uploaded_by.push_str(BETWEEN_NAMES);
                 product.uploaded_by.push_str(by);
             }
@@ -100,7 +117,7 @@ pub(crate) fn upload_product(
                 uploaded_by: by.to_owned(),
                 uploaded_at: state.now,
             };
-            state.products.insert(id, product);
+            state.products.by_id.insert(id, product);
             false
         }
     };
@@ -111,7 +128,7 @@ pub(crate) fn upload_product(
 }
 
 fn change_deadline(state: &mut State, id: ProductId, terms: Terms) -> Outcome {
-    let product = state.products.get_mut(&id).expect("just found");
+    let product = state.products.by_id.get_mut(&id).expect("just found");
     product.versions.push(terms);
     let on_sale = product.status == ProductStatus::Published;
     if on_sale {
@@ -145,17 +162,17 @@ pub(crate) fn review_product(
     if product.status != ProductStatus::InReview {
         return Err(Refusal::WrongProductStatus);
     }
-    if is_one_of(state.version, &product.uploaded_by, by) {
+    if is_one_of(&product.uploaded_by, by) {
         return Err(Refusal::ReviewedByUploader);
     }
-    if state.version.has_tight_bounds() && by.is_empty() && product.uploaded_by != UNNAMED_UPLOADER {
+    if by.is_empty() && product.uploaded_by != UNNAMED_UPLOADER {
         return Err(Refusal::ReviewerUnnamed);
     }
-    state.products.get_mut(&id).expect("just found").status = match rejected {
+    state.products.by_id.get_mut(&id).expect("just found").status = match rejected {
         Some(reason) => ProductStatus::Rejected { reason: reason.to_owned() },
         None => ProductStatus::Approved,
     };
-    state.entry.record_ordered(state.version, OrderedChange::Review(id), by, rejected.unwrap_or_default());
+    state.entry.record_ordered(OrderedChange::Review(id), by, rejected.unwrap_or_default());
     Ok(Outcome::Product(id))
 }
 
@@ -227,7 +244,7 @@ pub(crate) fn delete_product(
 }
 
 fn move_product(state: &mut State, id: ProductId, to: ProductStatus) -> Outcome {
-    let product = state.products.get_mut(&id).expect("the verb has found the product");
+    let product = state.products.by_id.get_mut(&id).expect("the verb has found the product");
     let shown = |status: &ProductStatus| *status == ProductStatus::Published;
     let changes = shown(&product.status) != shown(&to);
     product.status = to;

@@ -40,14 +40,14 @@ impl State {
     /// A binding.
     #[must_use]
     pub fn binding(&self, id: BindingId) -> Option<&Binding> {
-        self.outside.bindings.get(&id)
+        self.rails.bindings.get(&id)
     }
 
     /// The subscriber's binding that waits for confirmation.
     #[must_use]
     pub fn waiting_binding(&self, msisdn: Msisdn) -> Option<&Binding> {
         let waits = |binding: &&Binding| binding.msisdn == msisdn && binding.status == BindingStatus::Waiting;
-        self.outside.bindings.iter().map(|(_, binding)| binding).find(waits)
+        self.rails.bindings.iter().map(|(_, binding)| binding).find(waits)
     }
 }
 
@@ -98,7 +98,7 @@ pub(crate) fn bind_card(state: &mut State, msisdn: Msisdn, card: &Card, code: u3
     };
     state.timers.insert(Timer::new(until, TimerKind::BindingLapses(id)), ());
     state.entry.digest.feed(&binding);
-    state.outside.bindings.insert(id, binding);
+    state.rails.bindings.insert(id, binding);
     ask_to_confirm(state, id);
     Ok(Outcome::Binding(id))
 }
@@ -146,7 +146,7 @@ pub(crate) fn confirm_binding(state: &mut State, ask: &ConfirmBinding) -> Result
     let binding = state.waiting_binding(ask.msisdn).ok_or(Refusal::BindingNotFound)?;
     let (id, right) = (binding.id, binding.code == ask.code);
     if !right {
-        let row = state.outside.bindings.get_mut(&id).expect("just found");
+        let row = state.rails.bindings.get_mut(&id).expect("just found");
         row.wrong_codes += 1;
         let last = row.wrong_codes >= WRONG_CODES_MAX;
         if last {
@@ -164,8 +164,9 @@ pub(crate) fn confirm_binding(state: &mut State, ask: &ConfirmBinding) -> Result
         verdict: ask.verdict,
         per_payment_limit: ask.per_payment_limit,
         daily_limit: ask.daily_limit,
+        funding: Some(means),
     };
-    let outcome = open_account::open_outside(state, &opening, &means)?;
+    let outcome = open_account::open_account(state, &opening)?;
     let Outcome::Account(view) = &outcome else { unreachable!("an opening gives an account") };
     let account = view.account.id;
     end_binding(state, id, BindingStatus::Active(account));
@@ -198,8 +199,8 @@ pub(crate) fn unbind_card(state: &mut State, &UnbindCard { binding: id }: &Unbin
                 if let AccountStatus::Frozen { until: Some(until) } = before {
                     state.timers.remove(&Timer::new(until, TimerKind::Thaw(account)));
                 }
-                state.accounts.get_mut(&account).expect("just found").status = AccountStatus::Closed;
-                state.bounds.office_freezes.remove(&account);
+                state.accounts.by_id.get_mut(&account).expect("just found").status = AccountStatus::Closed;
+                state.accounts.office_freezes.remove(&account);
                 movement::record_change(state, account, AccountChange::Closed);
                 sms::tell::tell(
                     state,
@@ -221,36 +222,18 @@ pub struct PushTopUp {
     pub msisdn: Msisdn,
     /// Amount in fen.
     pub amount: Money,
-}
-
-/// See [`PushTopUp`]; with the bank's own number, by which accounting finds it in the bank's file.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct PushTopUpNamed {
-    /// The subscriber's number.
-    pub msisdn: Msisdn,
-    /// Amount in fen.
-    pub amount: Money,
-    /// The bank's number of it; may be empty.
+    /// The bank's reference, by which reconciliation finds the top-up in the bank's file; may be empty.
     pub reference: String,
-}
-
-/// See [`push`].
-pub(crate) fn push_top_up(state: &mut State, &PushTopUp { msisdn, amount }: &PushTopUp) -> Result<Outcome, Refusal> {
-    push(state, msisdn, amount, "").map(|(_, outcome)| outcome)
-}
-
-/// See [`push`].
-pub(crate) fn push_top_up_named(state: &mut State, ask: &PushTopUpNamed) -> Result<Outcome, Refusal> {
-    let (top_up, outcome) = push(state, ask.msisdn, ask.amount, &ask.reference)?;
-    movement::record_source(state, top_up, TopUpSource::Bank(ask.reference.clone()));
-    Ok(outcome)
 }
 
 /// The bank pushes money into the subscriber's virtual account (划账充值).
 ///
 /// # Errors
 /// In this order: the amount; the number; the account, its status, whether it is kept here; the ceiling.
-fn push(state: &mut State, msisdn: Msisdn, amount: Money, reference: &str) -> Result<(TopUpId, Outcome), Refusal> {
+pub(crate) fn push_top_up(
+    state: &mut State,
+    &PushTopUp { msisdn, amount, ref reference }: &PushTopUp,
+) -> Result<Outcome, Refusal> {
     amount.check_request()?;
     home_check::check_home_is_here(state, msisdn)?;
     let account = state
@@ -279,7 +262,8 @@ fn push(state: &mut State, msisdn: Msisdn, amount: Money, reference: &str) -> Re
     );
     accounting::top_up_pushed(state, top_up, msisdn, amount, reference);
     sms::tell::tell(state, msisdn, SmsText::ToppedUp { amount, balance });
-    Ok((top_up, Outcome::ToppedUp { top_up, account: id, amount, balance }))
+    movement::record_source(state, top_up, TopUpSource::Bank(reference.clone()));
+    Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
 }
 
 /// The time to confirm a binding is over.
@@ -290,7 +274,7 @@ pub(crate) fn binding_lapses(state: &mut State, id: BindingId) {
 /// Ends the waiting of a binding, or the binding itself, and tells the bank.
 fn end_binding(state: &mut State, id: BindingId, status: BindingStatus) {
     let effect = state.add_effect(Effect::TellBank { binding: id });
-    let row = state.outside.bindings.get_mut(&id).expect("the verb has found the binding");
+    let row = state.rails.bindings.get_mut(&id).expect("the verb has found the binding");
     let told_before = std::mem::replace(&mut row.waits_for, effect);
     row.status = status;
     let timer = Timer::new(row.until, TimerKind::BindingLapses(id));

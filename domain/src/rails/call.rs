@@ -284,7 +284,7 @@ pub enum Answer {
         /// Value of the card, in fen.
         amount: Money,
     },
-    /// Approved by the peer, which says when it settles. Only in [`crate::Verb::RecordSettledCalls`].
+    /// Approved by the peer, which says when it settles.
     Settled {
         /// The peer's reference; may be empty.
         reference: String,
@@ -300,15 +300,6 @@ impl Answer {
         match self {
             Self::Settled { reference, on } => Some((reference, *on)),
             _ => None,
-        }
-    }
-
-    /// The answer as programs know it that decide by state version 4.
-    #[must_use]
-    pub fn without_date(self) -> Self {
-        match self {
-            Self::Settled { reference, .. } => Self::Approved { reference },
-            other => other,
         }
     }
 }

@@ -35,10 +35,10 @@ macro_rules! subject_rows {
 // One line for each subject: the table of its rows, and whose money its calls move. What their ends mean is in `subjects.rs`.
 subject_rows! {
     Subject::Payment(id) | Subject::Refund(id, _) | Subject::Rest(id)
-        => outside.payments[id], |state, id| state.payment(id).and_then(|row| row.msisdn.zip(row.account));
-    Subject::Award(id) => outside.awards.prizes[id], |state, id| state.prize(id)?.being_paid();
-    Subject::Recharge(id) => outside.recharges.rows[id], |state, id| state.recharge(id).map(|row| (row.msisdn, row.account));
-    Subject::BankTopUp(id) => outside.bank_top_ups.rows[id], |state, id| state.bank_top_up(id).map(|row| (row.msisdn, row.bank));
+        => rails.payments[id], |state, id| state.payment(id).and_then(|row| row.msisdn.zip(row.account));
+    Subject::Award(id) => lottery.awards.prizes[id], |state, id| state.prize(id)?.being_paid();
+    Subject::Recharge(id) => rails.recharges.rows[id], |state, id| state.recharge(id).map(|row| (row.msisdn, row.account));
+    Subject::BankTopUp(id) => rails.bank_top_ups.rows[id], |state, id| state.bank_top_up(id).map(|row| (row.msisdn, row.bank));
     Subject::GiveBack(id) => accounting.balancing.differences[id], |state, id| state.difference(id)?.case.as_ref().map(|case| (case.call.msisdn, case.call.account));
     Subject::Payout(id) => accounting.settlements.rows[id], |_, _| Some((Msisdn::NOBODY, AccountId::from_bits(0)));
 }
@@ -47,21 +47,21 @@ impl State {
     /// The funding source behind an account; `None` for stored value that is kept here.
     #[must_use]
     pub fn link(&self, account: AccountId) -> Option<&Link> {
-        self.outside.links.get(&account)
+        self.rails.links.get(&account)
     }
 
     /// A call to an external system.
     #[must_use]
     pub fn call(&self, id: CallId) -> Option<&Call> {
-        self.outside.calls.get(&id)
+        self.rails.calls.get(&id)
     }
 
     /// The call with this serial. Ids and serials rise together, so it is found by halving the ids.
     #[must_use]
     pub fn call_with_serial(&self, serial: u64) -> Option<&Call> {
-        let from = |bits| self.outside.calls.iter_from(CallId::from_bits(bits)).next().map(|(_, call)| call);
+        let from = |bits| self.rails.calls.iter_from(CallId::from_bits(bits)).next().map(|(_, call)| call);
         let (mut low, mut high) = (0, u64::MAX);
-        while low < high && serial <= self.outside.last_serial {
+        while low < high && serial <= self.rails.last_serial {
             let middle = low + (high - low) / 2;
             match from(middle) {
                 Some(call) if call.keys.serial == serial => return Some(call),
@@ -74,13 +74,13 @@ impl State {
 
     /// All calls kept, oldest first.
     pub fn calls(&self) -> impl Iterator<Item = &Call> {
-        self.outside.calls.iter().map(|(_, call)| call)
+        self.rails.calls.iter().map(|(_, call)| call)
     }
 
     /// What is known of a payment by an account outside; `None` for stored value.
     #[must_use]
     pub fn rail_payment(&self, id: PaymentId) -> Option<&RailPayment> {
-        self.outside.payments.get(&id)
+        self.rails.payments.get(&id)
     }
 
     /// The calls about the same payment, prize or top-up, oldest first.
@@ -134,7 +134,7 @@ pub(crate) fn add_call(
 ) -> CallId {
     let (msisdn, account) = whose(state, subject);
     let id: CallId = state.ids.issue(state.now, state.province);
-    state.outside.last_serial += 1;
+    state.rails.last_serial += 1;
     let earlier_is_open = open_call(state, subject).is_some();
     let mut call = Call {
         id,
@@ -145,7 +145,7 @@ pub(crate) fn add_call(
         account,
         card: None,
         amount,
-        keys: Keys { serial: state.outside.last_serial, at: state.now },
+        keys: Keys { serial: state.rails.last_serial, at: state.now },
         original,
         reference: String::new(),
         phase: Phase::Queued,
@@ -161,9 +161,9 @@ pub(crate) fn add_call(
         make_ready(state, &mut call);
     }
     record_call(state, &call);
-    state.outside.calls.insert(id, call);
+    state.rails.calls.insert(id, call);
     if rail.has_accounts() {
-        state.outside.links.get_mut(&account).expect("an account outside has a link").open_calls += 1;
+        state.rails.links.get_mut(&account).expect("an account outside has a link").open_calls += 1;
     }
     note_call(state, subject, id);
     id
@@ -178,7 +178,7 @@ fn make_ready(state: &mut State, call: &mut Call) {
     call.phase = Phase::Ready;
     // The original may have had its answer since this was decided.
     if let Some(original) = &mut call.original
-        && let Some(row) = state.outside.calls.get(&original.call)
+        && let Some(row) = state.rails.calls.get(&original.call)
         // What is given back for a call without an answer has the reference from the peer's file.
         && !(row.reference.is_empty() && matches!(call.subject, Subject::GiveBack(_)))
     {
@@ -209,10 +209,10 @@ fn record_call(state: &mut State, call: &Call) {
 /// Takes a call out of its table, lets it be changed together with the rest of the state, and puts
 /// it back.
 pub(crate) fn change_call<R>(state: &mut State, id: CallId, change: impl FnOnce(&mut State, &mut Call) -> R) -> R {
-    let mut call = state.outside.calls.get(&id).expect("the verb has found the call").clone();
+    let mut call = state.rails.calls.get(&id).expect("the verb has found the call").clone();
     let result = change(state, &mut call);
     record_call(state, &call);
-    *state.outside.calls.get_mut(&id).expect("just found") = call;
+    *state.rails.calls.get_mut(&id).expect("just found") = call;
     result
 }
 
@@ -230,7 +230,7 @@ pub(crate) fn end_call(state: &mut State, id: CallId, phase: Phase, reference: &
     if !rail.has_accounts() {
         return;
     }
-    let link = state.outside.links.get_mut(&account).expect("an account outside has a link");
+    let link = state.rails.links.get_mut(&account).expect("an account outside has a link");
     link.open_calls = link.open_calls.checked_sub(1).expect("every call that ends was open");
 }
 

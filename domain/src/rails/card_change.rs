@@ -49,7 +49,7 @@ pub(crate) fn change_card(
 
     // From here it must succeed.
     let named_before = binding.card.last_four == card.last_four;
-    let row = state.outside.bindings.get_mut(&id).expect("just found");
+    let row = state.rails.bindings.get_mut(&id).expect("just found");
     row.card = card.clone();
     if status == BindingStatus::Waiting && !named_before {
         row.code = code % 1_000_000;
@@ -57,7 +57,7 @@ pub(crate) fn change_card(
     state.entry.digest.feed(row);
     match status {
         BindingStatus::Active(account) => {
-            let link = state.outside.links.get_mut(&account).expect("an account on a card has a link");
+            let link = state.rails.links.get_mut(&account).expect("an account on a card has a link");
             link.means = FundingSource::Card(Box::new(card.clone()));
             state.entry.digest.feed(link);
             movement::record_change(state, account, AccountChange::CardChanged);

@@ -49,7 +49,7 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             Phase::Ready => rails::calls::change_call(state, id, send),
             Phase::Unknown if call.step.is_asked() => rails::calls::change_call(state, id, ask),
             // Reconciliation looks for it in the files up to its bound, and in no later one.
-            Phase::Unknown if state.version.has_accounting() && state.now > call.bound => unanswered(state, id),
+            Phase::Unknown if state.now > call.bound => unanswered(state, id),
             Phase::Unknown => rails::calls::change_call(state, id, send),
             _ => unanswered(state, id),
         }
@@ -109,7 +109,7 @@ pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
             if let (Answer::Worth { amount, .. }, Subject::Recharge(_), CallStep::Hold) =
                 (answer, call.subject, call.step)
             {
-                state.outside.calls.get_mut(&id).expect("just found").amount = *amount;
+                state.rails.calls.get_mut(&id).expect("just found").amount = *amount;
             }
             rails::calls::end_call(state, id, Phase::Approved, reference);
             accounting::call_approved(state, id, answer.settlement().map(|(_, day)| day));

@@ -63,6 +63,16 @@ pub enum FundingSource {
 }
 
 impl FundingSource {
+    /// The kind of account that this source funds.
+    #[must_use]
+    pub const fn account_kind(&self) -> crate::AccountKind {
+        match self {
+            Self::PhoneBill(_) => crate::AccountKind::Communication,
+            Self::Card(_) => crate::AccountKind::Bank,
+            Self::Upp => crate::AccountKind::StoredValue,
+        }
+    }
+
     /// The rail that reaches it.
     #[must_use]
     pub fn rail(&self) -> RailName {

@@ -39,8 +39,8 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
 
 /// Undoes a payment outside, wherever it stands, as if it had never been.
 pub(crate) fn undo_outside(state: &mut State, id: PaymentId, reversal: ReversalId, open_orders: OpenOrders) {
-    let row = state.outside.payments.get(&id).expect("the caller has found it").clone();
-    let payment = state.payments.get_mut(&id).expect("a payment outside has a row");
+    let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
+    let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
     let before = payment.status;
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
     let is_held = before == PaymentStatus::Reserved && row.rail.profile().holds;

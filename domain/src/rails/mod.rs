@@ -39,7 +39,29 @@ pub(crate) mod stored_value;
 pub(crate) mod subjects;
 pub mod upp;
 
+use crate::base::ids::AccountId;
+use crate::base::ids::BindingId;
+use crate::base::ids::CallId;
+use crate::base::ids::PaymentId;
 use crate::base::ids::RailName;
+use crate::base::table::Table;
+use serde::Deserialize;
+use serde::Serialize;
+
+/// Accounts with external funds, and the calls to their providers.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct RailRows {
+    pub(crate) links: Table<AccountId, funding::Link, 64>,
+    pub(crate) payments: Table<PaymentId, funding::RailPayment, 64>,
+    pub(crate) calls: Table<CallId, call::Call, 32>,
+    /// The serial number of the last call.
+    pub(crate) last_serial: u64,
+    pub(crate) bindings: Table<BindingId, funding::Binding, 64>,
+    pub(crate) binding_requests: binding_request::BindingRequests,
+    pub(crate) recharges: recharge::Recharges,
+    pub(crate) bank_top_ups: bank_top_up::BankTopUps,
+    pub(crate) upp: upp::UppOrders,
+}
 
 /// How to find out the result of a call that was not answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -33,7 +33,7 @@ pub(crate) fn account_of(payment: &Payment) -> AccountId {
 pub(crate) fn ask_rail(state: &mut State, rail: RailName, debit: Debit) {
     let Debit { payment: id, amount, .. } = debit;
     let today = state.now.business_day();
-    let account = state.accounts.at_mut(debit.payer.account);
+    let account = state.accounts.by_id.at_mut(debit.payer.account);
     if debit.payer.bill.is_none() {
         account.count_use(amount, today);
     }
@@ -48,11 +48,11 @@ pub(crate) fn ask_rail(state: &mut State, rail: RailName, debit: Debit) {
         epoch: debit.epoch,
         ..progress::payment_decided(state, id, debit.serving, PaymentStatus::Pending)
     };
-    state.payments.insert(id, payment);
+    state.orders.payments.insert(id, payment);
     bills::count::count_if_bill(state, &debit);
     let hold = debit.hold;
     let row = RailPayment { rail, asked: amount, against: debit.against, hold, title: debit.title, calls: Vec::new() };
-    state.outside.payments.insert(id, row);
+    state.rails.payments.insert(id, row);
     let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Take };
     rails::calls::add_call(state, rail, step, Subject::Payment(id), amount, None);
 }
@@ -63,7 +63,7 @@ pub(crate) fn ask_rail(state: &mut State, rail: RailName, debit: Debit) {
 /// # Panics
 /// When more is captured than is held.
 pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
-    let payment = state.payments.get_mut(&id).expect("the caller has found it");
+    let payment = state.orders.payments.get_mut(&id).expect("the caller has found it");
     if payment.status != PaymentStatus::Reserved {
         return;
     }
@@ -72,7 +72,7 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
     payment.status = PaymentStatus::Captured;
     payment.amount = amount;
     let (order, account, serving) = (order_of(payment), account_of(payment), payment.serving);
-    let Some(row) = state.outside.payments.get(&id).cloned() else {
+    let Some(row) = state.rails.payments.get(&id).cloned() else {
         let against = match state.order(order) {
             Some(order) if serving == state.province => LedgerAccount::SpPayable(order.sp),
             _ => LedgerAccount::DueTo(serving),
@@ -131,7 +131,7 @@ pub(crate) fn release_held(
     against: LedgerAccount,
     open_orders: OpenOrders,
 ) {
-    let payment = state.payments.get_mut(&id).expect("the caller has found it");
+    let payment = state.orders.payments.get_mut(&id).expect("the caller has found it");
     payment.status = PaymentStatus::Released;
     payment.reversal = Some(reversal);
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
@@ -161,7 +161,7 @@ pub(crate) fn bound_hold(state: &mut State, id: PaymentId) {
 /// Gives part or all of a payment outside back as a refund. The caller has noted it in the
 /// payment's row.
 pub(crate) fn refund_outside(state: &mut State, id: PaymentId, refund: RefundId, amount: Money) {
-    let row = state.outside.payments.get(&id).expect("the caller has found it").clone();
+    let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
     let order = order_of(state.payment(id).expect("the caller has found it"));
     movement::post(
         state,
@@ -205,7 +205,7 @@ pub(crate) fn uncount_payment(state: &mut State, id: PaymentId, amount: Money) {
 /// Gives the use of a day's limit back, when it is still that day.
 pub(crate) fn uncount(state: &mut State, account: AccountId, day: crate::base::time::BusinessDay, amount: Money) {
     let today = state.now.business_day();
-    let account = state.accounts.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
     if day == today && account.used_day == today {
         assert!(account.used >= amount, "broken invariant: the day's use is less than what is given back");
         account.used -= amount;
@@ -213,7 +213,7 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, day: crate::base::t
 }
 
 pub(crate) fn one_order_less(state: &mut State, account: AccountId) {
-    let account = state.accounts.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
     account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
 }
 
@@ -261,7 +261,7 @@ pub(crate) fn tell_line(
             _ => None,
         }),
     };
-    let account = state.accounts.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
     let body = JournalBody::Posted { reason, postings, statement: Some(statement) };
     account.last_record = Some(state.entry.record(account.last_record, body));
 }

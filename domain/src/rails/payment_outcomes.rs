@@ -58,7 +58,7 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
 /// A reversal has ended: marks its payment as reversed.
 fn came_back(state: &mut State, id: PaymentId, subject: Subject) {
     if subject == Subject::Payment(id) {
-        let payment = state.payments.get_mut(&id).expect("a payment outside has a row");
+        let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
         if payment.status == PaymentStatus::Reversing {
             payment.status = PaymentStatus::Reversed;
         }
@@ -105,7 +105,7 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
 /// payment can never be made from here on.
 pub(crate) fn given_up(state: &mut State, payment: PaymentId, _: &Call) {
     let here = payment_calls::is_for_order_here(state, payment);
-    let row = state.payments.get_mut(&payment).expect("a payment outside has a row");
+    let row = state.orders.payments.get_mut(&payment).expect("a payment outside has a row");
     if row.status != PaymentStatus::Pending {
         return;
     }
@@ -131,9 +131,9 @@ pub(crate) fn given_up(state: &mut State, payment: PaymentId, _: &Call) {
 
 /// The rail holds or has taken the money.
 fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: LedgerAccount) {
-    let row = state.outside.payments.get(&id).expect("the caller has found it").clone();
+    let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
     let here = payment_calls::is_for_order_here(state, id);
-    let payment = state.payments.get_mut(&id).expect("a payment outside has a row");
+    let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
     assert!(payment.status == PaymentStatus::Pending, "what was given up is superseded: {payment:?}");
     payment.status = status;
     payment.index = state.index;
@@ -164,7 +164,7 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
 /// The rail has declined a payment, or was not reached.
 fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
     let here = payment_calls::is_for_order_here(state, id);
-    let payment = state.payments.get_mut(&id).expect("a payment outside has a row");
+    let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
     if payment.status != PaymentStatus::Pending {
         return;
     }

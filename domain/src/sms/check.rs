@@ -10,12 +10,12 @@ use crate::state::effect::Effect;
 /// A part need not be in the index of message ids: a centre may give an id twice, the newer part takes the entry, and
 /// may be forgotten first.
 pub(crate) fn check_texts(state: &State) -> Result<(), String> {
-    let texts = &state.doors.texts;
+    let texts = &state.sms;
     let mut counted = [0_u64; 6];
     let (mut asked, mut awaited, mut ends) = (0, 0, 0);
     for (id, text) in texts.rows.iter() {
         counted[text.fate as usize] += 1;
-        let effect = state.effects.get(id).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(id).map(|row| &row.effect);
         let has_words = matches!(effect, Some(Effect::Sms { to, .. }) if *to == text.to);
         if has_words != (text.fate == SmsStatus::Sending) {
             return Err(format!("text {} is {:?}, and its words wait: {has_words}", id.0, text.fate));

@@ -63,7 +63,7 @@ pub(crate) fn send_text(state: &mut State, ask: &SendText) -> Result<Outcome, Re
     }
 
     // From here it must succeed.
-    let first = EffectId(state.last_effect.0 + 1);
+    let first = EffectId(state.outbox.last_effect.0 + 1);
     for &to in &ask.to {
         let language = state.subscriber(to).map(|subscriber| subscriber.language).unwrap_or_default();
         let text = SmsText::FromSp { sender: sender.clone(), words: ask.words.clone() };

@@ -23,30 +23,9 @@ pub const REPEATED_MS: u64 = 20_000;
 /// Most different messages of one number in [`SAME_MS`]; more are not looked at.
 pub const WORDS_MAX: usize = 10;
 
-/// An inbound SMS (上行) to the service number. Home province.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct RecordInboundSms {
-    /// The sender's number.
-    pub from: Msisdn,
-    /// Keyed digest of the words.
-    pub words: WordsDigest,
-}
-
-/// A subscriber has sent words. The same words get the same number for [`SAME_MS`], and whatever is done by that
-/// number is done once.
-///
-/// # Errors
-/// [`Refusal::TooManyWords`].
-pub(crate) fn hear_words(
-    state: &mut State,
-    &RecordInboundSms { from, words }: &RecordInboundSms,
-) -> Result<Outcome, Refusal> {
-    hear(state, from, words, WORDS_MAX)
-}
-
 fn hear(state: &mut State, from: Msisdn, words: WordsDigest, words_max: usize) -> Result<Outcome, Refusal> {
     forget_heard(state, WORDS_MAX);
-    if let Some((at, number)) = state.doors.texts.heard.rows.get(&(from, words)).copied()
+    if let Some((at, number)) = state.sms.heard.rows.get(&(from, words)).copied()
         && state.now.ms_since(at) <= SAME_MS
     {
         return Ok(Outcome::Heard { number, again: true });
@@ -55,7 +34,7 @@ fn hear(state: &mut State, from: Msisdn, words: WordsDigest, words_max: usize) -
 
     // From here it must succeed.
     let now = state.now;
-    let heard = &mut state.doors.texts.heard;
+    let heard = &mut state.sms.heard;
     heard.last += 1;
     let number = heard.last;
     if let Some((before, _)) = heard.rows.insert((from, words), (now, number)) {
@@ -67,7 +46,7 @@ fn hear(state: &mut State, from: Msisdn, words: WordsDigest, words_max: usize) -
 }
 
 fn check_not_too_many(state: &State, from: Msisdn, words_max: usize) -> Result<(), Refusal> {
-    let heard = &state.doors.texts.heard;
+    let heard = &state.sms.heard;
     let of = heard.rows.iter_from((from, WordsDigest(0))).take_while(|((whose, _), _)| *whose == from);
     let recent = of.filter(|(_, (at, _))| state.now.ms_since(*at) <= SAME_MS).count();
     if recent >= words_max { Err(Refusal::TooManyWords) } else { Ok(()) }
@@ -90,7 +69,7 @@ pub enum SmsOrder {
 
 /// An inbound SMS (上行), of which is known what it asks for. Home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct HearOrder {
+pub struct RecordInboundSms {
     /// The sender's number.
     pub from: Msisdn,
     /// Keyed digest of the words.
@@ -99,12 +78,16 @@ pub struct HearOrder {
     pub order: SmsOrder,
 }
 
-/// As [`hear_words`]; but the same words may be a new message earlier, as [`SmsOrder`] says.
+/// Numbers an inbound SMS. An identical SMS gets the same number for [`SAME_MS`], or for less as [`SmsOrder`] says, so that
+/// its command runs once.
 ///
 /// # Errors
 /// [`Refusal::TooManyWords`].
-pub(crate) fn hear_order(state: &mut State, &HearOrder { from, words, order }: &HearOrder) -> Result<Outcome, Refusal> {
-    let heard = &state.doors.texts.heard.rows;
+pub(crate) fn record_inbound_sms(
+    state: &mut State,
+    &RecordInboundSms { from, words, order }: &RecordInboundSms,
+) -> Result<Outcome, Refusal> {
+    let heard = &state.sms.heard.rows;
     let words_max = if order == SmsOrder::Idempotent { 2 * WORDS_MAX } else { WORDS_MAX };
     if let Some((at, number)) = heard.get(&(from, words)).copied() {
         let is_later = state.now.ms_since(at) > REPEATED_MS;
@@ -127,13 +110,13 @@ impl State {
     /// Log time in ms since the words of a number were first heard; `None` when they are not known.
     #[must_use]
     pub fn heard_since(&self, from: Msisdn, words: WordsDigest) -> Option<u64> {
-        self.doors.texts.heard.rows.get(&(from, words)).map(|(at, _)| self.now.ms_since(*at))
+        self.sms.heard.rows.get(&(from, words)).map(|(at, _)| self.now.ms_since(*at))
     }
 }
 
 /// Takes a message out of the way of the same words that come now. It still counts as one of so many in a short time.
 fn set_aside(state: &mut State, from: Msisdn, words: WordsDigest) {
-    let heard = &mut state.doors.texts.heard;
+    let heard = &mut state.sms.heard;
     let Some((at, number)) = heard.rows.remove(&(from, words)) else { return };
     heard.by_time.remove(&(at, from, words));
     let aside = WordsDigest(words.0.wrapping_add(1).wrapping_add(number.into()));
@@ -161,13 +144,13 @@ pub(crate) fn answer_words(state: &mut State, &ReplyBySms { to, language, ref an
 
 /// Log time at which the next inbound message is to be forgotten; `None` for never.
 pub(crate) fn heard_due(state: &State) -> Option<LogTime> {
-    state.doors.texts.heard.by_time.first().map(|((at, ..), ())| at.plus_ms(SAME_MS))
+    state.sms.heard.by_time.first().map(|((at, ..), ())| at.plus_ms(SAME_MS))
 }
 
 /// Forgets what was heard longer ago than [`SAME_MS`].
 pub(crate) fn forget_heard(state: &mut State, rows_max: usize) {
     let now = state.now;
-    let heard = &mut state.doors.texts.heard;
+    let heard = &mut state.sms.heard;
     for _ in 0..rows_max {
         let Some((&(at, from, words), ())) = heard.by_time.first() else { break };
         if now.ms_since(at) <= SAME_MS {

@@ -14,14 +14,14 @@ const KEPT_MAX: usize = 100_000;
 
 /// Log time at which [`State::prune_texts`] has something to do next; `None` for never.
 pub(crate) fn prune_texts_due(state: &State) -> Option<LogTime> {
-    let text = state.doors.texts.ends.first().map(|((end, _), ())| end.plus_ms(KEPT_MS));
+    let text = state.sms.ends.first().map(|((end, _), ())| end.plus_ms(KEPT_MS));
     [text, sms::inbound::heard_due(state)].into_iter().flatten().min()
 }
 
 /// Forgets texts whose end is long past, and words heard a while ago.
 pub(crate) fn prune_texts(state: &mut State, rows_max: usize) {
     for _ in 0..rows_max {
-        let first = state.doors.texts.ends.first().map(|((end, _), ())| *end);
+        let first = state.sms.ends.first().map(|((end, _), ())| *end);
         if first.is_none_or(|end| end.plus_ms(KEPT_MS) >= state.now) {
             break;
         }
@@ -32,13 +32,13 @@ pub(crate) fn prune_texts(state: &mut State, rows_max: usize) {
 
 /// Forgets the oldest ended texts when there are more than are remembered.
 pub(crate) fn forget_more_texts(state: &mut State) {
-    while state.doors.texts.ends.len() > KEPT_MAX {
+    while state.sms.ends.len() > KEPT_MAX {
         forget_oldest_text(state);
     }
 }
 
 fn forget_oldest_text(state: &mut State) {
-    let texts = &mut state.doors.texts;
+    let texts = &mut state.sms;
     let Some((&(end, id), ())) = texts.ends.first() else { return };
     texts.ends.remove(&(end, id));
     if let Some(text) = texts.rows.get(&id).cloned() {
@@ -48,7 +48,7 @@ fn forget_oldest_text(state: &mut State) {
 
 /// Takes out a text's row, and whatever leads to it.
 pub(crate) fn forget_text(state: &mut State, text: &Text) {
-    let (id, texts) = (text.id, &mut state.doors.texts);
+    let (id, texts) = (text.id, &mut state.sms);
     texts.rows.remove(&id);
     texts.of.remove(&(text.to, id));
     for (at, part) in (0_u8..).zip(&text.parts) {

@@ -14,7 +14,7 @@ pub(crate) fn part_taken(state: &mut State, id: EffectId, at: u8, message: &str)
     let message: String = message.chars().take(MESSAGE_CHARS_MAX).collect();
     free_number(state, id, at);
     let now = state.now;
-    let texts = &mut state.doors.texts;
+    let texts = &mut state.sms;
     texts.messages.insert(digest_of_message(&message), (id, at));
     set_part(state, id, at, PartStatus::Taken(now), Some(message));
     settle(state, id);
@@ -42,7 +42,7 @@ pub(crate) fn part_unknown(state: &mut State, id: EffectId, at: u8) {
     free_number(state, id, at);
     if asked {
         let to = state.text(id).expect("it has this part").to;
-        state.doors.texts.doubtful.insert((to, id, at), ());
+        state.sms.doubtful.insert((to, id, at), ());
     }
     let message = part_of(state, id, at).and_then(|part| part.message.clone());
     set_part(state, id, at, PartStatus::Unknown, message);
@@ -55,7 +55,7 @@ pub(crate) fn part_of(state: &State, id: EffectId, at: u8) -> Option<&Part> {
 
 /// Changes a part that is there; what waits for its receipt is listed as long as it does.
 pub(crate) fn set_part(state: &mut State, id: EffectId, at: u8, status: PartStatus, message: Option<String>) {
-    let texts = &mut state.doors.texts;
+    let texts = &mut state.sms;
     let text = texts.rows.get_mut(&id).expect("the caller has found it");
     let part = &mut text.parts[usize::from(at)];
     if let PartStatus::Taken(since) = part.status {
@@ -71,7 +71,7 @@ pub(crate) fn set_part(state: &mut State, id: EffectId, at: u8, status: PartStat
 /// The number of a part may be sent the next one.
 fn free_number(state: &mut State, id: EffectId, at: u8) {
     let to: Msisdn = state.text(id).expect("the caller has found it").to;
-    let texts = &mut state.doors.texts;
+    let texts = &mut state.sms;
     if texts.asked.get(&to) == Some(&(id, at)) {
         texts.asked.remove(&to);
     }
@@ -79,7 +79,7 @@ fn free_number(state: &mut State, id: EffectId, at: u8) {
 }
 
 pub(crate) fn note_why(state: &mut State, id: EffectId, why: Option<&str>) {
-    let text = state.doors.texts.rows.get_mut(&id).expect("the caller has found it");
+    let text = state.sms.rows.get_mut(&id).expect("the caller has found it");
     if let (None, Some(why)) = (&text.why, why) {
         text.why = Some(why.chars().take(MESSAGE_CHARS_MAX).collect());
     }
@@ -95,7 +95,7 @@ pub(crate) fn settle(state: &mut State, id: EffectId) {
     let taken = any(|part| matches!(part, PartStatus::Taken(_)));
     // With one part lost the rest is of no use: it is not sent, and its words go. A receipt that still comes for the
     // lost one does not bring them back.
-    let words = state.effects.get(&id).is_some();
+    let words = state.outbox.effects.get(&id).is_some();
     let fate = if open || (waiting && words && !failed && !unknown) {
         SmsStatus::Sending
     } else if taken {
@@ -117,7 +117,7 @@ pub(crate) fn settle(state: &mut State, id: EffectId) {
 /// Changes the delivery status of a text. Once nothing of it is to be sent any more its words are not needed.
 pub(crate) fn end_text(state: &mut State, id: EffectId, fate: SmsStatus) {
     let now = state.now;
-    let texts = &mut state.doors.texts;
+    let texts = &mut state.sms;
     let text = texts.rows.get_mut(&id).expect("the caller has found it");
     texts.totals.by_fate[text.fate as usize] -= 1;
     texts.totals.by_fate[fate as usize] += 1;
@@ -138,15 +138,12 @@ pub(crate) fn end_text(state: &mut State, id: EffectId, fate: SmsStatus) {
 
 /// A centre that gives no receipts has taken a text. Was it begun at one that does, nothing more is known of it.
 pub(crate) fn text_acknowledged(state: &mut State, id: EffectId) {
-    if !state.version.has_doors() {
-        return;
-    }
     if let Some(text) = state.text(id).cloned() {
         for (at, _) in (0_u8..).zip(&text.parts) {
             free_number(state, id, at);
         }
         sms::keep::forget_text(state, &text);
-        state.doors.texts.totals.by_fate[text.fate as usize] -= 1;
+        state.sms.totals.by_fate[text.fate as usize] -= 1;
     }
-    state.doors.texts.totals.by_fate[SmsStatus::Sent as usize] += 1;
+    state.sms.totals.by_fate[SmsStatus::Sent as usize] += 1;
 }

@@ -47,7 +47,7 @@ impl State {
     /// without its zeros. Such an id means a message when it can mean no other of the number's.
     #[must_use]
     pub fn message_of_receipt(&self, receipt: &Receipt) -> Option<&str> {
-        let exact = self.doors.texts.messages.get(&digest_of_message(&receipt.message));
+        let exact = self.sms.messages.get(&digest_of_message(&receipt.message));
         // Another number's message may have the id in the other way of writing.
         let exact =
             exact.and_then(|(id, at)| self.text(*id).filter(|text| text.to == receipt.to)?.parts.get(usize::from(*at)));
@@ -91,15 +91,15 @@ fn is_same_number(one: &str, other: &str) -> bool {
 /// Finds whose a receipt is and writes it down. A message that is known is found by its id; one that is not can
 /// only be a part whose answer never came, and is taken for it when no other can be meant.
 pub(crate) fn take_receipt(state: &mut State, receipt: &Receipt) {
-    let known = state.doors.texts.messages.get(&digest_of_message(&receipt.message)).copied();
+    let known = state.sms.messages.get(&digest_of_message(&receipt.message)).copied();
     let found = match known {
         Some((id, at)) => state.text(id).filter(|text| text.to == receipt.to).map(|_| (id, at)),
         None if receipt.fate == ReceiptFate::Deleted => return,
         None => unanswered_part(state, receipt),
     };
     let Some((id, at)) = found else {
-        state.doors.texts.totals.unmatched += 1;
-        state.entry.digest.feed(&state.doors.texts.totals);
+        state.sms.totals.unmatched += 1;
+        state.entry.digest.feed(&state.sms.totals);
         return;
     };
     sms::parts::part_taken(state, id, at, &receipt.message);
@@ -128,7 +128,7 @@ pub(crate) fn take_receipt(state: &mut State, receipt: &Receipt) {
 
 /// The only part that a receipt of an unknown message can mean.
 fn unanswered_part(state: &State, receipt: &Receipt) -> Option<(EffectId, u8)> {
-    let texts = &state.doors.texts;
+    let texts = &state.sms;
     let asked = texts.asked.get(&receipt.to).copied();
     let doubtful = texts.doubtful.iter_from((receipt.to, EffectId(0), 0));
     let doubtful = doubtful.map(|(key, ())| *key).take_while(|(to, ..)| *to == receipt.to);

@@ -39,7 +39,7 @@ pub(crate) fn record_texts(state: &mut State, RecordTexts { news, receipts }: &R
 /// The centre is about to be asked for a part. The row begins with its first part; a text that is not good any
 /// more is not sent.
 fn part_asks(state: &mut State, id: EffectId, at: u8, parts: u8) {
-    let Some(row) = state.effects.get(&id) else { return };
+    let Some(row) = state.outbox.effects.get(&id) else { return };
     let Effect::Sms { to, text, .. } = &row.effect else { return };
     let (to, decided, over) = (*to, row.at, text.good_until().is_some_and(|until| until <= state.now));
     if state.text(id).is_none() {
@@ -49,12 +49,12 @@ fn part_asks(state: &mut State, id: EffectId, at: u8, parts: u8) {
         let part = Part { status: PartStatus::Waiting, message: None };
         let parts = vec![part; usize::from(parts)];
         let text = Text { id, to, at: decided, parts, fate: SmsStatus::Sending, why: None, final_at: None, tries: 0 };
-        let texts = &mut state.doors.texts;
+        let texts = &mut state.sms;
         texts.rows.insert(id, text);
         texts.of.insert((to, id), ());
         texts.totals.by_fate[SmsStatus::Sending as usize] += 1;
     }
-    let texts = &mut state.doors.texts;
+    let texts = &mut state.sms;
     let text = texts.rows.get_mut(&id).expect("it was just looked at");
     if over && text.fate == SmsStatus::Sending && text.parts.iter().all(|part| part.status == PartStatus::Waiting) {
         sms::parts::end_text(state, id, SmsStatus::Superseded);

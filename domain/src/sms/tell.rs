@@ -9,12 +9,12 @@ use crate::state::effect::Effect;
 
 /// Sends a subscriber a text.
 pub(crate) fn tell(state: &mut State, msisdn: Msisdn, text: SmsText) {
-    tell_at(state, state.subscribers.find(&msisdn).expect("who is told something is a subscriber"), text);
+    tell_at(state, state.accounts.subscribers.find(&msisdn).expect("who is told something is a subscriber"), text);
 }
 
 /// As [`State::tell`], with the place of the subscriber's row.
 pub(crate) fn tell_at(state: &mut State, subscriber: Slot, text: SmsText) {
-    let &Subscriber { msisdn, language, .. } = state.subscribers.at(subscriber);
+    let &Subscriber { msisdn, language, .. } = state.accounts.subscribers.at(subscriber);
     state.add_effect(Effect::Sms { to: msisdn, language, text });
 }
 

@@ -27,7 +27,7 @@ pub(crate) fn add_sp(state: &mut State, name: &str, notice_url: &str) -> SpId {
     let id: SpId = state.ids.issue(state.now, state.province);
     let sp =
         Sp { id, name: name.to_owned(), notice_url: notice_url.to_owned(), suspended: false, admitted_at: state.now };
-    state.sps.insert(id, sp);
+    state.sps.by_id.insert(id, sp);
     national_goods::changes::sp_changed(state, id);
     id
 }
@@ -52,7 +52,7 @@ pub(crate) fn set_sp_suspended(
     if state.sp(id).ok_or(Refusal::SpNotFound)?.suspended == suspended {
         return Err(Refusal::WrongSpStatus);
     }
-    state.sps.get_mut(&id).expect("just found").suspended = suspended;
+    state.sps.by_id.get_mut(&id).expect("just found").suspended = suspended;
     national_goods::changes::sp_changed(state, id);
     Ok(Outcome::Sp(id))
 }

@@ -9,10 +9,10 @@ use crate::state::State;
 /// An order of the SP has moved on.
 pub(crate) fn line_follows(state: &mut State, order: &Order, event: OrderEvent, before: OrderStatus) {
     let (was_told, is_told) = (before == OrderStatus::Delivering, order.status == OrderStatus::Delivering);
-    if was_told == is_told || !state.version.has_tight_bounds() {
+    if was_told == is_told {
         return;
     }
-    let mut line: DeliveryLine = state.bounds.lines.get(&order.sp).copied().unwrap_or_default();
+    let mut line: DeliveryLine = state.sps.queues.get(&order.sp).copied().unwrap_or_default();
     if is_told {
         line.join(state.now);
     } else {
@@ -20,7 +20,7 @@ pub(crate) fn line_follows(state: &mut State, order: &Order, event: OrderEvent, 
             matches!(event, OrderEvent::Delivered | OrderEvent::ReversalAsked(_, ReversalReason::SpRefused));
         line.leave(state.now, by_the_sp);
     }
-    state.bounds.lines.insert(order.sp, line);
+    state.sps.queues.insert(order.sp, line);
 }
 
 /// # Errors
@@ -30,6 +30,6 @@ pub(crate) fn check_line(state: &State, sp: SpId, deadline_ms: u32) -> Result<()
     if state.is_mutant(crate::base::mutant::Mutant::SpOversold) {
         return Ok(());
     }
-    let is_full = state.bounds.lines.get(&sp).is_some_and(|line| line.is_full(state.now, deadline_ms));
+    let is_full = state.sps.queues.get(&sp).is_some_and(|line| line.is_full(state.now, deadline_ms));
     if is_full { Err(Refusal::SpBusy) } else { Ok(()) }
 }

@@ -10,7 +10,19 @@ pub mod keys;
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::SpId;
+use crate::base::table::Table;
 use crate::base::time::LogTime;
+
+/// Service providers and their keys, events and applications.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct SpRows {
+    pub(crate) by_id: Table<SpId, Sp, 32>,
+    pub(crate) keys: keys::SpKeys,
+    pub(crate) events: events::SpEvents,
+    pub(crate) admissions: admission::Admissions,
+    /// The backlog and delivery rate of each SP.
+    pub(crate) queues: Table<SpId, delivery_line::DeliveryLine, 32>,
+}
 
 /// A service provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

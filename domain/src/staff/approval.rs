@@ -89,7 +89,7 @@ fn keep(state: &mut State, ask: AskAct<Verb>, maker: Name, case: &Case) -> Resul
     let (AskAct { by, reason, .. }, act, status) = (ask, case.act.rule().name.to_owned(), ActStatus::Waiting);
     let row = AskedAct { id, maker, reason, lapses_at, approvers, status, by, at, command, act, customer, returned };
     state.entry.digest.feed(&row);
-    state.access.staff.asked.insert(id, row);
+    state.staff.asked.insert(id, row);
     state.timers.insert(Timer::new(lapses_at, TimerKind::ActLapses(id)), ());
     Ok(Outcome::ActWaits(id))
 }
@@ -111,7 +111,7 @@ pub(crate) fn decide_act(state: &mut State, decision: &DecideAct) -> Result<Outc
     // Set before the command runs, which may lapse the waiting acts of its own maker.
     let status =
         if decision.approved { ActStatus::Done(second, state.now) } else { ActStatus::Rejected(second, state.now) };
-    state.access.staff.asked.insert(row.id, AskedAct { status, ..row.clone() });
+    state.staff.asked.insert(row.id, AskedAct { status, ..row.clone() });
     if !decision.approved {
         line::append(state, Line { reason: decision.reason.clone(), ..line }, LineOutcome::Refused("rejected"));
         return Ok(Outcome::Done);
@@ -123,11 +123,11 @@ pub(crate) fn decide_act(state: &mut State, decision: &DecideAct) -> Result<Outc
     let result = verb.decide(state);
     if let Err(refusal) = line::record(state, line, result) {
         // It goes on waiting: the cause may pass.
-        state.access.staff.asked.insert(row.id, row);
+        state.staff.asked.insert(row.id, row);
         return Err(refusal);
     }
     if let Some((order, customer)) = case.order.zip(case.customer) {
-        state.access.staff.approvals.insert((order, row.id), Approval { maker: row.maker, second, index: state.index });
+        state.staff.approvals.insert((order, row.id), Approval { maker: row.maker, second, index: state.index });
         if case.returned.is_positive() {
             tell_number(state, customer, SmsText::Approved(order, Box::new([row.maker, second])));
         }
@@ -197,7 +197,8 @@ impl State {
         if let Outcome::Refused(refusal) = verb.decide(&mut copy)? {
             return Err(refusal);
         }
-        let effects = copy.effects_from(EffectId(self.last_effect.0 + 1)).map(|row| row.effect.clone()).collect();
+        let effects =
+            copy.effects_from(EffectId(self.outbox.last_effect.0 + 1)).map(|row| row.effect.clone()).collect();
         Ok(Preview { journal: copy.entry.journal, effects })
     }
 }

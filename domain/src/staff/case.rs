@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::accounting::Counterparty;
 use crate::base::ids::{Msisdn, OrderId, ProductId, SpId};
 use crate::base::money::Money;
-use crate::machine::command::Verb;
+use crate::machine::command::{UploadTarget, Verb};
 use crate::number_plan::NumberPlan;
 use crate::sps::keys::SpKeyMaterial;
 use crate::staff::people::PersonChange;
@@ -111,14 +111,16 @@ fn of_orders(state: &State, verb: &Verb, by_sp: bool) -> Option<Case> {
 
 fn of_goods(state: &State, verb: &Verb) -> Option<Case> {
     let product = |act, id: ProductId| Case { sp: state.product(id).map(|row| row.terms().sp), ..Case::new(act, id) };
-    let upload = |known: Option<ProductId>, terms: &crate::products::Terms| {
-        let case = known.map_or_else(|| sp(Act::ProductUpload, terms.sp), |id| product(Act::ProductUpload, id));
+    let upload = |target: UploadTarget, terms: &crate::products::Terms| {
+        let case = match target {
+            UploadTarget::Existing(id) => product(Act::ProductUpload, id),
+            UploadTarget::New | UploadTarget::Referenced(_) => sp(Act::ProductUpload, terms.sp),
+        };
         Case { sp: case.sp.filter(|sp| *sp == terms.sp), ..case }
             .to(json!({ "price": terms.price.to_string(), "title": terms.title }))
     };
     Some(match verb {
-        Verb::UploadProduct(ask) => upload(ask.product, &ask.terms),
-        Verb::UploadListed(ask) => upload(None, &ask.terms),
+        Verb::UploadProduct(ask) => upload(ask.target, &ask.terms),
         Verb::ReviewProduct(ask) => product(Act::ProductReview, ask.product).to(json!({ "rejected": ask.rejected })),
         Verb::PublishProduct(ask) => product(Act::ProductPublish, ask.product),
         Verb::WithdrawProduct(ask) => product(Act::ProductWithdraw, ask.product),
@@ -285,7 +287,6 @@ pub(super) fn in_name_of(mut verb: Verb, name: Name) -> Verb {
     let text = name.to_string();
     match &mut verb {
         Verb::UploadProduct(ask) => ask.by = text,
-        Verb::UploadListed(ask) => ask.by = text,
         Verb::ReviewProduct(ask) => ask.by = text,
         Verb::CancelDraw(ask) => ask.by = text,
         Verb::AskAdmission(ask) => ask.by = text,

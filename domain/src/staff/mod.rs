@@ -16,7 +16,6 @@ use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::IdError;
 use crate::base::time::{BusinessDay, LogTime};
-use crate::base::version::StateVersion;
 
 pub mod acts;
 pub mod approval;
@@ -71,11 +70,6 @@ impl Actor {
     /// For a text that is no [`Name`].
     pub fn claimed(name: &str) -> Result<Self, IdError> {
         name.to_ascii_lowercase().parse().map(Self::Claimed)
-    }
-
-    /// The state version that brought this kind of caller.
-    pub(crate) const fn since(self) -> StateVersion {
-        if matches!(self, Self::Claimed(_)) { StateVersion::ACCOUNTING } else { StateVersion::STAFF }
     }
 }
 

@@ -97,7 +97,7 @@ pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Out
 
 pub(super) fn put(state: &mut State, name: Name, person: Person) {
     state.entry.digest.feed(&(name, &person));
-    state.access.staff.people.insert(name, person);
+    state.staff.people.insert(name, person);
 }
 
 fn check_grant(state: &State, Grant { roles, sp, .. }: &Grant) -> Result<(), Refusal> {
@@ -123,12 +123,12 @@ pub struct RecoverPerson {
 }
 
 pub(crate) fn recover_person(state: &mut State, ask: &RecoverPerson) -> Result<Outcome, Refusal> {
-    state.access.audit.salt.get_or_insert(ask.salt);
+    state.audit.salt.get_or_insert(ask.salt);
     let mut line = Line::new(Act::PersonRecover, format!("node:{}", ask.node)).about(ask.name);
     let officers = state.people().filter(|(_, person)| person.grant.roles.contains(&Role::Security)).count();
     let change = match state.person(ask.name).cloned() {
-        None if state.access.staff.founders < FOUNDERS && officers < usize::from(FOUNDERS) => {
-            state.access.staff.founders += 1;
+        None if state.staff.founders < FOUNDERS && officers < usize::from(FOUNDERS) => {
+            state.staff.founders += 1;
             Ok(PersonChange::Add(Grant { roles: vec![Role::Security], ..Grant::default() }, ask.invitation))
         }
         None => Err(Refusal::PersonNotFound),
@@ -185,7 +185,7 @@ impl State {
     /// A person of this province.
     #[must_use]
     pub fn person(&self, name: Name) -> Option<&Person> {
-        self.access.staff.people.get(&name)
+        self.staff.people.get(&name)
     }
 
     /// The person for whom a company account was entered.
@@ -196,6 +196,6 @@ impl State {
 
     /// All people, by name.
     pub fn people(&self) -> impl Iterator<Item = (&Name, &Person)> {
-        self.access.staff.people.iter()
+        self.staff.people.iter()
     }
 }

@@ -9,14 +9,9 @@ impl State {
     #[must_use]
     pub fn rights_of(&self, actor: Actor, now: LogTime) -> Option<Rights> {
         match actor {
-            Actor::Claimed(name) => self.version.has_accounting().then(|| Rights {
-                actor,
-                name,
-                roles: vec![Role::Finance],
-                sp: None,
-                msisdn: None,
-                channel: None,
-            }),
+            Actor::Claimed(name) => {
+                Some(Rights { actor, name, roles: vec![Role::Finance], sp: None, msisdn: None, channel: None })
+            }
             Actor::Person(name) => {
                 let person = self.person(name).filter(|person| {
                     !person.suspended && (person.factors.is_some() || person.grant.company_account.is_some())

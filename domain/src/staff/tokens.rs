@@ -29,8 +29,8 @@ pub(crate) fn make_token(state: &mut State, ask: &MakeToken) -> Result<Outcome, 
     let until = state.now.plus_ms(u64::from(ask.days) * DAY_MS);
     remove(state, ask.name);
     state.entry.digest.feed(ask);
-    state.access.staff.by_digest.insert(ask.digest, ask.name);
-    state.access.staff.tokens.insert(ask.name, Token { made: ask.clone(), until, used_at: state.now, cash });
+    state.staff.by_digest.insert(ask.digest, ask.name);
+    state.staff.tokens.insert(ask.name, Token { made: ask.clone(), until, used_at: state.now, cash });
     Ok(Outcome::Done)
 }
 
@@ -56,13 +56,13 @@ fn names_of(state: &State, maker: Name) -> Vec<Name> {
 }
 
 fn remove(state: &mut State, name: Name) -> Option<Name> {
-    let token = state.access.staff.tokens.remove(&name)?;
-    state.access.staff.by_digest.remove(&token.made.digest)
+    let token = state.staff.tokens.remove(&name)?;
+    state.staff.by_digest.remove(&token.made.digest)
 }
 
 pub(crate) fn note_use(state: &mut State, name: Name) {
     let now = state.now;
-    if let Some(token) = state.access.staff.tokens.get_mut(&name).filter(|token| token.is_good_at(now)) {
+    if let Some(token) = state.staff.tokens.get_mut(&name).filter(|token| token.is_good_at(now)) {
         token.used_at = now;
     }
 }
@@ -80,7 +80,7 @@ pub(super) fn within_ceiling(
     token.cash =
         (today, taken.checked_add(amount).filter(|sum| *sum <= cash_a_day).ok_or(Refusal::AgentCeilingExceeded)?);
     let outcome = top_up(state)?;
-    state.access.staff.tokens.insert(agent, token);
+    state.staff.tokens.insert(agent, token);
     Ok(outcome)
 }
 
@@ -88,17 +88,17 @@ impl State {
     /// A token by its name.
     #[must_use]
     pub fn token(&self, name: Name) -> Option<&Token> {
-        self.access.staff.tokens.get(&name)
+        self.staff.tokens.get(&name)
     }
 
     /// A token by its digest.
     #[must_use]
     pub fn token_with(&self, digest: &SecretDigest) -> Option<&Token> {
-        self.token(*self.access.staff.by_digest.get(digest)?)
+        self.token(*self.staff.by_digest.get(digest)?)
     }
 
     /// All tokens, by name.
     pub fn tokens(&self) -> impl Iterator<Item = &Token> {
-        self.access.staff.tokens.iter().map(|(_, token)| token)
+        self.staff.tokens.iter().map(|(_, token)| token)
     }
 }

@@ -57,7 +57,7 @@ pub(crate) fn set_act_policy(state: &mut State, new: &ActPolicy) -> Result<Outco
         return Err(Refusal::PolicyNotNewer);
     }
     state.entry.digest.feed(new);
-    state.access.staff.policy = *new;
+    state.staff.policy = *new;
     Ok(Outcome::Done)
 }
 
@@ -78,28 +78,28 @@ pub(super) fn lapse_all_of(state: &mut State, maker: Name) {
         if state.entry.has_room() {
             note_lapse(state, &row);
         }
-        state.access.staff.asked.insert(row.id, AskedAct { status: ActStatus::Lapsed, ..row });
+        state.staff.asked.insert(row.id, AskedAct { status: ActStatus::Lapsed, ..row });
     }
 }
 
 /// Fires twice for each act: at its deadline, and when its row goes.
 pub(crate) fn act_lapses(state: &mut State, timer: Timer, id: ActId) {
     state.timers.remove(&timer);
-    let Some(mut row) = state.access.staff.asked.remove(&id) else { return };
+    let Some(mut row) = state.staff.asked.remove(&id) else { return };
     if row.status == ActStatus::Waiting {
         note_lapse(state, &row);
         row.status = ActStatus::Lapsed;
     }
     if timer.due == row.lapses_at {
         state.timers.insert(Timer::new(timer.due.plus_ms(KEPT_MS), timer.what), ());
-        state.access.staff.asked.insert(id, row);
+        state.staff.asked.insert(id, row);
     }
 }
 
 pub(crate) fn prune_approvals(state: &mut State, rows_max: usize) {
-    let oldest = state.access.staff.approvals.iter().map(|(key, _)| *key).take(rows_max);
+    let oldest = state.staff.approvals.iter().map(|(key, _)| *key).take(rows_max);
     for key in oldest.take_while(|(order, _)| state.order(*order).is_none()).collect::<Vec<_>>() {
-        state.access.staff.approvals.remove(&key);
+        state.staff.approvals.remove(&key);
     }
 }
 
@@ -118,23 +118,23 @@ impl State {
     /// An act that waits, or did within the last week.
     #[must_use]
     pub fn asked_act(&self, id: ActId) -> Option<&AskedAct> {
-        self.access.staff.asked.get(&id)
+        self.staff.asked.get(&id)
     }
 
     /// All of them, oldest first.
     pub fn asked_acts(&self) -> impl Iterator<Item = &AskedAct> {
-        self.access.staff.asked.iter().map(|(_, row)| row)
+        self.staff.asked.iter().map(|(_, row)| row)
     }
 
     /// The thresholds in force.
     #[must_use]
     pub fn act_policy(&self) -> ActPolicy {
-        self.access.staff.policy
+        self.staff.policy
     }
 
     /// The approved acts that have changed an order.
     pub fn approvals_of(&self, order: OrderId) -> impl Iterator<Item = (ActId, Approval)> {
-        let rows = self.access.staff.approvals.iter_from((order, ActId::from_bits(0)));
+        let rows = self.staff.approvals.iter_from((order, ActId::from_bits(0)));
         rows.take_while(move |((of, _), _)| *of == order).map(|((_, act), row)| (*act, *row))
     }
 }

@@ -9,9 +9,17 @@ use crate::base::ids::{
     SpId, TransferId, UppNumber,
 };
 use crate::base::money::Money;
+use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::rails::upp::UppEnd;
 use crate::sms::templates::SmsText;
+
+/// Effects that have not been acknowledged yet.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct OutboxRows {
+    pub(crate) effects: Table<EffectId, EffectRow, 64>,
+    pub(crate) last_effect: EffectId,
+}
 
 /// One row of the outbox.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

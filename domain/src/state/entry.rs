@@ -5,7 +5,6 @@ use crate::accounting::noted::CommandNotes;
 use crate::base::digest::EntryDigest;
 use crate::base::ids::RecordPosition;
 use crate::base::time::LogTime;
-use crate::base::version::StateVersion;
 use crate::state::journal::{JournalBody, JournalRecord, OrderedChange};
 use crate::state::outcome::Divergence;
 
@@ -47,8 +46,8 @@ impl Entry {
     }
 
     /// Adds who ordered a change, and why, when either is given.
-    pub(crate) fn record_ordered(&mut self, version: StateVersion, change: OrderedChange, by: &str, reason: &str) {
-        if version.has_tight_bounds() && !(by.is_empty() && reason.is_empty()) {
+    pub(crate) fn record_ordered(&mut self, change: OrderedChange, by: &str, reason: &str) {
+        if !(by.is_empty() && reason.is_empty()) {
             self.record(None, JournalBody::Ordered { change, by: by.to_owned(), reason: reason.to_owned() });
         }
     }

@@ -2,7 +2,6 @@
 
 use crate::base::ids::OrderId;
 use crate::base::time::LogTime;
-use crate::base::version::EXACT_FORGETTING;
 use crate::orders::Order;
 use crate::state::State;
 
@@ -32,10 +31,6 @@ impl State {
     /// [`FORWARDING_MS`] longer: what another province forwarded that late was refused each time and
     /// asked again for ever.
     pub(crate) fn can_be_forgotten(&self, issued_at: LogTime) -> bool {
-        if self.version >= EXACT_FORGETTING {
-            issued_at < self.retention.forgotten_before
-        } else {
-            self.is_too_old(issued_at)
-        }
+        issued_at < self.retention.forgotten_before
     }
 }

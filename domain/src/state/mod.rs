@@ -9,12 +9,6 @@ pub mod outcome;
 mod remembering;
 pub mod requests;
 pub(crate) mod retention;
-pub mod rows;
-mod rows_v3;
-mod rows_v4;
-mod rows_v5;
-mod rows_v6;
-mod rows_v7;
 pub(crate) mod timer;
 
 use std::sync::Arc;
@@ -22,40 +16,50 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::AccountingRows;
+use crate::accounts::AccountRows;
 use crate::accounts::policy::Policy;
 use crate::accounts::transfer::{IncomingTransfer, Transfer};
 use crate::accounts::{Account, AccountSelector, Subscriber};
+use crate::audit::AuditRows;
 use crate::base::digest::{ContentDigest, DigestRing};
 use crate::base::id_source::IdSource;
 use crate::base::ids::{
-    AccountId, EffectId, IssuedId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RefundId, SpId, TransferId,
+    AccountId, EffectId, IssuedId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, SpId, TransferId,
 };
 #[cfg(feature = "mutants")]
 use crate::base::mutant::Mutant;
 use crate::base::refusal::{HiddenBecause, Refusal};
-use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::cold::ColdRows;
+use crate::directory::Directory;
+use crate::fulfilment::bills::Bills;
+use crate::fulfilment::lottery::LotteryRows;
+use crate::fulfilment::payment_codes::PaymentCodes;
+use crate::fulfilment::pin_cards::Vault;
+use crate::fulfilment::shipping::Shipping;
+use crate::fulfilment::tickets::Tickets;
 use crate::ledger::TrialBalance;
 use crate::ledger::books::Books;
 use crate::number_plan::NumberPlan;
+use crate::number_plan::NumberPlanRows;
 use crate::number_plan::visibility::visible;
 use crate::orders::Order;
+use crate::orders::OrderRows;
 use crate::orders::payment::Payment;
+use crate::products::ProductRows;
 use crate::products::{Product, ProductStatus, Terms};
+use crate::rails::RailRows;
+use crate::sms::Texts;
 use crate::sps::Sp;
+use crate::sps::SpRows;
+use crate::staff::StaffRows;
 use crate::state::effect::EffectRow;
+use crate::state::effect::OutboxRows;
 use crate::state::entry::Entry;
 use crate::state::outcome::{Outcome, Reply};
 use crate::state::requests::{Known, Request, Requests};
 use crate::state::retention::Retention;
-use crate::state::rows::{ReadRows, WriteRows};
-use crate::state::rows_v3::RowsV3;
-use crate::state::rows_v4::RowsV4;
-use crate::state::rows_v5::RowsV5;
-use crate::state::rows_v6::RowsV6;
-use crate::state::rows_v7::RowsV7;
 use crate::state::timer::Timers;
 
 /// Everything the replicas of one province agree on. Cloning it is cheap: big tables are
@@ -63,75 +67,45 @@ use crate::state::timer::Timers;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct State {
     pub(crate) province: ProvinceId,
+    /// The rules by which the next command is applied.
+    pub(crate) version: StateVersion,
     pub(crate) now: LogTime,
     pub(crate) index: u64,
     pub(crate) digest: u128,
     pub(crate) digests: DigestRing,
-    pub(crate) policy: Arc<Policy>,
-    pub(crate) plan: Arc<NumberPlan>,
     pub(crate) ids: IdSource,
-    pub(crate) customers: u64,
-    pub(crate) subscribers: Table<Msisdn, Subscriber, 64>,
-    pub(crate) accounts: Table<AccountId, Account, 32>,
-    pub(crate) sps: Table<SpId, Sp, 32>,
-    pub(crate) products: Table<ProductId, Product, 32>,
-    pub(crate) orders: Table<OrderId, Order, 64>,
-    pub(crate) payments: Table<PaymentId, Payment, 64>,
-    pub(crate) transfers: Table<TransferId, Transfer, 64>,
-    pub(crate) incoming: Table<TransferId, IncomingTransfer, 64>,
-    pub(crate) effects: Table<EffectId, EffectRow, 64>,
-    pub(crate) last_effect: EffectId,
-    /// The effect that forwards each refund under way.
-    pub(crate) refund_effects: Table<RefundId, EffectId, 64>,
-    pub(crate) timers: Timers,
+    pub(crate) policy: Arc<Policy>,
     pub(crate) requests: Requests,
-    pub(crate) books: Books,
+    pub(crate) timers: Timers,
     pub(crate) retention: Retention,
-    /// State version that the next command is decided by; what holds rows names it beside them.
-    #[serde(skip, default = "first_version")]
-    pub(crate) version: StateVersion,
-    /// Rows of state version 3, written apart.
-    #[serde(skip)]
-    pub(crate) outside: RowsV3,
-    /// Rows of state version 4, written apart.
-    #[serde(skip)]
-    pub(crate) doors: RowsV4,
-    /// Rows of state version 5, written apart.
-    #[serde(skip)]
-    pub(crate) safeguards: RowsV5,
-    /// Rows of state version 6, written apart.
-    #[serde(skip)]
-    pub(crate) bounds: RowsV6,
-    /// Rows of state version 7, written apart.
-    #[serde(skip)]
-    pub(crate) access: RowsV7,
-    /// Rows of state version 8, written apart.
-    #[serde(skip)]
+    pub(crate) outbox: OutboxRows,
+
+    // One field for each module.
+    pub(crate) books: Books,
+    pub(crate) number_plan: NumberPlanRows,
+    pub(crate) accounts: AccountRows,
+    pub(crate) sps: SpRows,
+    pub(crate) products: ProductRows,
+    pub(crate) orders: OrderRows,
+    pub(crate) rails: RailRows,
+    pub(crate) bills: Bills,
+    pub(crate) lottery: LotteryRows,
+    pub(crate) payment_codes: PaymentCodes,
+    pub(crate) pin_cards: Vault,
+    pub(crate) shipping: Shipping,
+    pub(crate) tickets: Tickets,
+    pub(crate) sms: Texts,
     pub(crate) accounting: AccountingRows,
-    /// Rows of state version 9, written apart.
-    #[serde(skip)]
+    pub(crate) staff: StaffRows,
+    pub(crate) audit: AuditRows,
+    pub(crate) directory: Arc<Directory>,
     pub(crate) cold: ColdRows,
+
     #[serde(skip)]
     pub(crate) entry: Entry,
     #[cfg(feature = "mutants")]
     #[serde(skip, default = "crate::base::mutant::planted")]
     pub(crate) mutant: Option<crate::base::mutant::Mutant>,
-}
-
-// One line for each state version that brought rows: the version, where they stand in the state, their type.
-rows::later_rows! {
-    3 outside RowsV3;
-    4 doors RowsV4;
-    5 safeguards RowsV5;
-    6 bounds RowsV6;
-    7 access RowsV7;
-    8 accounting AccountingRows;
-    9 cold ColdRows;
-}
-
-/// Rows alone say nothing of their version.
-const fn first_version() -> StateVersion {
-    StateVersion::FIRST
 }
 
 /// Number of rows in the big tables.
@@ -155,36 +129,35 @@ impl State {
     pub fn new(province: ProvinceId) -> Self {
         Self {
             province,
+            version: StateVersion::FIRST,
             now: LogTime(0),
             index: 0,
             digest: 0,
             digests: DigestRing::default(),
-            policy: Arc::default(),
-            plan: Arc::default(),
             ids: IdSource::default(),
-            customers: 0,
-            subscribers: Table::default(),
-            accounts: Table::default(),
-            sps: Table::default(),
-            products: Table::default(),
-            orders: Table::default(),
-            payments: Table::default(),
-            transfers: Table::default(),
-            incoming: Table::default(),
-            effects: Table::default(),
-            last_effect: EffectId(0),
-            refund_effects: Table::default(),
-            timers: Timers::default(),
+            policy: Arc::default(),
             requests: Requests::default(),
-            books: Books::default(),
+            timers: Timers::default(),
             retention: Retention::default(),
-            version: StateVersion::FIRST,
-            outside: RowsV3::default(),
-            doors: RowsV4::default(),
-            safeguards: RowsV5::default(),
-            bounds: RowsV6::default(),
-            access: RowsV7::default(),
+            outbox: OutboxRows::default(),
+            books: Books::default(),
+            number_plan: NumberPlanRows::default(),
+            accounts: AccountRows::default(),
+            sps: SpRows::default(),
+            products: ProductRows::default(),
+            orders: OrderRows::default(),
+            rails: RailRows::default(),
+            bills: Bills::default(),
+            lottery: LotteryRows::default(),
+            payment_codes: PaymentCodes::default(),
+            pin_cards: Vault::default(),
+            shipping: Shipping::default(),
+            tickets: Tickets::default(),
+            sms: Texts::default(),
             accounting: AccountingRows::default(),
+            staff: StaffRows::default(),
+            audit: AuditRows::default(),
+            directory: Arc::default(),
             cold: ColdRows::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
@@ -228,10 +201,6 @@ impl State {
     pub fn content_digest(&self) -> u128 {
         let mut digest = ContentDigest::default();
         digest.feed(self);
-        if self.version > StateVersion::FIRST {
-            digest.feed(&self.version);
-        }
-        let Ok(()) = self.write_later_rows(&mut digest);
         digest.finish()
     }
 
@@ -244,24 +213,24 @@ impl State {
     /// The number plan in force; epoch 0 before the first was installed.
     #[must_use]
     pub fn plan(&self) -> &Arc<NumberPlan> {
-        &self.plan
+        &self.number_plan.active
     }
 
     /// A subscriber of this province.
     #[must_use]
     pub fn subscriber(&self, msisdn: Msisdn) -> Option<&Subscriber> {
-        self.subscribers.get(&msisdn)
+        self.accounts.subscribers.get(&msisdn)
     }
 
     /// An account.
     #[must_use]
     pub fn account(&self, id: AccountId) -> Option<&Account> {
-        self.accounts.get(&id)
+        self.accounts.by_id.get(&id)
     }
 
     /// All accounts, closed ones included, by id.
     pub fn accounts(&self) -> impl Iterator<Item = &Account> {
-        self.accounts.iter().map(|(_, account)| account)
+        self.accounts.by_id.iter().map(|(_, account)| account)
     }
 
     /// The account a subscriber's request names.
@@ -276,62 +245,62 @@ impl State {
     /// An order taken here, while it is in memory: see [`crate::cold`].
     #[must_use]
     pub fn order(&self, id: OrderId) -> Option<&Order> {
-        self.orders.get(&id)
+        self.orders.by_id.get(&id)
     }
 
     /// All orders in memory, oldest first.
     pub fn orders(&self) -> impl Iterator<Item = &Order> {
-        self.orders.iter().map(|(_, order)| order)
+        self.orders.by_id.iter().map(|(_, order)| order)
     }
 
     /// Orders taken at `from` or later, oldest first: ids sort by time.
     pub fn orders_since(&self, from: LogTime) -> impl Iterator<Item = &Order> {
-        self.orders.iter_from(OrderId::issue(from, ProvinceId::NATIONAL, 0)).map(|(_, order)| order)
+        self.orders.by_id.iter_from(OrderId::issue(from, ProvinceId::NATIONAL, 0)).map(|(_, order)| order)
     }
 
     /// All payments in memory, oldest first.
     pub fn payments(&self) -> impl Iterator<Item = &Payment> {
-        self.payments.iter().map(|(_, payment)| payment)
+        self.orders.payments.iter().map(|(_, payment)| payment)
     }
 
     /// All transfers that left here and are kept, oldest first.
     pub fn transfers(&self) -> impl Iterator<Item = &Transfer> {
-        self.transfers.iter().map(|(_, transfer)| transfer)
+        self.accounts.transfers.iter().map(|(_, transfer)| transfer)
     }
 
     /// A payment made here, while it is in memory: see [`crate::cold`].
     #[must_use]
     pub fn payment(&self, id: PaymentId) -> Option<&Payment> {
-        self.payments.get(&id)
+        self.orders.payments.get(&id)
     }
 
     /// A transfer that left here.
     #[must_use]
     pub fn transfer(&self, id: TransferId) -> Option<&Transfer> {
-        self.transfers.get(&id)
+        self.accounts.transfers.get(&id)
     }
 
     /// A transfer that came from another province.
     #[must_use]
     pub fn incoming_transfer(&self, id: TransferId) -> Option<&IncomingTransfer> {
-        self.incoming.get(&id)
+        self.accounts.incoming.get(&id)
     }
 
     /// An SP admitted here.
     #[must_use]
     pub fn sp(&self, id: SpId) -> Option<&Sp> {
-        self.sps.get(&id)
+        self.sps.by_id.get(&id)
     }
 
     /// All SPs admitted here, by id.
     pub fn sps(&self) -> impl Iterator<Item = &Sp> {
-        self.sps.iter().map(|(_, sp)| sp)
+        self.sps.by_id.iter().map(|(_, sp)| sp)
     }
 
     /// A product uploaded here.
     #[must_use]
     pub fn product(&self, id: ProductId) -> Option<&Product> {
-        self.products.get(&id)
+        self.products.by_id.get(&id)
     }
 
     /// A product uploaded here that was not deleted.
@@ -342,7 +311,7 @@ impl State {
 
     /// All products uploaded here, by id, deleted ones included.
     pub fn products(&self) -> impl Iterator<Item = &Product> {
-        self.products.iter().map(|(_, product)| product)
+        self.products.by_id.iter().map(|(_, product)| product)
     }
 
     /// What is on sale here, with what a subscriber of `home` who is in `location` would be told of
@@ -367,13 +336,13 @@ impl State {
 
     /// Effects that are not done, from `from` on, ascending.
     pub fn effects_from(&self, from: EffectId) -> impl Iterator<Item = &EffectRow> {
-        self.effects.iter_from(from).map(|(_, row)| row)
+        self.outbox.effects.iter_from(from).map(|(_, row)| row)
     }
 
     /// One effect that is not done.
     #[must_use]
     pub fn effect(&self, id: EffectId) -> Option<&EffectRow> {
-        self.effects.get(&id)
+        self.outbox.effects.get(&id)
     }
 
     /// True when a request id that names no order is remembered with its answer.
@@ -430,10 +399,10 @@ impl State {
     #[must_use]
     pub fn row_counts(&self) -> RowCounts {
         RowCounts {
-            accounts: self.accounts.len(),
-            orders: self.orders.len(),
-            payments: self.payments.len(),
-            effects: self.effects.len(),
+            accounts: self.accounts.by_id.len(),
+            orders: self.orders.by_id.len(),
+            payments: self.orders.payments.len(),
+            effects: self.outbox.effects.len(),
             requests: self.requests.len() + self.cold.answers.len(),
         }
     }

@@ -6,12 +6,10 @@ use mpss_domain::accounting::cdrs::{Cdr, CdrFile, CdrKind, EndReason, Goods, REC
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
 use mpss_domain::accounting::lines::{LineKind, line_digest};
 use mpss_domain::accounting::terms::{AccountingPolicy, Agreement, Period};
-use mpss_domain::command::{RaiseVersion, RecordDeliveries, RefundOrder};
+use mpss_domain::command::{RecordDeliveries, RefundOrder};
 use mpss_domain::products::Application;
 use mpss_domain::rails::funding::Billing;
-use mpss_domain::{
-    AccountKind, AnyId, BusinessDay, Channel, LogTime, Money, Outcome, RailName, Scope, SpId, StateVersion, Verb,
-};
+use mpss_domain::{AccountKind, AnyId, BusinessDay, Channel, LogTime, Money, Outcome, RailName, Scope, SpId, Verb};
 use proptest::prelude::*;
 
 use crate::properties::world::{START, World, buying, msisdn, province};
@@ -177,7 +175,6 @@ proptest! {
     #[test]
     fn fees_and_shares_lose_no_fen(price in 1..50_000_i64, ppm in 0..200_000_u32, cuts in (0..=1_000_000_u32, 0..=1_000_000_u32), refunds in prop::collection::vec(1..20_000_i64, 0..6)) {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(RaiseVersion { to: StateVersion::ACCOUNTING }));
         let account = world.open(msisdn(44, 0), None);
         world.top_up(account, 500);
         let sps: Vec<SpId> = (0..3).map(|_| world.admit()).collect();

@@ -11,9 +11,7 @@ use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::rails::call::{Answer, CallAnswer};
 use mpss_domain::rails::funding::{Billing, FundingSource};
-use mpss_domain::{
-    AccountKind, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal, Scope, SpId, StateVersion, Verb,
-};
+use mpss_domain::{AccountKind, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal, Scope, SpId, Verb};
 use proptest::prelude::*;
 
 use crate::properties::world::{RIGHT, World, buying, msisdn, province};
@@ -85,7 +83,6 @@ fn winner(at: usize) -> Msisdn {
 impl Hall {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         for at in 0..WINNERS {
             let account = world.open(winner(at), None);
             world.top_up(account, 100);
@@ -224,9 +221,11 @@ fn bet_product(world: &mut World, sp: SpId) -> ProductId {
         price: Money::yuan(2),
         delivery_deadline_ms: 60_000,
     };
-    let Outcome::Product(product) =
-        world.ask(Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "u".into() }))
-    else {
+    let Outcome::Product(product) = world.ask(Verb::UploadProduct(command::UploadProduct {
+        target: command::UploadTarget::New,
+        terms,
+        by: "u".into(),
+    })) else {
         panic!("not uploaded")
     };
     world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));

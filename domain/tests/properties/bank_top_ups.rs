@@ -15,7 +15,7 @@ use mpss_domain::rails::funding::{Card, FundingSource};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, CallId, Command, LogTime, Money, Msisdn,
-    Outcome, Refusal, Request, StateVersion, TopUpId, Verb,
+    Outcome, Refusal, Request, TopUpId, Verb,
 };
 
 use crate::properties::card_rush::Draw;
@@ -37,7 +37,8 @@ fn card(pre_freeze: bool) -> FundingSource {
 
 /// The `n`-th subscriber's card; every other one is debited in pre-freeze mode.
 fn opening_on_card(n: u64) -> Verb {
-    Verb::OpenOutside(command::OpenOutside {
+    Verb::OpenAccount(command::OpenAccount {
+        kind: mpss_domain::AccountKind::Bank,
         msisdn: msisdn(44, n),
         tier: Tier::Basic,
         language: Language::Chinese,
@@ -45,7 +46,7 @@ fn opening_on_card(n: u64) -> Verb {
         verdict: RIGHT,
         per_payment_limit: None,
         daily_limit: None,
-        means: card(n % 2 == 1),
+        funding: Some(card(n % 2 == 1)),
     })
 }
 
@@ -124,7 +125,6 @@ struct Race {
 impl Race {
     fn new(seed: u64, silent_h: u64) -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let mut policy = world.state.policy().clone();
         policy.version += 1;
         policy.ceilings[AccountKind::StoredValue as usize][Tier::Basic as usize].balance = CEILING;
@@ -170,7 +170,7 @@ impl Race {
         let amount = Money::yuan(10 + self.draw.below(450) as i64);
         let new = Verb::TopUpByBank(Box::new(TopUpByBank { account, amount, verdict: RIGHT }));
         let verb = known.map_or(new, |(_, verb, _)| verb);
-        let outcome = self.replica.commit(Command { request: Some(Request { key, content: 7 }), verb: verb.clone() });
+        let outcome = self.replica.commit(Command::new(Some(Request { key, content: 7 }), verb.clone()));
         match &outcome {
             Outcome::TopUpTaken(_) => self.count("taken"),
             Outcome::Refused(refusal) => self.count(refusal.code()),
@@ -403,7 +403,6 @@ fn silent_for_days(seeds: u64) {
 fn both_statements_tell_of_it() {
     for pre_freeze in [false, true] {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let account = world.open(msisdn(44, 1), None);
         world.open_outside(msisdn(44, 1), Tier::Basic, card(pre_freeze));
         let amount = Money::yuan(50);

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use mpss_domain::accounts::Tier;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::fulfilment::bills::{BillCeilings, BillCustomer, BillPolicy, BillUse, PayForBill};
+use mpss_domain::fulfilment::bills::{BillCeilings, BillCustomer, BillPolicy, BillUse};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::rails::call::{Answer, CallAnswer, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, BusinessDay, LogTime, Money, OrderId, PasswordVerdict, PaymentId,
-    RefundId, Refusal, ReversalId, Scope, StateVersion, Verb,
+    RefundId, Refusal, ReversalId, Scope, Verb,
 };
 use proptest::prelude::*;
 
@@ -90,7 +90,6 @@ fn of(yuan: (i64, i64)) -> BillCeilings {
 impl Desk {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let accounts = [0, 1].map(|n| {
             let account = world.open(msisdn(44, n), None);
             world.top_up(account, 2_500);
@@ -152,13 +151,15 @@ impl Desk {
             amount: Money::yuan(yuan),
             title: "power".into(),
             verdict: PasswordVerdict { verifier_version: self.passwords[who], ..RIGHT },
+            kind: command::PaymentKind::Bill {
+                customer: Some(BillCustomer::new(customer as u128)),
+                without_password: !with_password,
+            },
         };
-        let customer_of = Some(BillCustomer::new(customer as u128));
-        let ask = PayForBill { request, customer: customer_of, without_password: !with_password };
         for _ in 0..2 {
             // Asked again, it is the same payment.
-            let outcome = self.world.ask(Verb::PayForBill(Box::new(ask.clone())));
-            assert_eq!(code_of(&outcome), expected, "{yuan} yuan of {who} by {:?}: {ask:?}", KINDS[kind]);
+            let outcome = self.world.ask(Verb::Pay(Box::new(request.clone())));
+            assert_eq!(code_of(&outcome), expected, "{yuan} yuan of {who} by {:?}: {request:?}", KINDS[kind]);
         }
         if expected == "ok" {
             let day = self.today();

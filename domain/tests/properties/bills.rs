@@ -3,12 +3,11 @@
 use mpss_domain::command;
 use std::collections::BTreeMap;
 
-use mpss_domain::fulfilment::bills::{Bill, PayBill};
+use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    Channel, Command, Money, OrderId, OrderStatus, Outcome, ProductId, Purchase, RefundId, Refusal, Scope,
-    StateVersion, Verb,
+    Channel, Command, Money, OrderId, OrderStatus, Outcome, ProductId, Purchase, RefundId, Refusal, Scope, Verb,
 };
 use proptest::prelude::*;
 
@@ -72,7 +71,6 @@ struct Counter {
 impl Counter {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         for n in 0..3 {
             let account = world.open(msisdn(44, n), None);
             world.top_up(account, 1_000);
@@ -81,7 +79,11 @@ impl Counter {
         let products = [Scope::Local, Scope::Roaming].map(|scope| {
             let (title, application, price) = ("power".into(), Application::BillPayment, Money::yuan(10));
             let terms = Terms { sp, title, application, scope, price, delivery_deadline_ms: 60_000 };
-            let upload = Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "u".into() });
+            let upload = Verb::UploadProduct(command::UploadProduct {
+                target: command::UploadTarget::New,
+                terms,
+                by: "u".into(),
+            });
             let Outcome::Product(product) = world.ask(upload) else { panic!("not uploaded") };
             world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
             world.ask(Verb::PublishProduct(command::PublishProduct { product }));
@@ -102,10 +104,14 @@ impl Counter {
             account: STORED_VALUE,
             channel: Channel::App,
             verdict: (who < 3).then_some(RIGHT),
+            kind: command::PurchaseKind::Plain,
         };
         let number = format!("E-{bill}").parse().expect("a number");
         let bill = Bill { number, amount: Money::yuan(bill as i64), customer: None };
-        Verb::PayBill(Box::new(PayBill { purchase, bill, without_password: false }))
+        Verb::PlaceOrder(Purchase {
+            kind: command::PurchaseKind::Bill { bill: Box::new(bill), without_password: false },
+            ..purchase
+        })
     }
 
     /// The orders that pay a bill, or have paid it: by their own status, not by the rows of bills.

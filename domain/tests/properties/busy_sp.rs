@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Money, OrderStatus, Outcome, Refusal, Scope, StateVersion, Verb, command};
+use mpss_domain::{Money, OrderStatus, Outcome, Refusal, Scope, Verb, command};
 
 use crate::properties::world::{World, buying, msisdn, province};
 
@@ -14,7 +14,6 @@ const SECONDS: u64 = 60;
 #[test]
 fn three_times_what_an_sp_takes_is_offered_and_all_it_is_sold_is_delivered() {
     let mut world = World::new(44);
-    world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
     let account = world.open(msisdn(44, 0), Some((100, 1_000)));
     world.top_up(account, 1_000);
     let sp = world.admit();
@@ -27,7 +26,11 @@ fn three_times_what_an_sp_takes_is_offered_and_all_it_is_sold_is_delivered() {
         price: Money::fen(1),
         delivery_deadline_ms: 5_000,
     };
-    world.ask(Verb::UploadProduct(command::UploadProduct { product: Some(product), terms, by: "u".into() }));
+    world.ask(Verb::UploadProduct(command::UploadProduct {
+        target: command::UploadTarget::Existing(product),
+        terms,
+        by: "u".into(),
+    }));
 
     let (home, mut line, mut refused) = (province(44), VecDeque::new(), 0);
     for _ in 0..SECONDS {

@@ -13,7 +13,7 @@ use mpss_domain::fulfilment::pin_cards::Stock;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{
     Applied, Batch, BusinessDay, Channel, Command, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal,
-    Request, Scope, State, StateVersion, Verb,
+    Request, Scope, State, Verb,
 };
 
 use crate::properties::card_vault::{PRICE, card, pin_of};
@@ -68,7 +68,6 @@ fn number_of(buyer: usize) -> Msisdn {
 impl Rush {
     fn new(cards: usize, buyers: usize, purchases: usize) -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let products = [world.publish_cards(Scope::Local), world.publish_cards(Scope::Roaming)];
         let opened: Vec<_> = (0..buyers).filter(|buyer| !is_visitor(*buyer)).map(number_of).collect();
         for some in opened.chunks(1_000) {
@@ -115,7 +114,7 @@ impl Rush {
 
     fn want(&mut self, buyer: usize, verb: Verb) {
         self.keys += 1;
-        let command = Command { request: Some(Request { key: self.keys, content: 7 }), verb };
+        let command = Command::new(Some(Request { key: self.keys, content: 7 }), verb);
         self.wants.push(Want { command, buyer });
     }
 
@@ -132,6 +131,7 @@ impl Rush {
             account: STORED_VALUE,
             channel: Channel::App,
             verdict: (home == 44).then_some(RIGHT),
+            kind: command::PurchaseKind::Plain,
         });
         self.want(buyer, verb);
     }

@@ -15,7 +15,7 @@ use mpss_domain::rails::call::{Answer, CallAnswer};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, BusinessDay, Channel, Command, Money, Msisdn, OrderId, Outcome,
-    PaymentStatus, ProductId, RefundId, Refusal, Request, Scope, StateVersion, Verb,
+    PaymentStatus, ProductId, RefundId, Refusal, Request, Scope, Verb,
 };
 use proptest::prelude::*;
 
@@ -39,9 +39,11 @@ impl World {
         let sp = self.admit();
         let (title, application) = ("cards".into(), Application::CardSale);
         let terms = Terms { sp, title, application, scope, price: PRICE, delivery_deadline_ms: 60_000 };
-        let Outcome::Product(product) =
-            self.ask(Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "u".into() }))
-        else {
+        let Outcome::Product(product) = self.ask(Verb::UploadProduct(command::UploadProduct {
+            target: command::UploadTarget::New,
+            terms,
+            by: "u".into(),
+        })) else {
             panic!("not uploaded")
         };
         self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
@@ -133,7 +135,6 @@ fn buyer(who: usize) -> Msisdn {
 impl Shop {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let mut wallets = Vec::new();
         for who in 0..2 {
             let account = world.open(buyer(who), None);
@@ -154,7 +155,7 @@ impl Shop {
     /// Sends under a new request id.
     fn send(&mut self, verb: Verb) -> Outcome {
         let key = self.sent.len() as u128 + 1;
-        let command = Command { request: Some(Request { key, content: 1 }), verb };
+        let command = Command::new(Some(Request { key, content: 1 }), verb);
         let reply = self.world.batch(vec![command.clone()]).replies.remove(0);
         assert!(!reply.replayed);
         self.sent.push((command, reply.outcome.clone(), self.world.at.0));
@@ -168,7 +169,7 @@ impl Shop {
             terms.scope = scope;
             let product = self.product;
             self.world.ask(Verb::UploadProduct(command::UploadProduct {
-                product: Some(product),
+                target: command::UploadTarget::Existing(product),
                 terms,
                 by: "u".into(),
             }));
@@ -279,6 +280,7 @@ impl Shop {
             account: if who == 2 { AccountSelector::Kind(AccountKind::Communication) } else { STORED_VALUE },
             channel: Channel::App,
             verdict: here.then_some(RIGHT),
+            kind: command::PurchaseKind::Plain,
         }));
         match self.next(quantity) {
             None => assert_eq!(code_of(&outcome), "out_of_stock", "sold without a card"),
@@ -516,7 +518,6 @@ fn debug_output_shows_no_pin_and_masks_numbers() {
     let number = "8888123456789012".parse().expect("a number");
     let line = CardLine::Card(NewCard { number, pin: SealedPin::new(secret.clone()), expires });
     let mut world = World::new(44);
-    world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
     let product = world.publish_cards(Scope::Local);
     let verb = Verb::LoadCards(command::LoadCards { product, batch, content: 1, lines: vec![line] });
     let said = format!("{verb:?} {:?}", world.ask(verb.clone()));

@@ -3,8 +3,8 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::{ColdPolicy, Proof, Recall};
 use mpss_domain::{
-    AccountId, Command, EffectId, Money, OrderId, Outcome, PaymentId, ProductId, Refusal, Reply, Request, Scope,
-    StateVersion, Verb, command,
+    AccountId, Command, EffectId, Money, OrderId, Outcome, PaymentId, ProductId, Refusal, Reply, Request, Scope, Verb,
+    command,
 };
 
 use crate::properties::world::{RIGHT, STORED_VALUE, World, buying, msisdn, province};
@@ -25,7 +25,6 @@ struct Shop {
 impl Shop {
     fn new(rows_max: u64) -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::COLD_ROWS }));
         world.ask(Verb::SetColdPolicy(ColdPolicy { after_ms: HOUR_MS, rows_max }));
         let (account, sp) = (world.open(msisdn(44, 0), None), world.admit());
         world.top_up(account, 1_000);
@@ -57,7 +56,7 @@ impl Shop {
 
     fn purchase(&self, key: u128) -> Command {
         let verb = buying(msisdn(44, 0), province(44), province(44), self.product, 1);
-        Command { request: Some(Request { key, content: 1 }), verb }
+        Command::new(Some(Request { key, content: 1 }), verb)
     }
 
     /// Sells so many, delivered and told.
@@ -106,6 +105,7 @@ impl Shop {
             epoch: 0,
             title: "goods".into(),
             verdict: RIGHT,
+            kind: command::PaymentKind::Plain,
         })))
     }
 }

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::orders::confirmation::{AskConfirmation, AskPurchase, CONFIRM_WITHIN_MS, OPEN_MAX, WRONG_CODES_MAX};
+use mpss_domain::orders::confirmation::{CONFIRM_WITHIN_MS, ConfirmationRequest, OPEN_MAX, WRONG_CODES_MAX};
 use mpss_domain::orders::paid::RESERVED_MS;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     Channel, LogTime, Money, OrderId, OrderStatus, Outcome, PaymentId, PaymentStatus, ProductId, Purchase, Refusal,
-    ReversalId, Scope, StateVersion, Verb,
+    ReversalId, Scope, Verb,
 };
 use proptest::prelude::*;
 
@@ -119,7 +119,6 @@ struct Counter {
 impl Counter {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let sp = world.admit();
         let product = world.publish(sp, Scope::Local, Money::yuan(PRICE));
         for who in [0, 1] {
@@ -159,6 +158,7 @@ impl Counter {
     fn run(&mut self, step: &Step) -> Result<(), TestCaseError> {
         match *step {
             Step::Ask { who, pieces, reserve } => {
+                // Few codes, so that some come twice.
                 let purchase = Purchase {
                     msisdn: msisdn(44, who),
                     home: province(44),
@@ -169,11 +169,10 @@ impl Counter {
                     account: STORED_VALUE,
                     channel: Channel::Web,
                     verdict: None,
+                    kind: command::PurchaseKind::Confirmed(ConfirmationRequest { code: pieces, reserve }),
                 };
-                // Few codes, so that some come twice.
-                let ask = AskPurchase { purchase, code: pieces, reserve };
                 let may = self.may_be_asked(who, pieces);
-                match (self.world.ask(Verb::AskPurchase(Box::new(ask))), may) {
+                match (self.world.ask(Verb::PlaceOrder(purchase)), may) {
                     (Outcome::Order(order), Ok(())) => {
                         let payment = self.world.state.order(order).expect("taken").payment;
                         self.note(who, pieces, reserve, payment, order, true);
@@ -199,10 +198,13 @@ impl Counter {
                     amount: Money::yuan(i64::from(pieces) * PRICE),
                     title: "a thing".into(),
                     verdict: RIGHT,
+                    kind: command::PaymentKind::Confirmed {
+                        merchant: "a shop".into(),
+                        confirmation: ConfirmationRequest { code: pieces, reserve },
+                    },
                 };
-                let ask = AskConfirmation { request, merchant: "a shop".into(), code: pieces, reserve };
                 let may = self.may_be_asked(who, pieces);
-                match (self.world.ask(Verb::AskConfirmation(Box::new(ask.clone()))), may) {
+                match (self.world.ask(Verb::Pay(Box::new(request.clone()))), may) {
                     (Outcome::ConfirmationAsked(id), Ok(())) => {
                         prop_assert_eq!(id, payment);
                         self.note(who, pieces, reserve, payment, order, false);
@@ -212,7 +214,7 @@ impl Counter {
                 }
                 // The same again has the same answer and asks nobody.
                 let texts = self.world.state.row_counts().effects;
-                self.world.ask(Verb::AskConfirmation(Box::new(ask)));
+                self.world.ask(Verb::Pay(Box::new(request)));
                 prop_assert_eq!(self.world.state.row_counts().effects, texts);
             }
             Step::Say { who, which, agreed } => {

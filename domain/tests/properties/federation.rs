@@ -163,6 +163,7 @@ impl Federation {
             title: "goods".into(),
             // Reached at home, when it arrives.
             verdict: PasswordVerdict { verifier_version: 0, matches: true },
+            kind: command::PaymentKind::Plain,
         };
         self.net.push((row.home, Message::Pay(Box::new(request))));
     }

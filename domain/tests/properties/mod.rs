@@ -19,7 +19,6 @@ mod payment_codes;
 mod precedence;
 mod races;
 mod recharge;
-mod reference_model;
 mod replay;
 mod staff;
 mod text_fates;

@@ -28,7 +28,7 @@ fn a_repeated_request_that_debits_twice_is_seen_in_the_books() {
     world.state.set_mutant(Some(Mutant::DoubleDebitOnRetry));
     for _ in 0..2 {
         let request = Some(Request { key: 9, content: 1 });
-        world.batch(vec![Command { request, verb: purchase.clone() }]);
+        world.batch(vec![Command::new(request, purchase.clone())]);
     }
     assert_eq!(world.state.account(account).expect("opened").available, Money::yuan(8));
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use mpss_domain::products::national_goods::TakeGoods;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Money, Outcome, ProductId, Scope, SpId, StateVersion, Verb};
+use mpss_domain::{Money, Outcome, ProductId, Scope, SpId, Verb};
 use proptest::prelude::*;
 
 use crate::properties::versions::restored;
@@ -66,10 +66,7 @@ struct Nation {
 
 impl Nation {
     fn new() -> Self {
-        let (mut platform, mut province) = (World::new(0), World::new(44));
-        for world in [&mut platform, &mut province] {
-            world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
-        }
+        let (platform, province) = (World::new(0), World::new(44));
         Self { platform, province, sps: Vec::new(), products: Vec::new(), taken: Vec::new() }
     }
 
@@ -100,8 +97,11 @@ impl Nation {
                     price: Money::yuan(1),
                     delivery_deadline_ms: 60_000,
                 };
-                let upload =
-                    Verb::UploadProduct(command::UploadProduct { product: None, terms: terms.clone(), by: by() });
+                let upload = Verb::UploadProduct(command::UploadProduct {
+                    target: command::UploadTarget::New,
+                    terms: terms.clone(),
+                    by: by(),
+                });
                 if let Outcome::Product(id) = self.platform.ask(upload) {
                     self.products.push((id, terms));
                 }
@@ -113,8 +113,11 @@ impl Nation {
                 } else {
                     terms.delivery_deadline_ms += 1_000;
                 }
-                let change =
-                    Verb::UploadProduct(command::UploadProduct { product: Some(id), terms: terms.clone(), by: by() });
+                let change = Verb::UploadProduct(command::UploadProduct {
+                    target: command::UploadTarget::Existing(id),
+                    terms: terms.clone(),
+                    by: by(),
+                });
                 if !matches!(self.platform.ask(change), Outcome::Refused(_)) {
                     self.products.iter_mut().filter(|(known, _)| *known == id).for_each(|row| row.1 = terms.clone());
                 }

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::sealed::SealedCode;
-use mpss_domain::fulfilment::payment_codes::{BuyByCode, GOOD_MS, IssueCode, OPEN_MAX, PayByCode, PaymentCode};
+use mpss_domain::fulfilment::payment_codes::{GOOD_MS, IssueCode, OPEN_MAX, PaymentCode};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountId, AccountSelector, Channel, Command, LogTime, Money, OrderId, Outcome, PaymentId, ProductId, Purchase,
-    Request, Scope, StateVersion, Verb,
+    Request, Scope, Verb,
 };
 use proptest::prelude::*;
 
@@ -66,7 +66,6 @@ struct Gate {
 impl Gate {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let sp = world.admit();
         let product = world.publish(sp, Scope::Local, Money::yuan(2));
         let accounts = [0, 1].map(|who| {
@@ -203,10 +202,12 @@ impl Gate {
             account: self.selector(code),
             channel: Channel::Pos,
             verdict: None,
+            kind: command::PurchaseKind::Plain,
         };
         let content = (u64::from(code) << 32) | u64::from(rides);
-        let verb = Verb::BuyByCode(Box::new(BuyByCode { purchase, code: Some(digest(code)) }));
-        Command { request: Some(Request { key: u128::from(key), content }), verb }
+        let verb =
+            Verb::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Code(Some(digest(code))), ..purchase });
+        Command::new(Some(Request { key: u128::from(key), content }), verb)
     }
 
     fn buy(&mut self, code: u8, rides: u32, key: u8) -> Outcome {
@@ -228,8 +229,9 @@ impl Gate {
             amount: Money::yuan(yuan),
             title: "a ride".into(),
             verdict: RIGHT,
+            kind: command::PaymentKind::Code(digest(code)),
         };
-        Verb::PayByCode(Box::new(PayByCode { request, code: digest(code) }))
+        Verb::Pay(Box::new(request))
     }
 
     fn pay(&mut self, code: u8, yuan: i64, payment: u8) -> Outcome {

@@ -6,7 +6,7 @@ use mpss_domain::number_plan::NumberRange;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountSelector, BusinessDay, Channel, Command, Money, Operator, OrderId, Outcome, PasswordVerdict, PaymentId,
-    ProductId, ProvinceId, Request, Scope, SpId, StateVersion, Verb, command,
+    ProductId, ProvinceId, Request, Scope, SpId, Verb, command,
 };
 
 use crate::properties::card_vault::card;
@@ -123,7 +123,6 @@ impl Attempt {
         let plan =
             NumberPlan { epoch: 1, ranges: vec![range(44), range(51)], ported: std::collections::BTreeMap::new() };
         world.ask(Verb::InstallNumberPlan(Box::new(plan)));
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let product = world.publish_cards(Scope::Local);
         let sp = world.state.product(product).expect("published").terms().sp;
         let expires = BusinessDay(START.business_day().0 + 1);
@@ -169,10 +168,11 @@ impl Attempt {
             account: self.account,
             channel: Channel::App,
             verdict: Some(self.verdict),
+            kind: command::PurchaseKind::Plain,
         });
         // The content of a request is everything but the password.
         let request = Request { key: self.key, content: u64::from(self.quantity) };
-        self.world.batch(vec![Command { request: Some(request), verb }]).replies.remove(0).outcome
+        self.world.batch(vec![Command::new(Some(request), verb)]).replies.remove(0).outcome
     }
 }
 
@@ -246,6 +246,7 @@ fn home_keeps_the_same_order_when_another_province_asks() {
                 amount: Money::yuan(1),
                 title: "goods".into(),
                 verdict: RIGHT,
+                kind: command::PaymentKind::Plain,
             };
             // The later one first: what comes earlier overwrites it where they touch the same field.
             other(&mut world, &mut pay);

@@ -14,7 +14,7 @@ fn race(world: &mut World, verbs: &[Verb], order: &[usize], sizes: &[usize]) -> 
         .iter()
         .flat_map(|&at| {
             let request = Some(Request { key: at as u128 + 1_000_000, content: 7 });
-            [Command { request, verb: verbs[at].clone() }, Command { request, verb: verbs[at].clone() }]
+            [Command::new(request, verbs[at].clone()), Command::new(request, verbs[at].clone())]
         })
         .collect();
     let mut outcomes = Vec::new();

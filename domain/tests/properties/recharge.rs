@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use mpss_domain::base::sealed::SealedPin;
 use mpss_domain::rails::call::{Answer, Call, CallAnswer, CallStep, Phase, Subject};
 use mpss_domain::rails::recharge::{RechargeCard, RechargeStatus, WRONG_PINS_MAX};
-use mpss_domain::{AccountId, CallId, Command, LogTime, Money, Outcome, Refusal, Request, StateVersion, Verb};
+use mpss_domain::{AccountId, CallId, Command, LogTime, Money, Outcome, Refusal, Request, Verb};
 
 use crate::properties::card_rush::Draw;
 use crate::properties::mortal::Mortal;
@@ -125,7 +125,6 @@ struct Race {
 impl Race {
     fn new(seed: u64, cards: u128, silent_h: u64) -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let accounts = (0..12).map(|n| world.open(msisdn(44, n), None)).collect();
         let mut platform = Platform::default();
         // The last cards are none: somebody guesses.
@@ -161,7 +160,7 @@ impl Race {
         let verb =
             Verb::TopUpByCard(command::TopUpByCard { account, card: RechargeCard::new(card), pin: sealed(card) });
         let request = Some(Request { key: self.keys, content: 7 });
-        self.wants.push(Want { command: Command { request, verb }, card });
+        self.wants.push(Want { command: Command::new(request, verb), card });
     }
 
     fn count(&mut self, what: &'static str) {

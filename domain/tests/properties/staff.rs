@@ -9,7 +9,7 @@ use mpss_domain::staff::people::PersonChange;
 use mpss_domain::staff::sign_in::SignInVerdict;
 use mpss_domain::staff::{ActStatus, Actor, DAY_MS, Factors, Grant, Holder, Name, Role};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{AccountId, ActId, Command, Money, OrderId, Outcome, Scope, SpId, StateVersion};
+use mpss_domain::{AccountId, ActId, Command, Money, OrderId, Outcome, Scope, SpId};
 use proptest::prelude::*;
 
 use crate::properties::world::{World, buying, msisdn, province};
@@ -68,7 +68,6 @@ struct Office {
 impl Office {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(RaiseVersion { to: StateVersion::STAFF }));
         let (account, sp) = (world.open(msisdn(44, 0), Some((100, 1_000))), world.admit());
         world.top_up(account, 100);
         let product = world.publish(sp, Scope::Local, Money::yuan(100));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
 use mpss_domain::sms::{PartNews, SmsStatus, TextNews, reference_of};
-use mpss_domain::{Command, EffectId, Msisdn, Outcome, StateVersion, Verb};
+use mpss_domain::{EffectId, Msisdn, Outcome, Verb};
 use proptest::prelude::*;
 
 use crate::properties::versions::restored;
@@ -122,7 +122,6 @@ proptest! {
     #[test]
     fn rows_outbox_and_totals_agree(moves in moves()) {
         let mut world = World::new(44);
-        world.batch(vec![Command::internal(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::DOORS }))]);
         for n in 0..NUMBERS {
             world.open(number(n), None);
         }

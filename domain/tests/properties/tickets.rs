@@ -9,8 +9,7 @@ use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    Channel, Command, LogTime, Money, OrderId, Outcome, ProductId, RefundId, Refusal, Request, Scope, StateVersion,
-    Verb,
+    Channel, Command, LogTime, Money, OrderId, Outcome, ProductId, RefundId, Refusal, Request, Scope, Verb,
 };
 use proptest::prelude::*;
 
@@ -82,14 +81,17 @@ struct House {
 impl House {
     fn new() -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let account = world.open(msisdn(44, 0), None);
         world.top_up(account, 1_000);
         let sp = world.admit();
         let products = [Scope::Local, Scope::Roaming].map(|scope| {
             let (title, application, price) = ("seat".into(), Application::Ticketing, Money::fen(PRICE));
             let terms = Terms { sp, title, application, scope, price, delivery_deadline_ms: 60_000 };
-            let upload = Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "u".into() });
+            let upload = Verb::UploadProduct(command::UploadProduct {
+                target: command::UploadTarget::New,
+                terms,
+                by: "u".into(),
+            });
             let Outcome::Product(product) = world.ask(upload) else { panic!("not uploaded") };
             world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
             world.ask(Verb::PublishProduct(command::PublishProduct { product }));
@@ -100,7 +102,7 @@ impl House {
 
     fn send(&mut self, verb: Verb) -> Outcome {
         let key = self.sent.len() as u128 + 1;
-        let command = Command { request: Some(Request { key, content: 1 }), verb };
+        let command = Command::new(Some(Request { key, content: 1 }), verb);
         let reply = self.world.batch(vec![command.clone()]).replies.remove(0);
         self.sent.push((command, reply.outcome.clone(), self.world.at.0));
         reply.outcome
@@ -164,6 +166,7 @@ impl House {
             account: STORED_VALUE,
             channel: Channel::App,
             verdict: (!visitor).then_some(RIGHT),
+            kind: command::PurchaseKind::Plain,
         }));
         let Outcome::Order(id) = outcome else { return };
         if visitor {

@@ -13,8 +13,7 @@ use mpss_domain::rails::call::{Answer, Call, CallAnswer, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, Card, FundingSource};
 use mpss_domain::rails::upp::{PayUpp, UppEnd};
 use mpss_domain::{
-    AccountKind, CallId, Effect, EffectId, LogTime, Money, Outcome, PaymentStatus, Refusal, StateVersion, UppNumber,
-    Verb,
+    AccountKind, CallId, Effect, EffectId, LogTime, Money, Outcome, PaymentStatus, Refusal, UppNumber, Verb,
 };
 
 use crate::properties::card_rush::Draw;
@@ -94,7 +93,6 @@ fn number(text: &str) -> UppNumber {
 impl Race {
     fn new(seed: u64, orders: usize) -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         let mut put_in = 0;
         for n in 0..4 {
             let whom = msisdn(44, n);

@@ -1,25 +1,19 @@
-//! Newer rules come into force at one entry of the log, on every replica and after every snapshot; and
-//! what version 2 changes makes or loses no money: whatever is asked however late, a decision that was
-//! given once is the only one that is ever given.
+//! A state version changes at one log entry on every replica and survives snapshots. A request that arrives months late is
+//! decided once.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
-use bincode::error::{DecodeError, EncodeError};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::rails::funding::{Card, FundingSource};
-use mpss_domain::state::rows::{ReadRows, WriteRows};
 use mpss_domain::{
     Batch, Command, LogTime, Money, OrderId, Outcome, PaymentId, Refusal, ReversalId, Scope, State, StateVersion,
     TransferId, Verb,
 };
 use proptest::prelude::*;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 use crate::properties::federation::{Federation, Moves};
-use crate::properties::world::{RIGHT, START, STORED_VALUE, World, msisdn, opening, province};
+use crate::properties::world::{RIGHT, START, STORED_VALUE, World, msisdn, province};
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -27,42 +21,11 @@ fn raise(to: u16) -> Command {
     Command::internal(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion(to) }))
 }
 
-/// The state as a snapshot gives it back.
+/// The state as a snapshot restores it.
 pub(crate) fn restored(state: &State) -> State {
-    let mut bytes = Bytes::default();
-    state.write_rows(&mut bytes).expect("a state is encoded");
-    State::read_rows(state.version(), &mut bytes).expect("it is decoded")
-}
-
-/// The rows of version 1 of a state under a later version, with nothing in the sets that it adds.
-fn bare_under(state: &State, to: u16) -> State {
-    let (mut bytes, mut empty, mut other) = (Bytes::default(), Bytes::default(), World::new(44));
-    other.batch(vec![raise(to)]);
-    other.state.write_rows(&mut empty).expect("a state is encoded");
-    empty.read_set::<State>(StateVersion::FIRST).expect("it is decoded");
-    bytes.write_set(state).expect("rows are encoded");
-    bytes.0.append(&mut empty.0);
-    State::read_rows(StateVersion(to), &mut bytes).expect("they are decoded")
-}
-
-/// Rows as a snapshot has them.
-#[derive(Default)]
-struct Bytes(VecDeque<u8>);
-
-impl WriteRows for Bytes {
-    type Error = EncodeError;
-
-    fn write_set<T: Serialize>(&mut self, rows: &T) -> Result<(), EncodeError> {
-        bincode::serde::encode_into_std_write(rows, &mut self.0, bincode::config::standard()).map(drop)
-    }
-}
-
-impl ReadRows for Bytes {
-    type Error = DecodeError;
-
-    fn read_set<T: Serialize + DeserializeOwned>(&mut self, _: StateVersion) -> Result<T, DecodeError> {
-        bincode::serde::decode_from_std_read(&mut self.0, bincode::config::standard())
-    }
+    let config = bincode::config::standard();
+    let bytes = bincode::serde::encode_to_vec(state, config).expect("a state is encoded");
+    bincode::serde::decode_from_slice(&bytes, config).expect("it is decoded").0
 }
 
 proptest! {
@@ -119,8 +82,7 @@ fn a_version_is_raised_and_never_lowered_and_shows_in_every_digest() {
     let mut world = World::new(44);
     world.open(msisdn(44, 0), None);
     assert_eq!(world.state.version(), StateVersion::FIRST);
-    let (running, content) = (world.state.digest(), world.state.content_digest());
-    assert_ne!(bare_under(&world.state, 2).content_digest(), content);
+    let running = world.state.digest();
     let mut raised = world.clone();
     world.batch(vec![raise(1)]);
     raised.batch(vec![raise(2)]);
@@ -133,61 +95,11 @@ fn a_version_is_raised_and_never_lowered_and_shows_in_every_digest() {
 }
 
 #[test]
-fn rows_do_not_say_by_which_rules_they_were_made() {
-    // What a program from before there were versions wrote must stay what it is.
+fn command_of_a_newer_version_is_refused_until_the_version_is_raised() {
     let mut world = World::new(44);
-    world.open(msisdn(44, 0), None);
-    let encode = |state: &State| bincode::serde::encode_to_vec(state, bincode::config::standard()).expect("encoded");
-    assert_eq!(encode(&world.state), encode(&bare_under(&world.state, 2)));
-}
-
-#[test]
-fn what_came_with_version_3_is_written_apart() {
-    let means = || {
-        FundingSource::Card(Box::new(Card {
-            bank: "01020000".into(),
-            token: "6200000000000000001".into(),
-            last_four: "1234".into(),
-            pre_freeze: true,
-        }))
-    };
-    let Verb::OpenAccount(command::OpenAccount {
-        msisdn,
-        tier,
-        language,
-        verifier,
-        verdict,
-        per_payment_limit,
-        daily_limit,
-        ..
-    }) = opening(msisdn(44, 0), None)
-    else {
-        panic!("an opening")
-    };
-    let open = Verb::OpenOutside(command::OpenOutside {
-        msisdn,
-        tier,
-        language,
-        verifier,
-        verdict,
-        per_payment_limit,
-        daily_limit,
-        means: means(),
-    });
-    let mut world = World::new(44);
-    let ask = |world: &mut World| world.batch(vec![Command::internal(open.clone())]).replies.remove(0).outcome;
-    assert_eq!(ask(&mut world), Outcome::Refused(Refusal::NotYet), "an older program could not read it");
-    world.batch(vec![raise(3)]);
-    let Outcome::Account(view) = ask(&mut world) else { panic!("it opens") };
-    let config = bincode::config::standard();
-    let bytes = bincode::serde::encode_to_vec(&world.state, config).expect("encoded");
-    let (rows, _): (State, usize) = bincode::serde::decode_from_slice(&bytes, config).expect("decoded");
-    assert!(rows.link(view.account.id).is_none(), "the rows of older versions do not have it");
-    let restored = restored(&world.state);
-    assert_eq!(restored.link(view.account.id).map(|link| link.means.clone()), Some(means()));
-    assert_eq!(restored.content_digest(), world.state.content_digest());
-    let without = bare_under(&world.state, 3);
-    assert_ne!(without.content_digest(), world.state.content_digest(), "it is part of the digest");
+    assert_eq!(world.ask(Verb::NoOp), Outcome::Refused(Refusal::NotYet));
+    world.batch(vec![raise(StateVersion::TEST.0)]);
+    assert_eq!(world.ask(Verb::NoOp), Outcome::Done);
 }
 
 #[test]
@@ -212,7 +124,6 @@ enum Late {
     Reverse { id: u16, age_days: u64 },
     Pay { id: u16, age_days: u64 },
     Days(u64),
-    Raise,
 }
 
 fn late() -> impl Strategy<Value = Late> {
@@ -223,7 +134,6 @@ fn late() -> impl Strategy<Value = Late> {
         3 => (id.clone(), age.clone()).prop_map(|(id, age_days)| Late::Reverse { id, age_days }),
         3 => (id, age).prop_map(|(id, age_days)| Late::Pay { id, age_days }),
         4 => (1..50_u64).prop_map(Late::Days),
-        1 => Just(Late::Raise),
     ]
 }
 
@@ -262,9 +172,6 @@ impl Home {
                     self.world.at = self.world.at.plus_ms(60_001);
                     self.world.ask(Verb::Tick);
                 }
-            }
-            Late::Raise => {
-                self.world.batch(vec![raise(2)]);
             }
             Late::Credit { id, age_days } => {
                 let transfer = TransferId::issue(self.issued(false, id, age_days), elsewhere, id);
@@ -314,6 +221,7 @@ impl Home {
                     amount: Money::yuan(i64::from(id)),
                     title: "goods".into(),
                     verdict: RIGHT,
+                    kind: command::PaymentKind::Plain,
                 };
                 if let Outcome::Paid(_) = self.world.ask(Verb::Pay(Box::new(request))) {
                     assert_ne!(self.forbidden.get(&id), Some(&true), "a payment that was reversed was made");

@@ -3,6 +3,7 @@
 //! statement of the rule.
 
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command;
 use mpss_domain::number_plan::visibility::visible;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{Money, OrderId, Outcome, PaymentId, ProvinceId, Refusal, Scope, Verb};
@@ -100,6 +101,7 @@ fn home_follows_the_table_when_another_province_asks_it_to_pay() {
                     amount: Money::fen(1),
                     title: "goods".into(),
                     verdict: RIGHT,
+                    kind: command::PaymentKind::Plain,
                 })));
                 // National goods are the national platform's, and only those are.
                 let expected = if (scope == Scope::National) != (serving == 0) {

@@ -50,6 +50,7 @@ pub(crate) fn opening(msisdn: Msisdn, limits: Option<(i64, i64)>) -> Verb {
         verdict: RIGHT,
         per_payment_limit: limits.map(|(per_payment, _)| Money::yuan(per_payment)),
         daily_limit: limits.map(|(_, daily)| Money::yuan(daily)),
+        funding: None,
     })
 }
 
@@ -91,7 +92,8 @@ impl World {
 
     /// Opens an account whose money is elsewhere.
     pub(crate) fn open_outside(&mut self, msisdn: Msisdn, tier: Tier, means: FundingSource) {
-        let opened = self.ask(Verb::OpenOutside(command::OpenOutside {
+        let opened = self.ask(Verb::OpenAccount(command::OpenAccount {
+            kind: means.account_kind(),
             msisdn,
             tier,
             language: Language::Chinese,
@@ -99,7 +101,7 @@ impl World {
             verdict: RIGHT,
             per_payment_limit: None,
             daily_limit: None,
-            means,
+            funding: Some(means),
         }));
         assert!(matches!(opened, Outcome::Account(_)), "{opened:?}");
     }
@@ -126,9 +128,11 @@ impl World {
             price,
             delivery_deadline_ms: 60_000,
         };
-        let Outcome::Product(product) =
-            self.ask(Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "u".into() }))
-        else {
+        let Outcome::Product(product) = self.ask(Verb::UploadProduct(command::UploadProduct {
+            target: command::UploadTarget::New,
+            terms,
+            by: "u".into(),
+        })) else {
             panic!("not uploaded")
         };
         self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
@@ -155,6 +159,7 @@ pub(crate) fn buying(buyer: Msisdn, home: ProvinceId, location: ProvinceId, prod
         account: STORED_VALUE,
         channel: Channel::App,
         verdict: Some(RIGHT),
+        kind: command::PurchaseKind::Plain,
     })
 }
 

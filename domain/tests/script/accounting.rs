@@ -83,17 +83,14 @@ pub(crate) fn checked(state: &State, journal: &[JournalRecord], day: BusinessDay
     Some(checker.finish())
 }
 
-/// The command with the days that another province's answer names, if the line gives any.
-pub(super) fn with_days(words: &Words<'_>, verb: Verb) -> Result<Verb, String> {
+/// The origin with the days that another province's answer names, if the line gives any.
+pub(super) fn origin(words: &Words<'_>) -> Result<mpss_domain::Origin, String> {
     let days = ClearingDays {
         purchase: words.get("purchase_named").map(day).transpose()?,
         event: words.get("named").map(day).transpose()?,
     };
-    Ok(if days == ClearingDays::default() {
-        verb
-    } else {
-        Verb::Noted(Box::new(Noted { note: Note::Days(days), verb }))
-    })
+    let note = (days != ClearingDays::default()).then(|| Box::new(Note::Days(days)));
+    Ok(mpss_domain::Origin::Province { note, evidence: None })
 }
 
 impl Stage {

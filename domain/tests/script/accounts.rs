@@ -47,6 +47,7 @@ impl Stage {
                 verdict: self.verdict(words, msisdn),
                 per_payment_limit: words.maybe_money("per_payment")?,
                 daily_limit: words.maybe_money("daily")?,
+                funding: None,
             }));
         }
         if words.verb == "sign-in" {

@@ -12,7 +12,7 @@
 //! ```
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::products::{Application, Terms, UploadListed};
+use mpss_domain::products::{Application, Terms};
 use mpss_domain::{LogTime, SpId, Verb, command};
 
 use super::words::{Words, duration_ms, scope};
@@ -29,15 +29,15 @@ impl Stage {
             "suspend" => Verb::SetSpSuspended(command::SetSpSuspended { sp: self.sp(name), suspended: true }),
             "resume" => Verb::SetSpSuspended(command::SetSpSuspended { sp: self.sp(name), suspended: false }),
             "upload" => Verb::UploadProduct(command::UploadProduct {
-                product: words.get("change").map(|name| self.product(name)),
+                target: words.get("change").map(|name| self.product(name)).into(),
                 terms: self.terms(words)?,
                 by: by()?,
             }),
-            "list" => Verb::UploadListed(Box::new(UploadListed {
-                reference: name.parse().map_err(|error| format!("{name}: {error}"))?,
+            "list" => Verb::UploadProduct(command::UploadProduct {
+                target: command::UploadTarget::Referenced(name.parse().map_err(|error| format!("{name}: {error}"))?),
                 terms: self.terms(words)?,
                 by: by()?,
-            })),
+            }),
             "review" => Verb::ReviewProduct(command::ReviewProduct {
                 product: self.product(name),
                 rejected: words.get("reject").map(str::to_owned),

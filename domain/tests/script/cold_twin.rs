@@ -3,9 +3,8 @@
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::{ColdPolicy, Name, Recall};
-use mpss_domain::command::RaiseVersion;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{Applied, Batch, Command, LogTime, Outcome, ProvinceId, State, StateVersion, Verb};
+use mpss_domain::{Applied, Batch, Command, LogTime, Outcome, ProvinceId, State, Verb};
 
 use super::cold_disk::Disk;
 
@@ -22,12 +21,11 @@ impl Twins {
         Self { warm: State::new(province), cold: State::new(province), disk: Disk::default(), recalled: 0 }
     }
 
-    /// Raises both to the newest version; one of them lets its rows go from here on.
+    /// Enables eviction in one of the two states.
     pub(crate) fn part(&mut self, at: LogTime) {
-        let raise = Command::internal(Verb::RaiseVersion(RaiseVersion { to: StateVersion::NEWEST }));
         let policy = Command::internal(Verb::SetColdPolicy(ColdPolicy { after_ms: 0, rows_max: u64::MAX }));
-        self.warm.apply(self.warm.index() + 1, &Batch { at, commands: vec![raise.clone()] });
-        let applied = self.cold.apply(self.cold.index() + 1, &Batch { at, commands: vec![raise, policy] });
+        self.warm.apply(self.warm.index() + 1, &Batch { at, commands: Vec::new() });
+        let applied = self.cold.apply(self.cold.index() + 1, &Batch { at, commands: vec![policy] });
         self.disk.feed(applied.journal);
     }
 

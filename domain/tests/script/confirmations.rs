@@ -11,7 +11,7 @@
 
 use mpss_domain::Verb;
 use mpss_domain::command;
-use mpss_domain::orders::confirmation::{AskConfirmation, AskPurchase};
+use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::orders::pay_request::PayRequest;
 
 use super::Stage;
@@ -24,7 +24,10 @@ impl Stage {
         Ok(match words.verb {
             "ask" => {
                 let purchase = self.purchase(words)?;
-                Verb::AskPurchase(Box::new(AskPurchase { purchase, code, reserve }))
+                Verb::PlaceOrder(command::Purchase {
+                    kind: command::PurchaseKind::Confirmed(ConfirmationRequest { code, reserve }),
+                    ..purchase
+                })
             }
             "ask-for" => {
                 let (payment, order) = self.foreign_payment(words)?;
@@ -42,9 +45,12 @@ impl Stage {
                     amount: words.money("amount")?,
                     title: "visitor's ticket".into(),
                     verdict: self.verdict(words, msisdn),
+                    kind: command::PaymentKind::Confirmed {
+                        merchant: "a shop".into(),
+                        confirmation: ConfirmationRequest { code, reserve },
+                    },
                 };
-                let merchant = "a shop".into();
-                Verb::AskConfirmation(Box::new(AskConfirmation { request, merchant, code, reserve }))
+                Verb::Pay(Box::new(request))
             }
             "charge" => Verb::ChargeReservation(command::ChargeReservation {
                 order: self.order(words.name(0)?),

@@ -35,8 +35,8 @@ use std::fmt::Write as _;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::{
     AccountId, Applied, AwardId, Batch, BindingId, BindingRequestId, Command, EffectId, LogTime, Msisdn, OrderId,
-    Outcome, PaymentId, ProductId, ProvinceId, RefundId, Refusal, Request, SpApplicationId, SpId, State, StateVersion,
-    TopUpId, TransferId, Verb,
+    Outcome, PaymentId, ProductId, ProvinceId, RefundId, Refusal, Request, SpApplicationId, SpId, State, TopUpId,
+    TransferId, Verb,
 };
 
 pub(crate) mod accounting;
@@ -117,9 +117,9 @@ pub(crate) struct Played {
 /// Plays a script.
 ///
 /// # Panics
-/// With the line, when a step does not do what is expected.
+/// When a step has an unexpected result, after printing every such line.
 pub(crate) fn play(name: &str, text: &str) -> Played {
-    let mut stage = Stage::new(44);
+    let (mut stage, mut first_failure) = (Stage::new(44), None);
     for (number, line) in text.lines().enumerate() {
         let line = line.split('#').next().unwrap_or_default().trim();
         if line.is_empty() {
@@ -128,10 +128,14 @@ pub(crate) fn play(name: &str, text: &str) -> Played {
         let (times, step) = line.split_once(" times: ").unwrap_or(("1", line));
         for _ in 0..times.parse::<u32>().expect("a number of times") {
             if let Err(complaint) = stage.step(step) {
-                panic!("{name}:{}: {line}\n    {complaint}", number + 1);
+                eprintln!("{name}:{}: {line}\n    {complaint}", number + 1);
+                first_failure.get_or_insert(complaint);
             }
         }
         stage.state.check_all().unwrap_or_else(|broken| panic!("{name}:{}: {line}\n    {broken}", number + 1));
+    }
+    if let Some(complaint) = first_failure {
+        panic!("{name}: {complaint}");
     }
     Played { refused: stage.refused, logs: stage.logs }
 }
@@ -192,7 +196,6 @@ impl Stage {
                 same("status", self.state.product(id).expect("made").status.name(), words.need("status")?)?;
             }
             "books" => self.see_books(&words)?,
-            "version" => same("the version in force", self.state.version().to_string().as_str(), words.name(0)?)?,
             "see-call" => self.see_call(&words)?,
             "see-cards" => self.see_cards(&words)?,
             "stock" => self.see_stock(&words)?,
@@ -248,7 +251,7 @@ impl Stage {
     }
 
     fn ask(&mut self, words: &Words<'_>, expected: &str) -> Result<(), String> {
-        let verb = staff::in_name(words, accounting::with_days(words, self.verb(words)?)?)?;
+        let verb = staff::in_name(words, self.verb(words)?)?;
         let mut content = String::new();
         write!(content, "{} {:?}", words.verb, words.names).expect("strings take text");
         for (key, value) in &words.values {
@@ -260,7 +263,7 @@ impl Stage {
             text.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |h, b| (h ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
         };
         let request = words.get("key").map(|key| Request { key: u128::from(hash(key)), content: hash(&content) });
-        let mut applied = self.apply(Command { request, verb });
+        let mut applied = self.apply(Command { request, origin: accounting::origin(words)?, verb });
         self.hear(&applied.journal)?;
         let reply = applied.replies.remove(0);
         if let Outcome::Refused(refusal) | Outcome::OrderDeclined(_, refusal) = reply.outcome {
@@ -330,10 +333,6 @@ impl Stage {
             }),
             "policy" => self.policy_verb(words)?,
             "bill-policy" => self.bill_policy_verb(words)?,
-            "raise-version" => {
-                let to = words.name(0)?.parse().map_err(|_| "a version is a number")?;
-                Verb::RaiseVersion(command::RaiseVersion { to: StateVersion(to) })
-            }
             "acknowledge" => {
                 let effects = self.state.effects_from(EffectId(0)).map(|row| row.id).collect();
                 Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })

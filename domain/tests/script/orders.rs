@@ -10,8 +10,7 @@
 //! ```
 
 use mpss_domain::command;
-use mpss_domain::fulfilment::bills::{Bill, PayBill};
-use mpss_domain::fulfilment::shipping::BuyShipped;
+use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::{Channel, Purchase, Verb};
 
@@ -33,6 +32,7 @@ impl Stage {
             channel: Channel::App,
             verdict: (home == self.state.province() && words.get("password") != Some("unjudged"))
                 .then(|| self.verdict(words, msisdn)),
+            kind: mpss_domain::PurchaseKind::Plain,
         })
     }
 
@@ -40,28 +40,19 @@ impl Stage {
         let order = self.order(words.name(0)?);
         Ok(match words.verb {
             "order" => {
-                let purchase = self.purchase(words)?;
-                if let Some(name) = words.get("to") {
-                    return Ok(Verb::BuyShipped(Box::new(BuyShipped { purchase, to: shipping::recipient(name) })));
-                }
-                let Some(number) = words.get("bill") else {
-                    let Purchase { msisdn, home, epoch, location, product, quantity, account, channel, verdict } =
-                        purchase;
-                    return Ok(Verb::PlaceOrder(command::Purchase {
-                        msisdn,
-                        home,
-                        epoch,
-                        location,
-                        product,
-                        quantity,
-                        account,
-                        channel,
-                        verdict,
-                    }));
+                let kind = match (words.get("to"), words.get("bill")) {
+                    (Some(name), _) => command::PurchaseKind::Shipped(Box::new(shipping::recipient(name))),
+                    (None, Some(number)) => {
+                        let number = number.parse().map_err(|error| format!("{number}: {error}"))?;
+                        let bill = Bill { number, amount: words.money("amount")?, customer: bills::customer(words) };
+                        command::PurchaseKind::Bill {
+                            bill: Box::new(bill),
+                            without_password: bills::without_password(words),
+                        }
+                    }
+                    (None, None) => command::PurchaseKind::Plain,
                 };
-                let number = number.parse().map_err(|error| format!("{number}: {error}"))?;
-                let bill = Bill { number, amount: words.money("amount")?, customer: bills::customer(words) };
-                Verb::PayBill(Box::new(PayBill { purchase, bill, without_password: bills::without_password(words) }))
+                Verb::PlaceOrder(Purchase { kind, ..self.purchase(words)? })
             }
             "record-payment" => Verb::RecordPayment(command::RecordPayment { order, result: answer(words.name(1)?)? }),
             "give-up" => Verb::GiveUpPayment(command::GiveUpPayment { order }),

@@ -10,7 +10,7 @@
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::sealed::SealedCode;
-use mpss_domain::fulfilment::payment_codes::{BuyByCode, IssueCode, PayByCode, PaymentCode, Presenter};
+use mpss_domain::fulfilment::payment_codes::{IssueCode, PaymentCode, Presenter};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{AccountId, AccountSelector, Channel, Command, LogTime, Msisdn, Purchase, Scope, Verb, command};
 
@@ -82,8 +82,9 @@ impl Stage {
                 amount: words.money("amount")?,
                 title: "a ride".into(),
                 verdict: self.verdict(&Words::parse(""), msisdn),
+                kind: command::PaymentKind::Code(code),
             };
-            return Ok(Verb::PayByCode(Box::new(PayByCode { request, code })));
+            return Ok(Verb::Pay(Box::new(request)));
         }
         let home = words.get("home").map_or(Ok(self.state.province()), province)?;
         let purchase = Purchase {
@@ -96,9 +97,10 @@ impl Stage {
             account,
             channel: Channel::Pos,
             verdict: None,
+            kind: command::PurchaseKind::Plain,
         };
         let code = (home == self.state.province()).then_some(code);
-        Ok(Verb::BuyByCode(Box::new(BuyByCode { purchase, code })))
+        Ok(Verb::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Code(code), ..purchase }))
     }
 
     pub(super) fn see_code(&self, words: &Words<'_>) -> Result<(), String> {

@@ -10,7 +10,6 @@
 //! ```
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::fulfilment::bills::PayForBill;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{ReversalId, Verb, command};
 
@@ -41,16 +40,16 @@ impl Stage {
                     amount: words.money("amount")?,
                     title: "visitor's ticket".into(),
                     verdict: self.verdict(words, msisdn),
+                    kind: match (words.verb, words.get("bill")) {
+                        ("pay", None) => command::PaymentKind::Plain,
+                        ("pay", Some(_)) => command::PaymentKind::Bill {
+                            customer: bills::customer(words),
+                            without_password: bills::without_password(words),
+                        },
+                        _ => command::PaymentKind::Hold,
+                    },
                 };
-                match (words.verb, words.get("bill")) {
-                    ("pay", None) => Verb::Pay(Box::new(request)),
-                    ("pay", Some(_)) => Verb::PayForBill(Box::new(PayForBill {
-                        request,
-                        customer: bills::customer(words),
-                        without_password: bills::without_password(words),
-                    })),
-                    _ => Verb::HoldPayment(Box::new(request)),
-                }
+                Verb::Pay(Box::new(request))
             }
             "reverse-payment" => {
                 let reversal = ReversalId::issue(self.at, payment.province().expect("issued"), 7);

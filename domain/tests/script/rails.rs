@@ -48,7 +48,8 @@ impl Stage {
                     (_, None, _) => FundingSource::Card(Box::new(named_card(words))),
                     _ => return Err("a bill has billing=, a card mode=".into()),
                 };
-                Verb::OpenOutside(command::OpenOutside {
+                Verb::OpenAccount(command::OpenAccount {
+                    kind: means.account_kind(),
                     msisdn,
                     tier: Tier::Basic,
                     language: if words.get("language") == Some("english") {
@@ -60,7 +61,7 @@ impl Stage {
                     verdict: self.verdict(words, msisdn),
                     per_payment_limit: words.maybe_money("per_payment")?,
                     daily_limit: words.maybe_money("daily")?,
-                    means,
+                    funding: Some(means),
                 })
             }
             "send" => {
@@ -117,6 +118,7 @@ impl Stage {
             }),
             "unbind" => Verb::UnbindCard(command::UnbindCard { binding: self.binding(words.name(0)?)? }),
             "push" => Verb::PushTopUp(command::PushTopUp {
+                reference: words.get("reference").unwrap_or_default().to_owned(),
                 msisdn: self.msisdn(words.need("msisdn")?)?,
                 amount: words.money("amount")?,
             }),

@@ -64,9 +64,13 @@ impl Stage {
                         "idempotent" => command::SmsOrder::Idempotent,
                         other => return Err(format!("no order is a {other}")),
                     };
-                    Verb::HearOrder(command::HearOrder { from: to, words: heard, order })
+                    Verb::RecordInboundSms(command::RecordInboundSms { from: to, words: heard, order })
                 }
-                None => Verb::RecordInboundSms(command::RecordInboundSms { from: to, words: heard }),
+                None => Verb::RecordInboundSms(command::RecordInboundSms {
+                    from: to,
+                    words: heard,
+                    order: command::SmsOrder::Payment,
+                }),
             });
         }
         if words.verb == "reply" {

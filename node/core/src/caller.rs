@@ -3,11 +3,11 @@
 
 use std::fmt;
 
-use mpss_domain::accounting::noted::{Note, Noted};
-use mpss_domain::audit::SignedDebit;
-use mpss_domain::command::{AskAct, Signed};
+use mpss_domain::accounting::noted::Note;
+use mpss_domain::audit::signatures::DebitEvidence;
+use mpss_domain::command::AskAct;
 use mpss_domain::staff::Rights;
-use mpss_domain::{Command, Msisdn, ProvinceId, Request as RequestId, SpId, Verb};
+use mpss_domain::{Command, Msisdn, Origin, ProvinceId, Request as RequestId, SpId, Verb};
 
 /// Identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub enum Who {
     /// Another province; `None` when it calls in the clear.
     Province(Option<ProvinceId>),
     /// Another province that has signed this debit; with the certificates of its key, unless the state has them.
-    Signer(ProvinceId, Box<(SignedDebit, Option<String>)>),
+    Signer(ProvinceId, Box<DebitEvidence>),
     /// Somebody of `[portal_people]`, where callers are not proved.
     Person(String),
     /// A person, script or channel that is a row of the state, and the reason they give; it may be empty.
@@ -132,15 +132,15 @@ impl CallerRequest {
     /// checks the right, waits for the second person and writes the audit line.
     #[must_use]
     pub fn command(&self, verb: Verb) -> Command {
-        let verb = match self.caller.note.as_deref() {
-            Some(&note) => Verb::Noted(Box::new(Noted { note, verb })),
-            None => verb,
-        };
-        if let Who::Signer(_, evidence) = &self.caller.who {
-            let (debit, certificates) = (**evidence).clone();
-            return Command { request: self.id, verb: Verb::Signed(Box::new(Signed { debit, certificates, verb })) };
+        let evidence = if let Who::Signer(_, evidence) = &self.caller.who { Some(evidence.clone()) } else { None };
+        if evidence.is_some() || self.caller.note.is_some() {
+            return Command {
+                request: self.id,
+                origin: Origin::Province { note: self.caller.note.clone(), evidence },
+                verb,
+            };
         }
-        let Who::Staff(rights, reason) = &self.caller.who else { return Command { request: self.id, verb } };
+        let Who::Staff(rights, reason) = &self.caller.who else { return Command::new(self.id, verb) };
         let (is_act, request) = match rights.channel {
             Some(_) => (matches!(verb, Verb::TopUpCash(_)), self.id),
             None => {
@@ -151,7 +151,7 @@ impl CallerRequest {
             }
         };
         let as_act = |verb| Verb::AskAct(Box::new(AskAct { by: rights.actor, reason: reason.clone(), verb }));
-        Command { request, verb: if is_act { as_act(verb) } else { verb } }
+        Command::new(request, if is_act { as_act(verb) } else { verb })
     }
 }
 

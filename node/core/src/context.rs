@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_config::Settings;
-use mpss_domain::{ProvinceId, Refusal, Reply, StateVersion, Verb};
+use mpss_domain::{ProvinceId, Reply, StateVersion, Verb};
 use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_routing::http::NodeLink;
@@ -138,14 +138,6 @@ impl Context {
     pub async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, verb = verb.name(), "a caller's change is proposed");
         Ok(self.replica.propose(request.command(verb)).await?)
-    }
-
-    /// Whether every replica can read what came with a state version, for whoever has work to do before it proposes.
-    ///
-    /// # Errors
-    /// [`Refusal::NotYet`]; what a linearizable read gives.
-    pub async fn is_readable(&self, since: StateVersion) -> Result<(), RequestError> {
-        if self.replica.is_readable(since).await? { Ok(()) } else { Err(RequestError::refused(Refusal::NotYet)) }
     }
 }
 

@@ -14,7 +14,7 @@
 use std::time::Duration;
 
 use mpss_domain::products::national_goods::TakeGoods;
-use mpss_domain::{ProvinceId, StateVersion, Verb};
+use mpss_domain::{ProvinceId, Verb};
 use mpss_routing::{PeerCall, PeerError};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
@@ -70,24 +70,13 @@ async fn pull_on(context: &Context, leadership: &LeadershipTerm) {
     let pause = Duration::from_millis(context.settings.dispatch.national_goods_ms);
     let mut failing = false;
     loop {
-        let known =
-            context.replica.read(|state| (state.version() >= StateVersion::DOORS).then(|| state.national_goods_upto()));
-        let more = match known {
-            // Until every replica can keep copies, goods are asked for as they are shown.
-            None => false,
-            Some(known) => match pull(context, leadership, known).await {
-                Ok(more) => {
-                    failing = false;
-                    more
-                }
-                Err(error) => {
-                    if !std::mem::replace(&mut failing, true) {
-                        tracing::info!(%error, known, "national goods are shown as they were");
-                    }
-                    false
-                }
-            },
-        };
+        let known = context.replica.read(mpss_domain::State::national_goods_upto);
+        let pulled = pull(context, leadership, known).await;
+        if let (Err(error), false) = (&pulled, failing) {
+            tracing::info!(%error, known, "national goods are shown as they were");
+        }
+        failing = pulled.is_err();
+        let more = pulled.unwrap_or(false);
         if !more {
             context.seams.clock.sleep(pause).await;
         }

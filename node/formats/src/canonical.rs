@@ -192,7 +192,7 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
 }
 
 /// Events that have no id on either side.
-const KINDS_WITHOUT_ID: [&str; 4] = ["opening", "opening_back", "pool_in", "pool_out"];
+const KINDS_WITHOUT_ID: [&str; 2] = ["pool_in", "pool_out"];
 
 /// What makes a well-formed line unreadable; that refuses nothing (accounting 3.4).
 fn meaningless(at: u64, line: &Line<'_>) -> Option<Fault> {

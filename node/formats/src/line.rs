@@ -26,8 +26,6 @@ pub const KINDS: &[&str] = &[
     "cash_out",
     "payout",
     "expected_in",
-    "opening",
-    "opening_back",
 ];
 
 /// One thing that a counterparty has in its books.

@@ -13,7 +13,7 @@ use mpss_channels::http::{HttpOptions, encoded, router_and_client};
 use mpss_config::{PersonSettings, Settings};
 use mpss_domain::command;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Money, Msisdn, Outcome, ProductId, Scope, SpId, State, StateVersion, Verb};
+use mpss_domain::{Money, Msisdn, Outcome, ProductId, Scope, SpId, State, Verb};
 use mpss_runtime::real::OsRandom;
 use mpss_test_province::{RIGHT, Trial, local, visitor};
 use tower::ServiceExt;
@@ -48,8 +48,6 @@ impl Site {
             change(settings);
         })
         .await;
-        let raised = trial.propose(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::DOORS })).await;
-        assert_eq!(raised.outcome, Outcome::Done);
         let options = HttpOptions::new(&trial.context.settings.door, Arc::new(String::new));
         let (context, home, serving) = (trial.context.clone(), trial.home.clone(), trial.serving.clone());
         let (_, _, inside) = router_and_client(context.clone(), home, serving, options);
@@ -99,7 +97,11 @@ impl Site {
         };
         match self
             .trial
-            .propose(Verb::UploadProduct(command::UploadProduct { product: None, terms, by: by.to_owned() }))
+            .propose(Verb::UploadProduct(command::UploadProduct {
+                target: command::UploadTarget::New,
+                terms,
+                by: by.to_owned(),
+            }))
             .await
             .outcome
         {

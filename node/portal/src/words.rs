@@ -235,7 +235,6 @@ words! {
     own_goods: "我的商品", "My products";
     orders: "订单", "Orders";
     settlement: "结算", "Settlement";
-    payable: "待结算金额", "Amount payable";
     prize_pool: "奖池余额", "Prize pool balance";
     keys: "密钥", "Keys";
     upload: "上传商品", "Upload product";

@@ -11,10 +11,10 @@ use super::count::bytes_below;
 use super::latency::{Latency, figure, ms, per_second, ratio};
 use super::processes::Province;
 use super::proof::Acknowledged;
+use super::proposer::wait_for_eviction_policy;
 use super::proposer::{Done, Purchases, Refunds, Rows, millis};
 use super::scale::{follower, fresh_start};
 use super::usage::Usage;
-use super::version_cost::until_raised;
 use super::{Bench, PRICE, ask_leader, read, rows, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
@@ -59,7 +59,7 @@ pub(super) async fn measure(
 ) -> Result<LongRun, Failure> {
     printer.heading(format!("{} purchases in one run; replicas: {}", figure(arguments.purchases), arguments.replicas));
     let mut province = Province::start_of(folder, arguments.replicas).await?;
-    until_raised(&province, mpss_domain::StateVersion::NEWEST).await?;
+    wait_for_eviction_policy(&province).await?;
     let bench = Bench { arguments, province: &province, visitors: None };
     bench.load(printer).await?;
     let (shop, mut days) = (shop::open(&province, arguments.sps).await?, 0);

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use mpss_domain::{LogTime, StateVersion};
+use mpss_domain::LogTime;
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use serde::Serialize;
@@ -14,8 +14,8 @@ use super::door::{self, Errand};
 use super::latency::{Latency, figure, ms, new_histogram};
 use super::processes::Province;
 use super::proof::Acknowledged;
+use super::proposer::wait_for_eviction_policy;
 use super::proposer::{micros, millis};
-use super::version_cost::until_raised;
 use super::{Bench, PRICE, read, rows, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::demo::clocks::ahead_ms;
@@ -52,7 +52,7 @@ pub(super) async fn measure(
 ) -> Result<Midnight, Failure> {
     printer.heading("Midnight under load");
     let province = Province::start(folder).await?;
-    until_raised(&province, StateVersion::NEWEST).await?;
+    wait_for_eviction_policy(&province).await?;
     let day = LogTime(TokioClock::new().wall_ms()).plus_ms(2 * millis(PREPARATION)).business_day();
     let midnight = day.next().start();
     set_clocks(&province, midnight, PREPARATION).await?;

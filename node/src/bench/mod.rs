@@ -35,7 +35,6 @@ mod scale;
 mod shop;
 mod tls_cost;
 mod usage;
-mod version_cost;
 
 use door::Errand;
 use http1::Manner;
@@ -134,9 +133,6 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     report.print_table(printer);
     if arguments.tls_rounds > 0 {
         report.tls_rate_percent = Some(tls_cost::measure(arguments, folder, printer).await?);
-    }
-    if arguments.version_rounds > 0 {
-        report.version_cost = Some(version_cost::measure(arguments, folder, printer).await?);
     }
     if arguments.midnight {
         report.midnight = Some(midnight::measure(arguments, &folder.join("midnight"), printer).await?);

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use mpss_domain::{ProvinceId, StateVersion};
+use mpss_domain::ProvinceId;
 use serde_json::Value;
 
 use crate::command_line::Failure;
@@ -44,21 +44,13 @@ pub(super) enum Links {
 struct Setup<'a> {
     links: Links,
     codes: &'a [u8],
-    version: StateVersion,
     replicas: u64,
     /// The command that its nodes run inside of.
     under: &'a [String],
     settings: &'a [&'a str],
 }
 
-const USUAL: Setup<'static> = Setup {
-    links: Links::Tls,
-    codes: &[PROVINCE],
-    version: StateVersion::NEWEST,
-    replicas: 3,
-    under: &[],
-    settings: &[],
-};
+const USUAL: Setup<'static> = Setup { links: Links::Tls, codes: &[PROVINCE], replicas: 3, under: &[], settings: &[] };
 
 /// A process of this program.
 pub(super) struct Process {
@@ -157,11 +149,6 @@ impl Province {
         Self::start_all(folder, Setup { replicas, ..USUAL }).await
     }
 
-    /// The same, with rules no newer than `version`.
-    pub(super) async fn start_up_to(folder: &Path, version: StateVersion) -> Result<Self, Failure> {
-        Self::start_all(folder, Setup { version, ..USUAL }).await
-    }
-
     /// One replica alone with these settings, inside of the command `under`.
     pub(super) async fn start_alone(folder: &Path, under: &[String], settings: &[&str]) -> Result<Self, Failure> {
         Self::start_all(folder, Setup { replicas: 1, under, settings, ..USUAL }).await
@@ -176,7 +163,7 @@ impl Province {
     }
 
     async fn start_all(folder: &Path, setup: Setup<'_>) -> Result<Self, Failure> {
-        let Setup { links, codes, version, replicas, under, settings } = setup;
+        let Setup { links, codes, replicas, under, settings } = setup;
         std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
         let provinces: Vec<_> = codes.iter().copied().filter_map(ProvinceId::new).collect();
         let mut map = Map::open(folder, &provinces)?;
@@ -194,8 +181,7 @@ impl Province {
         };
         crate::demo::certificates::issue(folder, &started.map)?;
         let seal = format!("seal.keys.1 = \"{}\"", crate::demo::place::pepper());
-        let version = format!("replication.state_version_max = {}", version.0);
-        let mut settings = [&SETTINGS[..], &[&seal, &version], settings].concat();
+        let mut settings = [&SETTINGS[..], &[&seal], settings].concat();
         if links == Links::Clear {
             settings.extend(["tls.replicas = \"optional\"", crate::demo::place::CLEAR_BETWEEN_PROVINCES]);
         }

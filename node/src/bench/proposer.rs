@@ -161,7 +161,6 @@ pub(super) struct Rows {
     /// CDR files that have ended and are not rendered yet.
     pub(super) cdr_files: u64,
     pub(super) index: u64,
-    pub(super) state_version: u16,
     /// Log time, in ms since 1970.
     pub(super) now_ms: u64,
 }
@@ -257,9 +256,9 @@ async fn load(State(context): State<Context>, Json(load): Json<Load>) -> Json<Do
 async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
     let password = PaymentPassword::parse(PASSWORD).expect("six digits");
     let verifier = run.context.judge.verifier(msisdn, &password, &*run.context.seams.random);
-    let command = Command {
-        request: Some(request(LOAD_RUN, turn)),
-        verb: Verb::OpenAccount(command::OpenAccount {
+    let command = Command::new(
+        Some(request(LOAD_RUN, turn)),
+        Verb::OpenAccount(command::OpenAccount {
             msisdn,
             kind: AccountKind::StoredValue,
             tier: Tier::Basic,
@@ -268,15 +267,16 @@ async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
             verdict: PasswordVerdict { verifier_version: 0, matches: false },
             per_payment_limit: None,
             daily_limit: None,
+            funding: None,
         }),
-    };
+    );
     let account = match run.propose(&command).await.map(|reply| reply.outcome) {
         Some(Outcome::Account(view)) => view.account.id,
         Some(Outcome::Refused(refusal)) => return run.error(refusal.code()),
         _ => return run.error("no_answer"),
     };
     let verb = Verb::TopUpCash(command::TopUpCash { account, amount: Money::fen(balance), agent: "bench".into() });
-    match run.propose(&Command { request: Some(request(TOP_UP_RUN, turn)), verb }).await.map(|reply| reply.outcome) {
+    match run.propose(&Command::new(Some(request(TOP_UP_RUN, turn)), verb)).await.map(|reply| reply.outcome) {
         Some(Outcome::ToppedUp { .. }) => {
             run.acknowledged.fetch_add(1, Ordering::Relaxed);
         }
@@ -352,9 +352,9 @@ async fn purchases(State(context): State<Context>, Json(ask): Json<Purchases>) -
 }
 
 fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, request: Request) -> Command {
-    Command {
-        request: Some(request),
-        verb: Verb::PlaceOrder(command::Purchase {
+    Command::new(
+        Some(request),
+        Verb::PlaceOrder(command::Purchase {
             msisdn,
             home: context.province,
             epoch,
@@ -365,8 +365,9 @@ fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, r
             channel: Channel::App,
             // Every account of the bench has its first password.
             verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
+            kind: command::PurchaseKind::Plain,
         }),
-    }
+    )
 }
 
 /// The latencies of the old orders' refunds and of the new ones'.
@@ -379,7 +380,7 @@ async fn refunds(State(context): State<Context>, Json(ask): Json<Refunds>) -> Js
         }
         let verb = Verb::RefundOrder(command::RefundOrder { order, amount: Money::fen(1), note: String::new() });
         let sent = Instant::now();
-        match context.replica.propose(Command { request: Some(request(REFUND_RUN, order.bits())), verb }).await {
+        match context.replica.propose(Command::new(Some(request(REFUND_RUN, order.bits())), verb)).await {
             Ok(Reply { outcome: Outcome::Refund(..), .. }) => latencies[side].saturating_record(micros(sent.elapsed())),
             other => return Json(Err(format!("{id} is not refunded: {other:?}"))),
         }
@@ -407,7 +408,6 @@ async fn state(State(context): State<Context>) -> Json<Rows> {
             cold_requests: state.cold_counts().requests as u64,
             cdr_files: state.cdr_files_after(0).filter(|row| row.rendered.is_none()).count() as u64,
             index: state.index(),
-            state_version: state.version().0,
             now_ms: state.now().0,
         }
     }))
@@ -429,4 +429,16 @@ pub(super) fn micros(duration: Duration) -> u64 {
 
 pub(super) fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Waits until the leader of a new group has set the eviction policy, so that it does not change during a measurement.
+pub(super) async fn wait_for_eviction_policy(province: &super::processes::Province) -> Result<(), Failure> {
+    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
+    while !super::rows(province).await?.has_cold_policy {
+        if std::time::Instant::now() > deadline {
+            return Err(Failure::start("the province has not set its eviction policy"));
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    }
+    Ok(())
 }

@@ -12,7 +12,6 @@ use super::postgres::Postgres;
 use super::proposer::Done;
 use super::scale::Scale;
 use super::usage::{Used, processor};
-use super::version_cost::VersionCost;
 use crate::command_line::{Align, Failure, Paint, Printer, Table};
 
 /// A hot SP may cost at most this much of the rate with many, in percent.
@@ -77,7 +76,6 @@ pub(super) struct Report {
     hot_sp_cost_percent: Option<u64>,
     /// The rate at the HTTP door with TLS between replicas, in percent of that without.
     pub(super) tls_rate_percent: Option<u64>,
-    pub(super) version_cost: Option<VersionCost>,
     pub(super) midnight: Option<Midnight>,
     pub(super) long_run: Option<LongRun>,
     /// Discrepancy found by the proof, if any.
@@ -94,7 +92,6 @@ impl Report {
             measured: Vec::new(),
             hot_sp_cost_percent: None,
             tls_rate_percent: None,
-            version_cost: None,
             midnight: None,
             long_run: None,
             wrong: None,

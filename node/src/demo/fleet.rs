@@ -63,24 +63,6 @@ impl Fleet {
         (running.len() * 2 > places.count()).then_some(running)
     }
 
-    /// Waits until every node goes by the newest rules that its settings allow: a new group begins with the oldest, and
-    /// would refuse a script's first requests.
-    pub(super) async fn raised(&self) -> Result<(), Failure> {
-        let give_up = Instant::now() + READY_MAX;
-        for place in &self.places {
-            let is_behind = |node: Context| {
-                node.replica.read(|state| state.version().0) < node.settings.replication.state_version_max
-            };
-            while self.context(place).is_some_and(is_behind) {
-                if Instant::now() > give_up {
-                    return Err(Failure::start(format!("node {} has not raised its state version", place.name())));
-                }
-                tokio::time::sleep(LOOK_PAUSE).await;
-            }
-        }
-        Ok(())
-    }
-
     /// Waits until a node takes requests.
     pub(super) async fn ready(&self, caller: &Caller, place: &Place) -> Result<(), Failure> {
         let give_up = Instant::now() + READY_MAX;

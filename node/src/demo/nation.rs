@@ -104,7 +104,6 @@ impl Nation {
             nation.fleet.ready(&caller, place).await?;
             progress(Progress::Ready(place));
         }
-        nation.fleet.raised().await?;
         Ok(nation)
     }
 

@@ -12,7 +12,7 @@ use mpss_domain::command::{AdmitSp, ChangePerson, MakeToken, RecoverPerson};
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::staff::people::PersonChange;
 use mpss_domain::staff::{Grant, Holder, Name, Role};
-use mpss_domain::{Command, Money, Outcome, StateVersion, Verb};
+use mpss_domain::{Command, Money, Outcome, Verb};
 use mpss_runtime::real::OsRandom;
 use mpss_secrets::staff_keys::{digest, draw, draw_token};
 use serde_json::{Value, json};
@@ -76,15 +76,11 @@ pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) ->
 }
 
 async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestError> {
-    // Ends with the node, whose first proposal says so.
-    let mut changes = context.replica.watch();
-    while context.replica.read(|state| state.version() < StateVersion::STAFF) && changes.changed().await.is_ok() {}
     let propose = async |verb| accepted(context.replica.propose(Command::internal(verb)).await?);
     let named = |name: &str| name.parse::<Name>().expect("names of the demo are short");
     let sp = AdmitSp { name: SP_NAME.to_owned(), notice_url: format!("{sps}/sps/portal/notices") };
     let Outcome::Sp(sp) = propose(Verb::AdmitSp(sp)).await?.outcome else { return Err(RequestError::Unknown) };
-    if let Some(safe) = context.pins.as_ref().filter(|_| context.replica.read(|state| state.version().has_accounting()))
-    {
+    if let Some(safe) = context.pins.as_ref() {
         let number = payout_account::number_of(&sp.to_string());
         let account = SettlementAccount {
             bank: payout_account::BANK.to_owned(),

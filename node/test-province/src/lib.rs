@@ -28,7 +28,7 @@ use mpss_domain::number_plan::NumberRange;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Channel, Command, Money, Msisdn, NumberPlan, Operator, Order, OrderId,
-    Outcome, ProductId, ProvinceId, Reply, Request, Scope, State, StateVersion, Verb,
+    Outcome, ProductId, ProvinceId, Reply, Request, Scope, State, Verb,
 };
 use mpss_gateways::message_centre::OpenCentre;
 use mpss_runtime::Seams;
@@ -141,8 +141,7 @@ impl Trial {
             disk: Arc::new(FileDisk::open(folder.path()).unwrap()),
             transport,
         };
-        let (version, cold_policy) =
-            (StateVersion(settings.replication.state_version_max), settings.history.cold_policy());
+        let cold_policy = settings.history.cold_policy();
         let (peers, smsc, sps) =
             (Arc::new(FakeHome::default()), Arc::new(FakeSmsc::default()), Arc::new(FakeSps::default()));
         let commands = Arc::new(CommandCount::default());
@@ -155,11 +154,8 @@ impl Trial {
         let serving = Serving::new(context.clone(), home.clone());
         let next_key = Mutex::new(1);
         let trial = Self { context, home, serving, peers, smsc, sps, folder, spawner, next_key, clock, commands };
-        // A new leader proposes these two by itself. A test must not see the rules change halfway.
-        let has_policy =
-            |state: &State| version < StateVersion::COLD_ROWS || cold_policy.is_none() || state.cold_policy().is_some();
-        let is_settled = |state: &State| (state.version() == version && has_policy(state)).then_some(());
-        trial.until("the state version and the cold policy", is_settled).await;
+        // A new leader proposes the eviction policy by itself. Tests must not see it change halfway.
+        trial.until("the eviction policy", |state| (state.cold_policy() == cold_policy).then_some(())).await;
         trial.install_plan(1, vec![range(1_890_000, 44), range(1_330_000, 51)]).await;
         trial
     }
@@ -264,7 +260,11 @@ impl Trial {
         let Outcome::Sp(sp) = self.propose(admit).await.outcome else { panic!("no SP") };
         let terms =
             Terms { sp, title: "a thing".into(), application, scope, price: Money::yuan(1), delivery_deadline_ms };
-        let upload = Verb::UploadProduct(command::UploadProduct { product: None, terms, by: "uploader".into() });
+        let upload = Verb::UploadProduct(command::UploadProduct {
+            target: command::UploadTarget::New,
+            terms,
+            by: "uploader".into(),
+        });
         let Outcome::Product(product) = self.propose(upload).await.outcome else { panic!("no product") };
         self.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "reviewer".into() }))
             .await;
@@ -284,6 +284,7 @@ impl Trial {
             account: AccountSelector::Kind(AccountKind::StoredValue),
             channel: Channel::App,
             verdict: None,
+            kind: command::PurchaseKind::Plain,
         });
         match self.propose(verb).await.outcome {
             Outcome::Order(order) => order,

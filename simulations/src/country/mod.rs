@@ -176,12 +176,8 @@ impl Country {
                     number: place,
                     founder: true,
                     device: Device::default(),
-                    program: if country.plan().upgraded.contains(&province) {
-                        StateVersion::OLDEST
-                    } else {
-                        StateVersion::NEWEST
-                    },
-                    started: StateVersion::OLDEST,
+                    program: StateVersion::CURRENT,
+                    started: StateVersion::CURRENT,
                     clock: country.clock().of_another(),
                     process: Process::Off,
                     starts: 0,
@@ -528,7 +524,7 @@ impl Country {
         machine.number = highest.unwrap_or_default() + 1;
         machine.founder = false;
         machine.device = Device::default();
-        machine.program = StateVersion::NEWEST;
+        machine.program = self.target_version(machine.province);
         machine.clock = self.parts.clock.of_another();
         machine.generation += 1;
         self.equip(name, machine);
@@ -549,7 +545,14 @@ impl Country {
     /// The program of a machine decides by the newest rules, or will when it starts next.
     #[must_use]
     pub fn has_newest_program(&self, name: &str) -> bool {
-        self.parts.machines.lock()[name].program == StateVersion::NEWEST
+        let machines = self.parts.machines.lock();
+        machines[name].program == self.target_version(machines[name].province)
+    }
+
+    /// The state version that a province reaches by the end of the run: the test-only one if the scenario upgrades it.
+    #[must_use]
+    pub fn target_version(&self, province: ProvinceId) -> StateVersion {
+        if self.plan().upgraded.contains(&province) { StateVersion::TEST } else { StateVersion::CURRENT }
     }
 
     /// The process of a machine is of an older program than the one that is installed.

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mpss_domain::command::{PaymentKind, PurchaseKind};
 use mpss_domain::fulfilment::bills::{BillCustomer, BillPolicy};
 use mpss_domain::{Command, LogTime, Money, Msisdn, Outcome, PaymentId, ProvinceId, Verb};
 
@@ -30,17 +31,16 @@ pub(super) struct BillPayers {
 /// A bill that is paid at `home`, or asked of the system that holds the money.
 fn paying(home: ProvinceId, command: &Command, outcome: &Outcome) -> Option<Paying> {
     match (&command.verb, outcome) {
-        (Verb::PayBill(ask), Outcome::Order(_)) if ask.purchase.home == home => {
-            let password = if ask.without_password { None } else { ask.purchase.verdict };
-            let password = password.map(|verdict| verdict.verifier_version);
-            Some(Paying { msisdn: ask.purchase.msisdn, customer: ask.bill.customer, amount: ask.bill.amount, password })
+        (Verb::PlaceOrder(purchase), Outcome::Order(_)) if purchase.home == home => {
+            let PurchaseKind::Bill { bill, without_password } = &purchase.kind else { return None };
+            let password = purchase.verdict.filter(|_| !without_password).map(|verdict| verdict.verifier_version);
+            Some(Paying { msisdn: purchase.msisdn, customer: bill.customer, amount: bill.amount, password })
         }
-        (Verb::PayForBill(ask), Outcome::Paid(_) | Outcome::PaymentPending(_) | Outcome::Held(_)) => Some(Paying {
-            msisdn: ask.request.msisdn,
-            customer: ask.customer,
-            amount: ask.request.amount,
-            password: (!ask.without_password).then_some(ask.request.verdict.verifier_version),
-        }),
+        (Verb::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_) | Outcome::Held(_)) => {
+            let PaymentKind::Bill { customer, without_password } = request.kind else { return None };
+            let password = (!without_password).then_some(request.verdict.verifier_version);
+            Some(Paying { msisdn: request.msisdn, customer, amount: request.amount, password })
+        }
         _ => None,
     }
 }
@@ -83,8 +83,8 @@ impl Property for BillPayers {
         let changed = commands.clone().any(|command| matches!(command.verb, Verb::ChangeAccount(_)));
         for (command, reply) in commands.zip(entry.replies).filter(|(_, reply)| !reply.replayed) {
             let Some(paying) = paying(*province, command, &reply.outcome) else { continue };
-            if let Verb::PayForBill(ask) = &command.verb
-                && !self.asked.insert(ask.request.payment)
+            if let Verb::Pay(request) = &command.verb
+                && !self.asked.insert(request.payment)
             {
                 continue;
             }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::base::ids::BillNumber;
+use mpss_domain::command::{Purchase, PurchaseKind};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::Application;
 use mpss_domain::state::journal::JournalBody;
@@ -46,7 +47,9 @@ impl Property for Bills {
         let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
         let mut wrong = Vec::new();
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            if let (Verb::PayBill(_), Outcome::Order(order), false) = (&command.verb, &reply.outcome, reply.replayed) {
+            if let (Verb::PlaceOrder(Purchase { kind: PurchaseKind::Bill { .. }, .. }), Outcome::Order(order), false) =
+                (&command.verb, &reply.outcome, reply.replayed)
+            {
                 wrong.extend(self.taken(*province, entry.state, *order));
             }
         }

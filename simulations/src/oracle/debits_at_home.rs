@@ -97,17 +97,6 @@ impl Property for DebitsAtHome {
                 {
                     Some((*msisdn, *epoch))
                 }
-                (verb @ (Verb::PayBill(_) | Verb::BuyShipped(_) | Verb::BuyByCode(_)), Outcome::Order(order))
-                    if orders.remove(order) =>
-                {
-                    verb.purchase().map(|purchase| (purchase.msisdn, purchase.epoch))
-                }
-                (Verb::PayByCode(ask), Outcome::Paid(_)) if orders.remove(&ask.request.order) => {
-                    Some((ask.request.msisdn, ask.request.epoch))
-                }
-                (Verb::PayForBill(ask), Outcome::Paid(_)) if orders.remove(&ask.request.order) => {
-                    Some((ask.request.msisdn, ask.request.epoch))
-                }
                 (Verb::Pay(request), Outcome::Paid(_)) if orders.remove(&request.order) => {
                     Some((request.msisdn, request.epoch))
                 }

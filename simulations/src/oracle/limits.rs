@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::PaymentKind;
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
 use mpss_domain::{AccountId, BusinessDay, LogTime, Money, OrderId, Outcome, State, TopUpId, TransferId, Verb};
 
@@ -133,8 +134,12 @@ impl Property for Limits {
         let mut wrong = Vec::new();
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             match (&command.verb, &reply.outcome) {
-                (Verb::PayBill(_), Outcome::Order(order)) => drop(self.bills.insert(*order)),
-                (Verb::PayForBill(ask), _) => drop(self.bills.insert(ask.request.order)),
+                (Verb::PlaceOrder(purchase), Outcome::Order(order)) if purchase.kind.bill().is_some() => {
+                    self.bills.insert(*order);
+                }
+                (Verb::Pay(request), _) if matches!(request.kind, PaymentKind::Bill { .. }) => {
+                    self.bills.insert(request.order);
+                }
                 _ => {}
             }
         }

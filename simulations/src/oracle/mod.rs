@@ -336,8 +336,6 @@ impl Oracles {
             self.tell_calls(province, entry);
         }
         let at_ms = self.clock.elapsed_ms();
-        let batch = without_notes(entry.batch);
-        let entry = &AppliedEntry { batch: batch.as_ref().unwrap_or(entry.batch), ..*entry };
         self.see(&Seen::Applied {
             at_ms,
             moved_ms: self.calendar.moved_ms(province),
@@ -438,18 +436,6 @@ impl ApplyObserver for MachineWitness {
     fn installed(&self, state: &State) {
         self.oracles.see(&Seen::Installed { machine: &self.machine, province: self.province, state });
     }
-}
-
-/// A batch with each noted verb in place of its envelope, when it has any: a note changes no answer, and properties read what it
-/// has caused from the journal.
-fn without_notes(batch: &mpss_domain::Batch) -> Option<mpss_domain::Batch> {
-    use mpss_domain::{Batch, Command, Verb};
-    let plain = |command: &Command| match &command.verb {
-        Verb::Noted(noted) => Command { request: command.request, verb: noted.verb.clone() },
-        _ => command.clone(),
-    };
-    let has_notes = batch.commands.iter().any(|command| matches!(command.verb, Verb::Noted(_)));
-    has_notes.then(|| Batch { at: batch.at, commands: batch.commands.iter().map(plain).collect() })
 }
 
 /// Listens to replicas, and knows what is durable on their machines.

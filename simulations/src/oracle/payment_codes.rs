@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use mpss_domain::command::{PaymentKind, Purchase, PurchaseKind};
 use mpss_domain::fulfilment::payment_codes::{GOOD_MS, PaymentCode};
 use mpss_domain::{LogTime, Money, OrderId, Outcome, Verb};
 
@@ -53,14 +54,15 @@ impl Property for PaymentCodes {
                     self.issued.insert(ask.code, (now, ask.amount));
                     None
                 }
-                (Verb::BuyByCode(ask), Outcome::Order(order)) => {
+                (&Verb::PlaceOrder(Purchase { kind: PurchaseKind::Code(code), .. }), Outcome::Order(order)) => {
                     let amount = entry.state.order(*order).map(|order| order.amount).unwrap_or_default();
-                    ask.code.and_then(|code| self.pays(code, *order, amount, now))
+                    code.and_then(|code| self.pays(code, *order, amount, now))
                 }
-                (Verb::PayByCode(ask), Outcome::Paid(_) | Outcome::PaymentPending(_)) => {
+                (Verb::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_)) => {
+                    let PaymentKind::Code(code) = request.kind else { continue };
                     // The same payment asked for again is answered again, however late.
-                    let again = self.paid.get(&ask.code) == Some(&ask.request.order);
-                    if again { None } else { self.pays(ask.code, ask.request.order, ask.request.amount, now) }
+                    let again = self.paid.get(&code) == Some(&request.order);
+                    if again { None } else { self.pays(code, request.order, request.amount, now) }
                 }
                 _ => None,
             };

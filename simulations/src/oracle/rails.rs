@@ -102,7 +102,7 @@ impl Property for Rails {
                 }
             }
             // Reconciliation looks for a call in the files up to its bound, and in no later one.
-            let is_past = |row: &Call| row.sent > 1 && record.at > row.bound && entry.state.version().has_accounting();
+            let is_past = |row: &Call| row.sent > 1 && record.at > row.bound;
             if phase == Phase::Sent && entry.state.call(call).is_some_and(is_past) {
                 wrong.push(format!("{province}: {call} is sent again past its bound"));
             }

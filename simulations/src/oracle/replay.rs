@@ -1,8 +1,8 @@
 //! Model check: the committed log, replayed through a naive model of the rules, gives equal answers: every reply, every
 //! posting, and in the end every row. See [`crate::reference`].
 //!
-//! The model knows nothing of accounts whose money is outside, nor of awards or a finance desk: it reads a province's log
-//! along until the first of them, and no further.
+//! The model implements only some commands (see [`Reference::knows`]). It stops reading a province's log at the first other
+//! command; the report names that command and counts the entries that were not compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,12 +36,17 @@ impl Property for Replay {
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
         let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut verbs = entry.batch.commands.iter().map(|command| &command.verb);
-        if self.beyond.contains(province) || !verbs.all(Reference::knows) {
+        let unknown = entry.batch.commands.iter().find(|command| !Reference::knows(&command.verb));
+        if let Some(command) = unknown.filter(|_| !self.beyond.contains(province)) {
+            self.tally.count(&format!("model stopped at {}", command.verb.name()));
             self.models.remove(province);
             self.beyond.insert(*province);
+        }
+        if self.beyond.contains(province) {
+            self.tally.count("model: entries not compared");
             return Vec::new();
         }
+        self.tally.count("model: entries compared");
         let model = self.models.entry(*province).or_insert_with(|| Reference::new(*province));
         let wrong = model.apply(entry.index, entry.batch, entry.replies, entry.journal);
         wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()

@@ -63,8 +63,13 @@ pub(super) fn behind(country: &Country) -> Vec<String> {
         }
         for name in names {
             let version = country.read(&name, mpss_domain::State::version);
-            let Some(version) = version.filter(|version| *version != StateVersion::NEWEST) else { continue };
-            behind.push(format!("{name} decides by version {version}, its program by {}", StateVersion::NEWEST));
+            let Some(version) = version.filter(|version| *version != country.target_version(*province)) else {
+                continue;
+            };
+            behind.push(format!(
+                "{name} decides by version {version}, its program by {}",
+                country.target_version(*province)
+            ));
         }
     }
     behind

@@ -39,16 +39,7 @@ impl Property for Visibility {
                     let Some(product) = entry.state.product(*product) else { continue };
                     (product.terms().scope, *province, *home, *location)
                 }
-                (verb @ (Verb::PayBill(_) | Verb::BuyShipped(_)), Outcome::Order(_)) => {
-                    let Some(purchase) = verb.purchase() else { continue };
-                    let Some(product) = entry.state.product(purchase.product) else { continue };
-                    (product.terms().scope, *province, purchase.home, purchase.location)
-                }
                 (Verb::Pay(request), Outcome::Paid(_)) => (request.scope, request.serving, *province, request.location),
-                (Verb::PayForBill(ask), Outcome::Paid(_)) => {
-                    let request = &ask.request;
-                    (request.scope, request.serving, *province, request.location)
-                }
                 _ => continue,
             };
             if !is_for(scope, seller, home, location) {

@@ -34,7 +34,7 @@ impl Gate<'_> {
         let verb = Verb::CheckTicket(command::CheckTicket { ticket: self.ticket, gate });
         let content = xxh3_64(self.ticket.to_string().as_bytes());
         let request = self.remembered.then_some(Request { key: gate, content });
-        let command = Command { request, verb };
+        let command = Command::new(request, verb);
         let sent_ms = country.clock().elapsed_ms();
         let (tries, reply) = propose(country, province, &command, random).await;
         reply.iter().for_each(|reply| self.told(gate, reply));
@@ -46,8 +46,6 @@ impl Gate<'_> {
             Outcome::TicketChecked(ticket, at) if ticket == self.ticket => Verdict::Checked(at),
             Outcome::Refused(Refusal::TicketUsed(at)) => Verdict::Used(at),
             Outcome::Refused(Refusal::TicketVoid | Refusal::TicketNotFound) => Verdict::NoGood,
-            // The program there knows no tickets yet.
-            Outcome::Refused(Refusal::NotYet) => return,
             ref other => {
                 let what = format!("gate {}: {} was answered {other:?}", self.key, self.ticket);
                 self.session.note(|told| told.contradictions.push(what));

@@ -27,7 +27,6 @@ pub struct CountryPlan {
     provinces: Vec<(String, u64)>,
     settings: BTreeMap<String, Vec<String>>,
     folder: Option<PathBuf>,
-    first_program: Option<PathBuf>,
     rails: bool,
 }
 
@@ -41,7 +40,6 @@ impl CountryPlan {
             provinces: all.map(|province| (province.to_owned(), replicas)).collect(),
             settings: BTreeMap::new(),
             folder: None,
-            first_program: None,
             rails: false,
         }
         // Longer than the defaults, because all nodes and their clients share the same processors.
@@ -81,13 +79,6 @@ impl CountryPlan {
         let lines = self.settings.entry(section.into()).or_default();
         lines.retain(|earlier| earlier.split('=').next() != line.split('=').next());
         lines.push(line.into());
-        self
-    }
-
-    /// Nodes are first started with another program than the one under test.
-    #[must_use]
-    pub fn first_program(mut self, program: PathBuf) -> Self {
-        self.first_program = Some(program);
         self
     }
 }
@@ -216,7 +207,6 @@ impl Country {
     pub async fn found(&self, finds: Finds<'_>) {
         for node in &self.nodes() {
             self.write_settings(node, true, finds);
-            node.process.install(self.plan.first_program.as_deref());
             node.process.start();
         }
         if let Some(outside) = &self.outside {

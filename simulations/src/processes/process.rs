@@ -22,8 +22,6 @@ pub struct Process {
     arguments: Vec<String>,
     environment: Vec<(String, String)>,
     log: PathBuf,
-    /// Another program than the usual one.
-    installed: Mutex<Option<PathBuf>>,
     child: Mutex<Option<Child>>,
 }
 
@@ -40,7 +38,6 @@ impl Process {
                 (clock::OFFSET_VARIABLE.into(), clock::offset_ms().to_string()),
             ],
             log: log.into(),
-            installed: Mutex::new(None),
             child: Mutex::new(None),
         }
     }
@@ -51,11 +48,6 @@ impl Process {
         &self.name
     }
 
-    /// Takes another program from the next start on; `None` for the usual one.
-    pub fn install(&self, program: Option<&Path>) {
-        *self.installed.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = program.map(Path::to_path_buf);
-    }
-
     /// Starts it.
     ///
     /// # Panics
@@ -64,8 +56,7 @@ impl Process {
         let mut child = self.lock();
         assert!(child.is_none(), "{} runs already", self.name);
         let log = self.open_log();
-        let installed = self.installed.lock().unwrap_or_else(std::sync::PoisonError::into_inner).clone();
-        let program = installed.as_deref().unwrap_or(&self.program);
+        let program = &self.program;
         let started = Command::new(program)
             .args(&self.arguments)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))

@@ -42,6 +42,7 @@ impl Reference {
             verdict,
             per_payment_limit: asked_per_payment,
             daily_limit: asked_daily,
+            funding: None,
         }) = verb
         else {
             unreachable!("the verb is chosen by its name")
@@ -60,7 +61,6 @@ impl Reference {
         }
         // Whoever opens an account says nothing of who they are.
         let tier = match self.people.get(&msisdn) {
-            _ if !self.version.has_safeguards() => *tier,
             Some(person) => person.tier,
             None if *tier == Tier::Full => Tier::Basic,
             None => *tier,
@@ -71,7 +71,7 @@ impl Reference {
         check_limits(per_payment, daily, &ceilings)?;
 
         let today = day_of(self.now);
-        let closed = self.newest_account(msisdn, kind).filter(|_| self.version.has_tight_bounds());
+        let closed = self.newest_account(msisdn, kind);
         let used_before = closed.map_or(Money::ZERO, |closed| self.wallets[&closed].used_on(today));
         let id: AccountId = self.identities.next(self.now, self.province);
         let serial = self.people.len() as u64 + 1;
@@ -161,10 +161,8 @@ impl Reference {
         if cash.is_positive() {
             let paid = Movement::of(-cash, PostingReason::PayOut(id), LedgerAccount::AgentCash);
             self.move_money(id, &paid);
-            if self.version.has_tight_bounds() {
-                let agent = agent.expect("nobody is paid without one").to_owned();
-                self.record(None, JournalBody::PaidOutBy { account: id, agent });
-            }
+            let agent = agent.expect("nobody is paid without one").to_owned();
+            self.record(None, JournalBody::PaidOutBy { account: id, agent });
         }
         if let Some(newest) = newest.filter(|_| rest.is_positive()) {
             self.move_between((msisdn, id), (msisdn, newest), rest, Money::ZERO, &PostingReason::PayOut(id));
@@ -239,9 +237,7 @@ impl Reference {
         let top_up: TopUpId = self.identities.next(self.now, self.province);
         let cash = Movement::of(amount, PostingReason::TopUp(top_up), LedgerAccount::AgentCash);
         let balance = self.move_money(id, &cash);
-        if self.version.has_safeguards() {
-            self.record(None, JournalBody::TopUpFrom { top_up, source: TopUpSource::Agent(agent.to_owned()) });
-        }
+        self.record(None, JournalBody::TopUpFrom { top_up, source: TopUpSource::Agent(agent.to_owned()) });
         self.text(msisdn, SmsText::ToppedUp { amount, balance });
         Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
     }

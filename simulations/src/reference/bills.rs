@@ -25,7 +25,7 @@ impl Sale {
 impl Reference {
     /// Since bills are known, what is for bills is sold for bills alone, and one is for one order.
     pub(super) fn check_bill(&self, terms: &Terms, bill: Option<Bill>) -> Result<(), Refusal> {
-        let is_for_bills = terms.application == Application::BillPayment && self.version.has_outside_rails();
+        let is_for_bills = terms.application == Application::BillPayment;
         let Some(bill) = bill else {
             return if is_for_bills { Err(Refusal::BillNeeded) } else { Ok(()) };
         };

@@ -22,8 +22,6 @@ impl Reference {
 fn bought(verb: &Verb) -> Option<ProductId> {
     match verb {
         Verb::PlaceOrder(purchase) => Some(purchase.product),
-        Verb::PayBill(ask) => Some(ask.purchase.product),
-        Verb::BuyShipped(ask) => Some(ask.purchase.product),
         _ => None,
     }
 }

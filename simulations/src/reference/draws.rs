@@ -26,9 +26,7 @@ impl Reference {
             return Err(Refusal::DrawInPast);
         }
         self.draws.insert(product, draw);
-        if self.version.has_safeguards() {
-            self.closing.insert((product, draw.id), draw.closes_at);
-        }
+        self.closing.insert((product, draw.id), draw.closes_at);
         Ok(Outcome::Product(product))
     }
 
@@ -43,13 +41,13 @@ impl Reference {
     /// A bet that can win is not taken back.
     pub(super) fn check_not_at_stake(&self, sale: &Sale) -> Result<(), Refusal> {
         let drawn = self.closes_at(sale).is_some_and(|closes_at| self.now >= closes_at);
-        if drawn && self.version.has_safeguards() { Err(Refusal::DrawClosed) } else { Ok(()) }
+        if drawn { Err(Refusal::DrawClosed) } else { Ok(()) }
     }
 
     /// The SP may have moved the draw since the bet was taken.
     pub(super) fn closes_at(&self, sale: &Sale) -> Option<LogTime> {
         let draw = sale.draw?;
-        let moved = self.closing.get(&(sale.product.id, draw.id)).filter(|_| self.version.has_tight_bounds());
+        let moved = self.closing.get(&(sale.product.id, draw.id));
         Some(moved.copied().unwrap_or(draw.closes_at))
     }
 

@@ -12,14 +12,9 @@ use std::collections::BTreeSet;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{
-    JournalRecord, LogTime, OrderId, OrderStatus, Outcome, PaymentId, Refusal, Reply, StateVersion, TransferId, Verb,
-};
+use mpss_domain::{JournalRecord, LogTime, OrderId, OrderStatus, Outcome, PaymentId, Refusal, Reply, TransferId, Verb};
 
 use super::Reference;
-
-/// Since this version what may have been forgotten is told exactly.
-const EXACT_FORGETTING: StateVersion = StateVersion(2);
 
 /// A refund or reversal that was stored and forwarded finds its payment for so much longer.
 const FORWARDING_MS: u64 = 30 * 86_400_000;
@@ -92,16 +87,15 @@ impl Reference {
             Verb::LoadCards(command::LoadCards { product, batch, content, ref lines }) if !found.replayed => {
                 self.settle_forgotten_cards((product, batch), content, lines, &found.outcome);
             }
-            Verb::PayBill(ref ask) if !found.replayed => {
-                self.settle_forgotten_bill(&ask.purchase, ask.bill, &found.outcome);
+            Verb::PlaceOrder(
+                ref purchase @ command::Purchase { kind: command::PurchaseKind::Bill { ref bill, .. }, .. },
+            ) if !found.replayed => {
+                self.settle_forgotten_bill(purchase, **bill, &found.outcome);
             }
             Verb::RecordDeliveries(command::RecordDeliveries { ref answers }) => {
                 self.settle_late_acceptances(answers, journal)
             }
             Verb::Pay(ref request) if refused(Refusal::RequestTooOld) => self.payment_seems_gone(request.payment),
-            Verb::PayForBill(ref ask) if refused(Refusal::RequestTooOld) => {
-                self.payment_seems_gone(ask.request.payment);
-            }
             Verb::ReversePayment(command::ReversePayment { payment, .. }) if refused(Refusal::RequestTooOld) => {
                 self.payment_seems_gone(payment)
             }
@@ -168,12 +162,8 @@ impl Reference {
         if too_old { Err(Refusal::RequestTooOld) } else { Ok(()) }
     }
 
-    /// Can an identity of which nothing is known have been known once? Under the first rules whatever
-    /// is older than the retention; since version 2 only what may really be gone.
+    /// Can an identity of which nothing is known have been known once? Only if its row may have been pruned.
     pub(super) fn check_forgotten(&self, issued_at: LogTime) -> Result<(), Refusal> {
-        if self.version < EXACT_FORGETTING {
-            return self.check_age(issued_at);
-        }
         let Forgetting { newest_gone, others_before, told_too_old, .. } = self.forgetting;
         let may_be_gone =
             newest_gone.is_some_and(|gone| issued_at <= gone) || (issued_at < others_before && told_too_old);

@@ -1,6 +1,6 @@
 //! SPs and what they sell: upload, review by someone else, publish, withdraw, delete (product §3).
 
-use mpss_domain::products::UploadListed;
+use mpss_domain::command::UploadProduct;
 use mpss_domain::products::{Application, Product, ProductStatus, Terms};
 use mpss_domain::sps::Sp;
 use mpss_domain::state::journal::OrderedChange;
@@ -51,7 +51,6 @@ impl Reference {
         let product = match changed {
             None => uploaded(self.identities.next(self.now, self.province), vec![terms]),
             Some(id) => {
-                let by_newer_rules = self.version.has_doors();
                 let known = self.goods.get_mut(&id).ok_or(Refusal::ProductNotFound)?;
                 let newest = known.versions[known.versions.len() - 1].clone();
                 if newest.sp != terms.sp || known.status == ProductStatus::Deleted {
@@ -60,7 +59,7 @@ impl Reference {
                 // Nobody has to look at how long an SP may take.
                 let as_before = Terms { delivery_deadline_ms: newest.delivery_deadline_ms, ..terms.clone() };
                 let passed = [ProductStatus::Approved, ProductStatus::Published].contains(&known.status);
-                if by_newer_rules && passed && as_before == newest && terms != newest {
+                if passed && as_before == newest && terms != newest {
                     known.versions.push(terms);
                     let on_sale = known.status == ProductStatus::Published;
                     return Ok(Outcome::DeadlineChanged { product: id, on_sale });
@@ -69,7 +68,7 @@ impl Reference {
                 versions.push(terms);
                 let product = uploaded(id, versions);
                 let not_approved = matches!(known.status, ProductStatus::InReview | ProductStatus::Rejected { .. });
-                if self.version.has_tight_bounds() && not_approved {
+                if not_approved {
                     let mut all: Vec<&str> = known.uploaded_by.split('、').collect();
                     if !all.iter().any(|name| name.eq_ignore_ascii_case(by)) {
                         all.push(by);
@@ -87,9 +86,8 @@ impl Reference {
 
     /// The product, its status, the reviewer.
     pub(super) fn review(&mut self, id: ProductId, rejected: Option<&String>, by: &str) -> Result<Outcome, Refusal> {
-        let is_by = |name: &str| if self.version.has_safeguards() { name.eq_ignore_ascii_case(by) } else { name == by };
-        let by_newest_rules = self.version.has_tight_bounds();
-        let all = |names: &str| by_newest_rules && names.split('、').any(is_by);
+        let is_by = |name: &str| name.eq_ignore_ascii_case(by);
+        let all = |names: &str| names.split('、').any(is_by);
         let own = self.goods.get(&id).is_some_and(|product| is_by(&product.uploaded_by) || all(&product.uploaded_by));
         let product = self.listed_goods(id)?;
         if product.status != ProductStatus::InReview {
@@ -98,7 +96,7 @@ impl Reference {
         if own {
             return Err(Refusal::ReviewedByUploader);
         }
-        if by_newest_rules && by.is_empty() && product.uploaded_by != "uploader" {
+        if by.is_empty() && product.uploaded_by != "uploader" {
             return Err(Refusal::ReviewerUnnamed);
         }
         product.status = match rejected {
@@ -143,8 +141,12 @@ impl Reference {
     }
 
     /// An SP's own number stands for what came first under it.
-    pub(super) fn upload_listed(&mut self, ask: &UploadListed) -> Result<Outcome, Refusal> {
-        let key = (ask.terms.sp, ask.reference.to_string());
+    pub(super) fn upload_listed(
+        &mut self,
+        reference: mpss_domain::GoodsReference,
+        ask: &UploadProduct,
+    ) -> Result<Outcome, Refusal> {
+        let key = (ask.terms.sp, reference.to_string());
         if let Some((id, terms)) = self.listed.get(&key) {
             return if *terms == ask.terms { Ok(Outcome::Product(*id)) } else { Err(Refusal::GoodsReferenceUsed) };
         }

@@ -40,6 +40,7 @@ mod purchase;
 mod refunds;
 mod reversals;
 mod rules;
+mod scope;
 mod shipping;
 mod sp_events;
 mod tickets;
@@ -48,6 +49,7 @@ mod transfers;
 mod wallet;
 
 use mpss_domain::command;
+use mpss_domain::command::{PaymentKind, PurchaseKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::accounts::policy::Policy;
@@ -59,7 +61,7 @@ use mpss_domain::sps::Sp;
 use mpss_domain::state::journal::{JournalBody, OrderedChange};
 use mpss_domain::{
     AccountId, Batch, Command, JournalRecord, LedgerAccount, LogTime, Msisdn, NumberPlan, OrderId, Outcome, PaymentId,
-    ProductId, ProvinceId, Purchase, RecordPosition, Refusal, Reply, SpId, StateVersion, Transfer, TransferId, Verb,
+    ProductId, ProvinceId, RecordPosition, Refusal, Reply, SpId, StateVersion, Transfer, TransferId, Verb,
 };
 
 use self::accounts::Person;
@@ -254,28 +256,6 @@ impl Reference {
         now(outcome, self.index)
     }
 
-    /// Does it know what a verb does? It knows nothing of money outside, nor of awards.
-    #[must_use]
-    pub fn knows(verb: &Verb) -> bool {
-        let of_goods = matches!(
-            verb,
-            Verb::LoadCards(_)
-                | Verb::RevealCards(_)
-                | Verb::CheckTicket(_)
-                | Verb::PayBill(_)
-                | Verb::PayForBill(_)
-                | Verb::SetBillPolicy(_)
-                | Verb::BuyShipped(_)
-                | Verb::RecordShipment(_)
-                | Verb::RecordReceipt(_)
-                | Verb::SetDraw(_)
-                | Verb::DeleteProduct(_)
-                | Verb::UploadListed(_)
-                | Verb::TakeNationalGoods(_)
-        );
-        of_goods || accounting::is_of_the_close(verb) || !verb.since().has_outside_rails()
-    }
-
     fn outcome(&mut self, verb: &Verb) -> Outcome {
         // What came with newer rules is refused under older ones.
         if verb.since() > self.version {
@@ -307,42 +287,30 @@ impl Reference {
 
             Verb::AdmitSp(command::AdmitSp { name, notice_url }) => Ok(self.admit_sp(name, notice_url)),
             Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended }) => self.set_sp_suspended(*sp, *suspended),
-            Verb::UploadProduct(command::UploadProduct { product, terms, by }) => self.upload(*product, terms, by),
+            Verb::UploadProduct(upload) => match upload.target {
+                command::UploadTarget::New => self.upload(None, &upload.terms, &upload.by),
+                command::UploadTarget::Existing(product) => self.upload(Some(product), &upload.terms, &upload.by),
+                command::UploadTarget::Referenced(reference) => self.upload_listed(reference, upload),
+            },
             Verb::ReviewProduct(command::ReviewProduct { product, rejected, by }) => {
                 self.review(*product, rejected.as_ref(), by)
             }
             Verb::PublishProduct(command::PublishProduct { product }) => self.publish(*product),
             Verb::WithdrawProduct(command::WithdrawProduct { product }) => self.withdraw(*product),
             Verb::DeleteProduct(command::DeleteProduct { product }) => self.delete(*product),
-            Verb::UploadListed(ask) => self.upload_listed(ask),
             Verb::TakeNationalGoods(take) => self.take_national_goods(take),
 
-            &Verb::PlaceOrder(command::Purchase {
-                msisdn,
-                home,
-                epoch,
-                location,
-                product,
-                quantity,
-                account,
-                channel,
-                verdict,
-            }) => {
-                let purchase = Purchase { msisdn, home, epoch, location, product, quantity, account, channel, verdict };
-                self.place_order(&purchase, (None, None), None)
-            }
-            Verb::PayBill(ask) => {
-                let verdict = ask.purchase.verdict.filter(|_| !ask.without_password);
-                let by = By::Bill(ask.bill.customer, verdict);
-                let by = (ask.without_password || verdict.is_some()).then_some(by);
-                self.place_order(&ask.purchase, (Some(ask.bill), None), by)
-            }
-            Verb::PayForBill(ask) => {
-                let verdict = (!ask.without_password).then_some(ask.request.verdict);
-                self.pay(&ask.request, By::Bill(ask.customer, verdict))
+            Verb::PlaceOrder(purchase) => {
+                let by = match &purchase.kind {
+                    PurchaseKind::Bill { bill, without_password } => {
+                        let verdict = purchase.verdict.filter(|_| !without_password);
+                        (*without_password || verdict.is_some()).then_some(By::Bill(bill.customer, verdict))
+                    }
+                    _ => None,
+                };
+                self.place_order(purchase, (purchase.kind.bill(), purchase.kind.recipient()), by)
             }
             Verb::SetBillPolicy(policy) => self.set_bill_policy(policy),
-            Verb::BuyShipped(ask) => self.place_order(&ask.purchase, (None, Some(&ask.to)), None),
             Verb::RecordShipment(command::RecordShipment { order, carrier, tracking }) => {
                 self.record_shipment(*order, carrier, *tracking)
             }
@@ -360,7 +328,12 @@ impl Reference {
                 self.record_refund(*order, *refund, *result)
             }
 
-            Verb::Pay(request) => self.pay(request, By::Password(request.verdict)),
+            Verb::Pay(request) => match request.kind {
+                PaymentKind::Bill { customer, without_password } => {
+                    self.pay(request, By::Bill(customer, (!without_password).then_some(request.verdict)))
+                }
+                _ => self.pay(request, By::Password(request.verdict)),
+            },
             Verb::ReversePayment(command::ReversePayment { payment, reversal, order }) => {
                 self.reverse_payment(*payment, *reversal, *order)
             }
@@ -412,7 +385,7 @@ impl Reference {
 
     /// Who ordered a change and why, when either was said.
     fn ordered(&mut self, change: OrderedChange, by: &str, reason: &str) {
-        if self.version.has_tight_bounds() && (!by.is_empty() || !reason.is_empty()) {
+        if !by.is_empty() || !reason.is_empty() {
             let (by, reason) = (by.to_owned(), reason.to_owned());
             self.record(None, JournalBody::Ordered { change, by, reason });
         }

@@ -171,7 +171,7 @@ impl Reference {
         }
         self.record(None, JournalBody::OrderMoved { order: id, event });
         self.cards_follow(id, event);
-        if event == OrderEvent::Delivered && self.version.has_outside_rails() && self.is_ticketing(id) {
+        if event == OrderEvent::Delivered && self.is_ticketing(id) {
             self.orders.get_mut(&id).expect("just read").has_tickets = true;
         }
         self.tell_of(id, event, before);

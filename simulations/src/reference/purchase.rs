@@ -61,7 +61,7 @@ impl Reference {
         (bill, to): (Option<Bill>, Option<&Recipient>),
         by: Option<By>,
     ) -> Result<Outcome, Refusal> {
-        let &Purchase { msisdn, home, epoch, location, product, quantity, account, channel, verdict } = purchase;
+        let &Purchase { msisdn, home, epoch, location, product, quantity, account, channel, verdict, .. } = purchase;
         let Quote { amount, from_vault, draw } = self.check_deal(purchase, (bill, to))?;
         let terms = self.terms_of(product).expect("just checked").clone();
         let version = u32::try_from(self.goods[&product].versions.len()).expect("versions are counted in 32 bits");

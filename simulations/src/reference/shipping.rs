@@ -49,7 +49,7 @@ impl Sale {
 
 impl Reference {
     pub(super) fn check_recipient(&self, terms: &Terms, to: Option<&Recipient>) -> Result<(), Refusal> {
-        let is_sent = terms.application == Application::Shopping && self.version.has_outside_rails();
+        let is_sent = terms.application == Application::Shopping;
         match (is_sent, to) {
             (false, None) => Ok(()),
             (false, Some(_)) => Err(Refusal::NotShippedGoods),

@@ -37,10 +37,6 @@ impl Reference {
 
     /// The next of what the SP of an order is told.
     pub(super) fn tell(&mut self, id: OrderId, event: OrderEvent, before: OrderStatus) {
-        // Before version 4 nothing was counted.
-        if self.version.0 < 4 {
-            return;
-        }
         let sp = self.orders[&id].sp;
         let count = self.told.0.entry(sp).or_default();
         *count += 1;

@@ -212,14 +212,14 @@ impl Reference {
             wallet.cash = wallet.cash.map(|cash| cash + movement.change);
         } else if new && movement.change.is_positive() {
             self.other_money_comes(id);
-        } else if self.version.has_tight_bounds() {
+        } else {
             wallet.spend_other_money_first(movement.change);
         }
     }
 
     fn other_money_comes(&mut self, id: AccountId) {
         let wallet = self.wallets.get_mut(&id).expect("money moves in accounts that exist");
-        if self.version.has_safeguards() && wallet.cash.is_none() {
+        if wallet.cash.is_none() {
             wallet.cash = Some(wallet.balance());
         }
     }

@@ -64,8 +64,7 @@ pub struct Topology {
     pub provinces: Vec<String>,
     /// Replicas of each: 1, 3 or 5.
     pub replicas: u64,
-    /// Codes of those whose virtual accounts the platform of unified payments keeps; one that begins with an older
-    /// program keeps its own.
+    /// Codes of those whose virtual accounts the platform of unified payments keeps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub upp_accounts: Vec<String>,
     /// What is over leaves memory after this time, in virtual milliseconds; never when not given.

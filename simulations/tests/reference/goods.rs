@@ -2,12 +2,12 @@
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::sealed::SealedPin;
-use mpss_domain::fulfilment::bills::{Bill, BillCustomer, PayBill};
+use mpss_domain::fulfilment::bills::{Bill, BillCustomer};
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, NewCard};
-use mpss_domain::fulfilment::shipping::{BuyShipped, Recipient};
+use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::fulfilment::tickets::TicketId;
 use mpss_domain::products::{Application, Product, ProductStatus};
-use mpss_domain::{BusinessDay, Money, OrderId, OrderStatus, ProductId, Purchase, StateVersion, Verb, command};
+use mpss_domain::{BusinessDay, Money, OrderId, OrderStatus, ProductId, Purchase, Verb, command};
 
 use super::draw::Draw;
 use super::money_moves::somebody;
@@ -21,12 +21,6 @@ const BILLS: u64 = 4;
 const BATCHES: u64 = 40;
 
 impl Walk {
-    /// Newer rules come into force, once and for ever.
-    pub(crate) fn newer_rules(&mut self, at: usize, draw: &mut Draw) {
-        let to = draw.of(&[StateVersion(2), StateVersion(3), StateVersion(3)]);
-        self.provinces[at].ask_internally(Verb::RaiseVersion(command::RaiseVersion { to }));
-    }
-
     /// A batch comes in, or one that came before.
     pub(crate) fn load_cards(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
@@ -65,23 +59,15 @@ impl Walk {
         let terms = state.product(purchase.product).map(Product::terms);
         let is_sent = terms.is_some_and(|terms| terms.application == Application::Shopping);
         if if is_sent { !draw.one_in(8) } else { draw.one_in(30) } {
-            return Verb::BuyShipped(Box::new(BuyShipped { purchase, to: recipient(draw) }));
+            return Verb::PlaceOrder(Purchase {
+                kind: command::PurchaseKind::Shipped(Box::new(recipient(draw))),
+                ..purchase
+            });
         }
         let is_for_bills = terms.is_some_and(|terms| terms.application == Application::BillPayment);
         let with_bill = if is_for_bills { !draw.one_in(8) } else { draw.one_in(25) };
         if !with_bill {
-            let Purchase { msisdn, home, epoch, location, product, quantity, account, channel, verdict } = purchase;
-            return Verb::PlaceOrder(command::Purchase {
-                msisdn,
-                home,
-                epoch,
-                location,
-                product,
-                quantity,
-                account,
-                channel,
-                verdict,
-            });
+            return Verb::PlaceOrder(purchase);
         }
         let most = terms.map_or(1_000, |terms| terms.price.as_fen());
         // One that is paid already comes again now and then.
@@ -100,7 +86,11 @@ impl Walk {
         let quantity = if draw.one_in(15) { purchase.quantity } else { 1 };
         let bill = Bill { number, amount, customer: customer(draw) };
         let without_password = draw.one_in(3);
-        Verb::PayBill(Box::new(PayBill { purchase: Purchase { quantity, ..purchase }, bill, without_password }))
+        Verb::PlaceOrder(Purchase {
+            quantity,
+            kind: command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
+            ..purchase
+        })
     }
 
     /// Somebody buys what has rules of its own, mostly at home, and its SP mostly accepts.

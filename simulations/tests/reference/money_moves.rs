@@ -68,6 +68,7 @@ impl Walk {
                     verdict: province.verdict_of(draw, Some(msisdn)),
                     per_payment_limit,
                     daily_limit,
+                    funding: None,
                 })
             }
             4..=5 => {
@@ -148,6 +149,7 @@ impl Walk {
             account,
             channel: draw.of(&[Channel::Web, Channel::Sms, Channel::App]),
             verdict: (!draw.one_in(20)).then_some(verdict),
+            kind: command::PurchaseKind::Plain,
         };
         let verb = self.with_or_without(at, purchase, draw);
         let placed = self.provinces[at].ask(draw, verb);

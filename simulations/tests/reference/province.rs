@@ -91,7 +91,7 @@ impl Province {
     /// One command, with a request id or without.
     pub(crate) fn ask(&mut self, draw: &mut Draw, verb: Verb) -> Outcome {
         let request = (!draw.one_in(3)).then(|| self.new_request(draw, &verb));
-        self.entry(vec![Command { request, verb }]).remove(0).outcome
+        self.entry(vec![Command::new(request, verb)]).remove(0).outcome
     }
 
     /// One command that is idempotent by what it names.
@@ -119,7 +119,7 @@ impl Province {
         }
         let age = self.state.now().ms_since(sent_at);
         let window = self.state.policy().duplicate_window_ms;
-        let reply = self.entry(vec![Command { request: Some(request), verb }]).remove(0);
+        let reply = self.entry(vec![Command::new(Some(request), verb)]).remove(0);
         let after = age > window;
         if after {
             self.note(if reply.replayed { "again after the window" } else { "forgotten after the window" });
@@ -222,21 +222,19 @@ impl Province {
             }
             (Verb::OpenAccount(_), Outcome::Account(view)) => self.accounts.push(view.account.id),
             (Verb::AdmitSp(_), Outcome::Sp(id)) => self.sps.push(*id),
-            (Verb::UploadProduct(command::UploadProduct { product: None, .. }), Outcome::Product(id)) => {
-                self.products.push(*id)
-            }
-            (Verb::PlaceOrder(_), Outcome::Order(id)) => {
+            (
+                Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, .. }),
+                Outcome::Product(id),
+            ) => self.products.push(*id),
+            (Verb::PlaceOrder(purchase), Outcome::Order(id)) => {
+                match purchase.kind {
+                    mpss_domain::PurchaseKind::Shipped(_) => self.note("goods to be sent"),
+                    mpss_domain::PurchaseKind::Bill { .. } => self.note("bill"),
+                    _ => {}
+                }
                 if self.state.draw_of(*id).is_some() {
                     self.note("bet on a draw");
                 }
-                self.orders.push(*id);
-            }
-            (Verb::BuyShipped(_), Outcome::Order(id)) => {
-                self.note("goods to be sent");
-                self.orders.push(*id);
-            }
-            (Verb::PayBill(_), Outcome::Order(id)) => {
-                self.note("bill");
                 self.orders.push(*id);
             }
             (Verb::RefundOrder(_), Outcome::Refund(order, refund)) => self.refunds.push((*order, *refund)),

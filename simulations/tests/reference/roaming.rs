@@ -2,7 +2,6 @@
 //! have sent.
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::fulfilment::bills::PayForBill;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountSelector, Effect, EffectId, Money, OrderId, Outcome, PaymentId, ProvinceId, RefundId, Refusal, ReversalId,
@@ -54,6 +53,7 @@ impl Walk {
             amount: row.amount,
             title: "goods".into(),
             verdict: self.provinces[home].verdict_of(draw, Some(row.msisdn)),
+            kind: command::PaymentKind::Plain,
         };
         // Whoever asks may be mistaken, or worse.
         match draw.below(40) {
@@ -69,10 +69,13 @@ impl Walk {
         // Of what is no bill too, now and then: home takes the other's word for it.
         let bill = self.provinces[at].state.bill_of(order);
         let is_bill = if bill.is_some() { !draw.one_in(10) } else { draw.one_in(20) };
-        let verb = if is_bill && self.provinces[home].state.version().has_outside_rails() {
+        let verb = if is_bill {
             let customer = bill.map_or_else(|| customer(draw), |bill| bill.customer);
             let without_password = draw.one_in(3);
-            Verb::PayForBill(Box::new(PayForBill { request, customer, without_password }))
+            Verb::Pay(Box::new(PayRequest {
+                kind: command::PaymentKind::Bill { customer, without_password },
+                ..request
+            }))
         } else {
             Verb::Pay(Box::new(request))
         };
@@ -230,6 +233,7 @@ impl Walk {
                     amount: row.amount,
                     title: "goods".into(),
                     verdict: province.verdict_of(draw, Some(msisdn)),
+                    kind: command::PaymentKind::Plain,
                 }))
             }
         };

@@ -37,7 +37,7 @@ impl Walk {
             ] {
                 let terms = Terms { application, ..terms(draw, sp, *scope, Money::yuan(10)) };
                 let Outcome::Product(product) = province.ask_internally(Verb::UploadProduct(command::UploadProduct {
-                    product: None,
+                    target: command::UploadTarget::New,
                     terms,
                     by: "u".into(),
                 })) else {
@@ -64,6 +64,7 @@ impl Walk {
                 verdict: mpss_domain::PasswordVerdict { verifier_version: 0, matches: true },
                 per_payment_limit: None,
                 daily_limit: (n == 0).then_some(Money::yuan(90)),
+                funding: None,
             });
             if let Outcome::Account(view) = province.ask_internally(opening) {
                 let (account, amount) = (view.account.id, Money::yuan(400));
@@ -94,7 +95,7 @@ impl Walk {
                 let changed = draw.one_in(2).then_some(product);
                 let price = Money::fen(i64::try_from(draw.below(3_000)).expect("small"));
                 Verb::UploadProduct(command::UploadProduct {
-                    product: changed,
+                    target: changed.into(),
                     terms: terms(draw, sp, scope, price),
                     by,
                 })
@@ -103,7 +104,7 @@ impl Walk {
                 let scope = if code == 0 { Scope::National } else { draw.of(&[Scope::Local, Scope::Roaming]) };
                 let price = Money::fen(i64::try_from(draw.below(3_000)).expect("small") + 1);
                 Verb::UploadProduct(command::UploadProduct {
-                    product: Some(product),
+                    target: command::UploadTarget::Existing(product),
                     terms: terms(draw, sp, scope, price),
                     by,
                 })
@@ -128,7 +129,7 @@ impl Walk {
                     let scope = if code == 0 { Scope::National } else { draw.of(&[Scope::Local, Scope::Roaming]) };
                     let sp = province.state.product(product).map_or(sp, |product| product.terms().sp);
                     Verb::UploadProduct(command::UploadProduct {
-                        product: Some(product),
+                        target: command::UploadTarget::Existing(product),
                         terms: terms(draw, sp, scope, Money::yuan(7)),
                         by,
                     })

@@ -18,8 +18,6 @@ BANK_KEY = bytes(range(32))
 # Responses after which the same request is sent again.
 RETRYABLE = (429, 503, 504)
 MEMBERS = (1, 2, 3)
-# The state version that has every feature the tests use. A new cluster upgrades to it shortly after it starts.
-STATE_VERSION = 9
 
 
 class Cluster:
@@ -39,7 +37,6 @@ class Cluster:
                 self.start(number)
             for number in MEMBERS:
                 self.wait_ready(number)
-            until("the state version is upgraded", TIMEOUT, lambda: self.must("GET", "/v1/cluster")["state_version"] >= STATE_VERSION)
         except BaseException:
             self.__exit__()
             raise

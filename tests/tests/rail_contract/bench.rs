@@ -14,7 +14,7 @@ use mpss_domain::rails::funding::{Billing, Card, FundingSource};
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Batch, BindingId, CallId, Command, Effect, EffectId, LogTime, Money,
     Msisdn, OrderId, Outcome, PasswordVerdict, PasswordVerifier, PaymentId, PaymentStatus, ProvinceId, RefundId,
-    Refusal, ReversalId, Scope, State, StateVersion, Verb,
+    Refusal, ReversalId, Scope, State, Verb,
 };
 use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
@@ -164,10 +164,14 @@ impl Bench {
             now: LogTime(1_795_399_200_000),
             money: MONEY,
         };
-        // Since version 5 an opening grants no tier, and the cases need ceilings that are out of their way.
-        bench.apply(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::DOORS }));
+        // A new subscriber has the basic tier, whose limits are too low for the cases.
+        let mut policy = bench.state.policy().clone();
+        policy.version += 1;
+        for tiers in &mut policy.ceilings {
+            tiers[Tier::Basic as usize] = tiers[Tier::Full as usize];
+        }
+        assert_eq!(bench.apply(Verb::SetPolicy(Box::new(policy))), Outcome::Done);
         bench.open();
-        bench.apply(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         bench
     }
 
@@ -194,7 +198,8 @@ impl Bench {
                     daily_limit,
                 })
             }
-            Some(means) => Verb::OpenOutside(command::OpenOutside {
+            Some(means) => Verb::OpenAccount(command::OpenAccount {
+                kind: means.account_kind(),
                 msisdn: msisdn(),
                 tier,
                 language,
@@ -202,7 +207,7 @@ impl Bench {
                 verdict,
                 per_payment_limit,
                 daily_limit,
-                means,
+                funding: Some(means),
             }),
             None => Verb::OpenAccount(command::OpenAccount {
                 msisdn: msisdn(),
@@ -213,6 +218,7 @@ impl Bench {
                 verdict,
                 per_payment_limit,
                 daily_limit,
+                funding: None,
             }),
         };
         let Outcome::Account(view) = self.apply(verb) else { panic!("the account opens") };
@@ -253,6 +259,7 @@ impl Bench {
             amount,
             title: "a thing".into(),
             verdict: RIGHT,
+            kind: command::PaymentKind::Plain,
         })
     }
 
@@ -276,7 +283,7 @@ impl Bench {
     /// Asks for a hold and lets what is due happen.
     pub(crate) fn hold(&mut self, n: u16, yuan: i64) -> Outcome {
         let request = self.asked(n, yuan);
-        let outcome = self.apply(Verb::HoldPayment(request));
+        let outcome = self.apply(Verb::Pay(Box::new(PayRequest { kind: command::PaymentKind::Hold, ..*request })));
         self.drive();
         outcome
     }

@@ -10,7 +10,7 @@ use mpss_domain::products::{Application, Terms};
 use mpss_domain::rails::upp::{PayUpp, UppEnd};
 use mpss_domain::{
     AccountSelector, Batch, Channel, Command, Effect, EffectId, Money, OrderId, OrderStatus, Outcome as Reply,
-    PaymentStatus, ProductId, ProvinceId, Refusal, Scope, State, StateVersion, UppNumber, Verb, command,
+    PaymentStatus, ProductId, ProvinceId, Refusal, Scope, State, UppNumber, Verb, command,
 };
 use mpss_tests::rail_table::{Account, Case, CellKey, Flow, Operation, Outcome, PRICE, REFUND, Sp, cells_of, cost};
 
@@ -55,9 +55,7 @@ impl Cell {
             _ => None,
         };
         let away = away.map(|code| State::new(ProvinceId::new(code).expect("a province")));
-        let mut cell = Self { flow, outcome, home, away, order: None, deliveries: 0, upp_notices: Vec::new() };
-        cell.apply(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
-        cell
+        Self { flow, outcome, home, away, order: None, deliveries: 0, upp_notices: Vec::new() }
     }
 
     fn serving(&self) -> &State {
@@ -89,7 +87,7 @@ impl Cell {
             price: Money::fen(PRICE),
             delivery_deadline_ms: self.outcome.sp().delivery_deadline_ms(),
         };
-        let upload = command::UploadProduct { product: None, terms, by: "maker".into() };
+        let upload = command::UploadProduct { target: command::UploadTarget::New, terms, by: "maker".into() };
         let Reply::Product(product) = self.apply(Verb::UploadProduct(upload)) else { panic!("not uploaded") };
         self.apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "checker".into() }));
         assert_eq!(self.apply(Verb::PublishProduct(command::PublishProduct { product })), Reply::Product(product));
@@ -126,6 +124,7 @@ impl Cell {
                 account: AccountSelector::Kind(self.home.account().kind),
                 channel: Channel::App,
                 verdict: Some(RIGHT),
+                kind: command::PurchaseKind::Plain,
             }))
         };
         match reply {
@@ -161,6 +160,7 @@ impl Cell {
             amount: order.amount,
             title: "a film".into(),
             verdict: RIGHT,
+            kind: command::PaymentKind::Plain,
         };
         self.home.apply(Verb::Pay(Box::new(request)));
     }

@@ -1,14 +1,10 @@
-//! Rolling upgrade of a province to a newer state version while it is bought at: the new program is put on one node
-//! after the other, and the rules change when the last one has it.
-//!
-//! `MPSS_BIN_BEFORE` names a program from before; without it the nodes begin with this one, held at the
-//! first version.
+//! A rolling upgrade under load. The test-only state version stands for the next release: one node after the other is
+//! restarted with it, and the group raises its version after the last one.
 
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use mpss_tests::client::Ask;
-use mpss_tests::country::{CountryPlan, Node};
+use mpss_tests::country::Node;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::rolling::{self, bought, open_shop};
 use mpss_tests::trade::Trade;
@@ -17,20 +13,9 @@ use serde_json::Value;
 
 /// State version that this program raises a group to.
 const NEWEST: u64 = mpss_domain::StateVersion::NEWEST.0 as u64;
-const HELD: &str = "state_version_max = 1";
+const UPGRADED: &str = "state_version_max = 2";
 /// What a folder that can not be used ends with, as `mpss --help` says, and a replica that must not go on.
 const COULD_NOT_GO_ON: [i32; 2] = [3, 4];
-
-fn program_before() -> Option<PathBuf> {
-    std::env::var_os("MPSS_BIN_BEFORE").map(PathBuf::from)
-}
-
-fn country() -> CountryPlan {
-    match program_before() {
-        Some(program) => plan(&["44"], 3).first_program(program),
-        None => plan(&["44"], 3).setting("replication", HELD),
-    }
-}
 
 /// Group status as the node itself reports it.
 async fn group_at(trade: Trade<'_>, node: &Node) -> Result<Value, String> {
@@ -39,10 +24,9 @@ async fn group_at(trade: Trade<'_>, node: &Node) -> Result<Value, String> {
     if answer.is_success() { Ok(answer.body) } else { Err(format!("{} {}", answer.status, answer.body)) }
 }
 
-/// The version in force at a node; a program from before there were versions does not say, and is at the
-/// first.
+/// The active state version at a node.
 async fn version_at(trade: Trade<'_>, node: &Node) -> Result<u64, String> {
-    Ok(group_at(trade, node).await?["state_version"].as_u64().unwrap_or(1))
+    group_at(trade, node).await?["state_version"].as_u64().ok_or_else(|| "no state_version".to_owned())
 }
 
 async fn stop(node: &Node) {
@@ -53,7 +37,7 @@ async fn stop(node: &Node) {
 
 #[test]
 fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
-    with_country(country(), async |trade| {
+    with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "upgrade", "title-of-upgrade").await;
         let stop_buying = AtomicBool::new(false);
@@ -66,10 +50,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
                     assert_eq!(version, 1, "{} before the last is upgraded", other.process.name());
                 }
                 stop(node).await;
-                match program_before() {
-                    Some(_) => node.process.install(None),
-                    None => country.without_setting(node, HELD),
-                }
+                country.with_setting(node, "replication", UPGRADED);
                 node.process.start();
                 country.ready(node).await;
             }
@@ -99,10 +80,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
         // There is no way back: the node says why, and the others go on without it.
         let back = country.follower("44").await;
         stop(&back).await;
-        match program_before() {
-            Some(program) => back.process.install(Some(&program)),
-            None => country.with_setting(&back, "replication", HELD),
-        }
+        country.without_setting(&back, UPGRADED);
         back.process.start();
         let status = back.process.ended(TIMEOUT).await;
         let log = back.process.log();
@@ -111,15 +89,10 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
             "{status}\n{}",
             back.process.log_tail()
         );
-        if program_before().is_none() {
-            let why = format!("this replica executes state versions 1 to 1; the log asks for {NEWEST} at entry");
-            assert!(log.contains(&why), "{}", back.process.log_tail());
-        }
+        let why = format!("this replica executes state versions 1 to 1; the log asks for {NEWEST} at entry");
+        assert!(log.contains(&why), "{}", back.process.log_tail());
         trade.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("answered");
-        match program_before() {
-            Some(_) => back.process.install(None),
-            None => country.without_setting(&back, HELD),
-        }
+        country.with_setting(&back, "replication", UPGRADED);
         back.process.start();
         country.ready(&back).await;
         books::check(trade).await;

@@ -11,7 +11,6 @@ use crate::accounting::balancing::{
 use crate::accounting::reconciliation::Class;
 use crate::base::ids::{AdjustmentId, DifferenceId};
 use crate::base::money::Money;
-use crate::base::person::is_same_person;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::rails::call::{Phase, Subject};
@@ -125,7 +124,7 @@ pub(crate) fn decide_adjustment(state: &mut State, ask: &DecideAdjustment) -> Re
     if waits && ask.approved && row.reverses.is_none() && !row.decisions.iter().all(stands) {
         return Err(Refusal::DifferenceOver);
     }
-    if ask.approved && is_same_person(state.version, &row.by, &ask.by) {
+    if ask.approved && row.by.eq_ignore_ascii_case(&ask.by) {
         return Err(Refusal::DecidedByMaker);
     }
     #[cfg(feature = "mutants")]

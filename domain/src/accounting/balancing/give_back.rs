@@ -61,7 +61,8 @@ pub(super) fn is_back(state: &mut State, case: &CallCase, order: Option<OrderId>
 pub(super) fn end_reversal(state: &mut State, case: &CallCase) {
     if let Subject::Payment(id) = case.subject
         && !case.is_correction
-        && let Some(payment) = state.payments.get_mut(&id).filter(|payment| payment.status == PaymentStatus::Reversing)
+        && let Some(payment) =
+            state.orders.payments.get_mut(&id).filter(|payment| payment.status == PaymentStatus::Reversing)
     {
         payment.status = PaymentStatus::Reversed;
     }

@@ -110,9 +110,6 @@ pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
 
 /// A call that had to be done was declined or is past its bound, and its money was posted to `suspense`: `credit` fen.
 pub(crate) fn open_doubt(state: &mut State, call: &Call, credit: Money) {
-    if !state.version.has_accounting() {
-        return;
-    }
     let (counterparty, day) = (Counterparty::of_rail(call.rail), call.keys.at.business_day());
     let ours = Side {
         kind: call.step.name().to_owned(),
@@ -148,8 +145,6 @@ pub(crate) fn open_doubt(state: &mut State, call: &Call, credit: Money) {
 /// # Panics
 /// When it is not: the replica must not go on.
 pub(crate) fn check(state: &State) {
-    if state.version.has_accounting() {
-        let (books, items) = (-state.balance(LedgerAccount::Suspense), state.accounting.balancing.items.as_fen());
-        assert!(books == i128::from(items), "broken invariant: suspense is {books} fen and its items are {items}");
-    }
+    let (books, items) = (-state.balance(LedgerAccount::Suspense), state.accounting.balancing.items.as_fen());
+    assert!(books == i128::from(items), "broken invariant: suspense is {books} fen and its items are {items}");
 }

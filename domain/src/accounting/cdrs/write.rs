@@ -71,7 +71,7 @@ impl Cdr {
             reason.map_or("", |reason| reason.name()).clone_into(&mut self.reason);
         }
         if self.goods.is_none()
-            && let Some(number) = state.outside.upp.numbers.get(&id).copied().or(notes.upp)
+            && let Some(number) = state.rails.upp.numbers.get(&id).copied().or(notes.upp)
         {
             (self.of_upp, self.outside) = (true, number.to_string());
         }
@@ -104,11 +104,8 @@ impl Cdr {
     }
 }
 
-/// Writes the record that `make` gives, from state version 8 on.
+/// Writes the record that `make` gives.
 pub(crate) fn charge(state: &mut State, make: impl FnOnce(&State) -> Cdr) {
-    if !state.version.has_accounting() {
-        return;
-    }
     let cdr = make(state);
     let rows = &mut state.accounting.cdrs;
     rows.last += 1;

@@ -215,7 +215,7 @@ fn overdue(state: &State, row: &Day) -> Check {
             TimerKind::ReservationLapses(id) | TimerKind::PaymentBound(id) => Some(id.to_string()),
             _ => None,
         });
-    let others = state.effects.iter().filter_map(|(_, row)| match row.effect {
+    let others = state.outbox.effects.iter().filter_map(|(_, row)| match row.effect {
         Effect::Call { call, rail } => {
             state.call(call).filter(|call| call.bound.plus_ms(rail.profile().answer_ms) < end).map(|_| call.to_string())
         }

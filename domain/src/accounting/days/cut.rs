@@ -20,8 +20,17 @@ const MIDNIGHTS_USUAL: u32 = 3;
 
 /// Log time at which an entry has something to end by its mere time.
 pub(crate) fn next_due(state: &State) -> Option<LogTime> {
-    let midnight = state.version.has_accounting().then(|| state.open_day().next().start())?;
+    if state.now == LogTime(0) {
+        return None;
+    }
+    let midnight = state.open_day().next().start();
     Some(files::file_due(state).map_or(midnight, |due| due.min(midnight)))
+}
+
+/// Opens the first accounting day, in the first log entry.
+pub(crate) fn open_first_day(state: &mut State) {
+    open(state, state.now.business_day());
+    state.accounting.cdrs.last_file.1 = state.now;
 }
 
 /// Cuts every day that has ended, and ends a CDR file that is open for too long.
@@ -83,7 +92,7 @@ fn cut(state: &mut State) {
 }
 
 /// Opens `day` with the entry that is being applied.
-pub(crate) fn open(state: &mut State, day: BusinessDay) {
+fn open(state: &mut State, day: BusinessDay) {
     state.accounting.days.open = OpenDay {
         day,
         first_entry: state.index,

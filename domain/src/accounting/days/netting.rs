@@ -26,9 +26,8 @@ impl State {
     /// This province's report for the netting of `day`.
     #[must_use]
     pub fn position_report(&self, day: BusinessDay) -> PositionReport {
-        let is_ready = self.version.has_accounting()
-            && day < self.open_day()
-            && self.first_day_before(DayStatus::Checked).is_none_or(|first| first.cut.day > day);
+        let is_ready =
+            day < self.open_day() && self.first_day_before(DayStatus::Checked).is_none_or(|first| first.cut.day > day);
         let pairs =
             self.pair_days().filter(|(_, of, _)| *of <= day).map(|(peer, day, sums)| (peer, day, *sums)).collect();
         PositionReport { province: self.province, is_ready, pairs }

@@ -6,7 +6,7 @@ use crate::ledger::TrialBalanceLine;
 use crate::state::State;
 
 impl State {
-    /// The day whose entries are being written; day 0 before state version 8.
+    /// The day whose entries are being written; day 0 before the first entry.
     #[must_use]
     pub fn open_day(&self) -> BusinessDay {
         self.accounting.days.open.day

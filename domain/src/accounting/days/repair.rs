@@ -54,13 +54,14 @@ impl State {
             self.order(order).and_then(Order::reversal).is_some_and(|(reversal, _)| AnyId::of(reversal) == id)
         };
         self.accounting.lines.in_flight.get(&id).is_some()
-            || id.as_id::<RefundId>().is_some_and(|refund| self.refund_effects.get(&refund).is_some())
+            || id.as_id::<RefundId>().is_some_and(|refund| self.orders.refund_effects.get(&refund).is_some())
             || id.as_id::<AwardId>().and_then(|award| self.award(award)).is_some_and(|award| !award.status.is_final())
             || order_of(self, id).is_some_and(|order| {
                 !order.status.is_final() && (!order.booked && order.status != OrderStatus::Delivering)
             })
             || id.letter() == b'V'
                 && self
+                    .outbox
                     .effects
                     .iter()
                     .any(|(_, row)| matches!(row.effect, Effect::ReversePayment { order, .. } if is_reversing(order)))

@@ -61,10 +61,6 @@ words! {
         Payout "payout",
         /// Money is to arrive there.
         ExpectedIn "expected_in",
-        /// The balance when lines began.
-        Opening "opening",
-        /// The same, when it stood on the other side.
-        OpeningBack "opening_back",
     }
 }
 
@@ -74,7 +70,7 @@ impl LineKind {
     pub fn signed(self, amount: Money) -> Money {
         use LineKind::*;
         match self {
-            Reversal | Refund | Prize | PoolOut | ShareOut | Void | Credit | CashOut | Payout | OpeningBack => -amount,
+            Reversal | Refund | Prize | PoolOut | ShareOut | Void | Credit | CashOut | Payout => -amount,
             _ => amount,
         }
     }

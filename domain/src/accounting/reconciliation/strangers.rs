@@ -46,7 +46,7 @@ pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Si
         (None, Some(id)) => judge_id(state, &run.counterparty, kind, id),
         (None, None)
             if !theirs.our_id.is_empty()
-                && !serial.is_some_and(|serial| (1..=state.outside.last_serial).contains(&serial)) =>
+                && !serial.is_some_and(|serial| (1..=state.rails.last_serial).contains(&serial)) =>
         {
             Class::UnknownOrder
         }
@@ -71,7 +71,7 @@ fn judge_id(state: &State, party: &Counterparty, kind: LineKind, id: AnyId) -> C
     } else if let Some(award) = id.as_id::<AwardId>() {
         state.award(award).is_some_and(|award| *party == Counterparty::Sp(award.sp))
     } else if let Some(payment) = id.as_id::<PaymentId>() {
-        *party == Counterparty::Upp && state.outside.upp.numbers.get(&payment).is_some()
+        *party == Counterparty::Upp && state.rails.upp.numbers.get(&payment).is_some()
     } else {
         // Refunds and cash top-ups have no row under their id: they are ours when we can have issued them.
         id.as_id::<CallId>().is_none() && id.issued_at() <= state.now

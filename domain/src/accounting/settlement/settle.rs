@@ -10,7 +10,6 @@ use crate::accounting::settlement::{Settlement, SettlementKind, SettlementStatus
 use crate::accounting::terms::SettleTerms;
 use crate::base::ids::{IssuedId, RailName, SettlementId};
 use crate::base::money::Money;
-use crate::base::person::is_same_person;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
@@ -153,7 +152,7 @@ pub(crate) fn settle(state: &mut State, ask: &Settle) -> Result<Outcome, Refusal
 /// In this order: [`Refusal::SettlementNotFound`], [`Refusal::DecidedByMaker`], [`Refusal::SettlementOver`].
 pub(crate) fn decide_settlement(state: &mut State, ask: &DecideSettlement) -> Result<Outcome, Refusal> {
     let row = state.settlement(ask.settlement).ok_or(Refusal::SettlementNotFound)?;
-    if ask.approved && is_same_person(state.version, &row.by, &ask.by) {
+    if ask.approved && row.by.eq_ignore_ascii_case(&ask.by) {
         return Err(Refusal::DecidedByMaker);
     }
     if row.status != SettlementStatus::Drawn {

@@ -160,7 +160,6 @@ impl Agreement {
             Period::Monthly(day) => (1..=31).contains(&day),
         };
         let sound = [
-            ("counterparty", self.counterparty != Counterparty::CarriedOver),
             ("authority", (self.authority == Authority::Asked) == is_province),
             ("their_cut", self.their_cut < DAY_MINUTES),
             ("file_due", self.file_due.is_none_or(|minute| minute < DAY_MINUTES)),

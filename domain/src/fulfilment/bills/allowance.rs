@@ -23,20 +23,20 @@ impl State {
     /// The policy for bills in force.
     #[must_use]
     pub fn bill_policy(&self) -> &BillPolicy {
-        &self.outside.bills.allowances.policy
+        &self.bills.allowances.policy
     }
 
     /// What a subscriber's bills have used on `day` by one kind of account.
     #[must_use]
     pub fn bill_use(&self, msisdn: Msisdn, kind: AccountKind, day: BusinessDay) -> BillUse {
-        let used = self.outside.bills.allowances.used.get(&(msisdn, kind));
+        let used = self.bills.allowances.used.get(&(msisdn, kind));
         used.filter(|(of, _)| *of == day).map(|(_, used)| *used).unwrap_or_default()
     }
 
     /// True when a payment is one for a bill.
     #[must_use]
     pub fn is_for_bill(&self, payment: PaymentId) -> bool {
-        self.outside.bills.allowances.payments.get(&payment).is_some()
+        self.bills.allowances.payments.get(&payment).is_some()
     }
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn set_bill_policy(state: &mut State, policy: &BillPolicy) -> Result<
         return Err(Refusal::PolicyNotNewer);
     }
     state.entry.digest.feed(policy);
-    state.outside.bills.allowances.policy = policy.clone();
+    state.bills.allowances.policy = policy.clone();
     Ok(Outcome::Done)
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn check_without_password(
     if credential.locked_until > state.now {
         return Err(Refusal::PasswordLocked(credential.locked_until));
     }
-    let Allowances { policy, known, .. } = &state.outside.bills.allowances;
+    let Allowances { policy, known, .. } = &state.bills.allowances;
     let known = customer.and_then(|customer| known.get(&(msisdn, customer))).is_some_and(|known| {
         known.verifier_version == credential.version && state.now < known.paid_at.plus_ms(policy.known_for_ms)
     });
@@ -106,7 +106,7 @@ pub(crate) fn check_bill_ceilings(
 
 /// See [`State::check_all`].
 pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
-    let Allowances { payments, used, .. } = &state.outside.bills.allowances;
+    let Allowances { payments, used, .. } = &state.bills.allowances;
     let mut counted = Table::<(Msisdn, AccountKind), BillUse, 64>::default();
     for (id, row) in payments.iter() {
         let payment = state.payment(*id).ok_or_else(|| format!("{id} is for a bill and is forgotten"))?;

@@ -6,7 +6,7 @@ use crate::state::State;
 
 /// See [`State::check_all`].
 pub(crate) fn check_bills(state: &State) -> Result<(), String> {
-    let bills = &state.outside.bills;
+    let bills = &state.bills;
     for (id, bill) in bills.of_order.iter() {
         let order = state.order(*id).ok_or_else(|| format!("{id} is for a bill and is forgotten"))?;
         if (order.amount, order.quantity) != (bill.amount, 1) {

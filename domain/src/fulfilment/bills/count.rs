@@ -25,7 +25,7 @@ pub(crate) fn count_bill(
         used.without_password += amount;
     }
     state.entry.digest.feed(&(payment, msisdn, kind, today, used));
-    let rows = &mut state.outside.bills.allowances;
+    let rows = &mut state.bills.allowances;
     rows.payments.insert(payment, BillPayment { kind, without_password });
     rows.used.insert((msisdn, kind), (today, used));
     if let (Some(customer), Some(verifier_version)) = (payer.customer, payer.verifier_version) {
@@ -35,7 +35,7 @@ pub(crate) fn count_bill(
 
 fn know_customer(state: &mut State, key: (Msisdn, BillCustomer), row: KnownCustomer) {
     state.entry.digest.feed(&(key, row));
-    let known = &mut state.outside.bills.allowances.known;
+    let known = &mut state.bills.allowances.known;
     known.insert(key, row);
     let of = known.iter_from((key.0, BillCustomer::FIRST)).take_while(|((msisdn, _), _)| *msisdn == key.0);
     let all: Vec<_> = of.map(|(other, row)| (row.paid_at, *other)).collect();
@@ -56,9 +56,9 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
     if state.is_mutant(crate::base::mutant::Mutant::BillUseKept) {
         return;
     }
-    let rows = &mut state.outside.bills.allowances;
+    let rows = &mut state.bills.allowances;
     let Some(&BillPayment { kind, without_password }) = rows.payments.get(&id) else { return };
-    let payment = state.payments.get(&id).expect("a bill's payment is kept as long as its mark");
+    let payment = state.orders.payments.get(&id).expect("a bill's payment is kept as long as its mark");
     let msisdn = payment.msisdn.expect("a bill has a payer");
     let Some((day, used)) = rows.used.get_mut(&(msisdn, kind)) else { return };
     if *day != payment.day || *day != state.now.business_day() {
@@ -77,13 +77,13 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
 
 /// The payment is forgotten.
 pub(crate) fn forget_bill_payment(state: &mut State, payment: PaymentId) {
-    state.outside.bills.allowances.payments.remove(&payment);
+    state.bills.allowances.payments.remove(&payment);
 }
 
 /// Counts a debit towards the ceilings of bills, when it is for one.
 pub(crate) fn count_if_bill(state: &mut State, debit: &Debit) {
     if let Some(bill) = debit.payer.bill {
-        let kind = state.accounts.at(debit.payer.account).kind;
+        let kind = state.accounts.by_id.at(debit.payer.account).kind;
         count_bill(state, debit.payment, (debit.msisdn, kind), bill, debit.amount);
     }
 }

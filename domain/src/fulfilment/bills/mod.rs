@@ -10,8 +10,7 @@
 //!
 //! What a bill comes to is said by its SP and asked at the edge; here the amount is part of the request.
 //! Two who pay the same bill race each other through the log: the first order has it until it comes to
-//! nothing. The price of the product is the most that one bill may come to. The rows came with state
-//! version 3.
+//! nothing. The price of the product is the most that one bill may come to.
 
 pub(crate) mod allowance;
 pub(crate) mod check;
@@ -26,8 +25,6 @@ use crate::base::ids::{BillNumber, Msisdn, OrderId, PaymentId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
-use crate::orders::Purchase;
-use crate::orders::pay_request::PayRequest;
 
 /// A bill as its SP says it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,28 +35,6 @@ pub struct Bill {
     pub amount: Money,
     /// The customer who is billed; `None` when the SP does not say.
     pub customer: Option<BillCustomer>,
-}
-
-/// 缴费, a purchase that pays one bill. See [`crate::Verb::PayBill`].
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct PayBill {
-    /// Payer, account, approval and product.
-    pub purchase: Purchase,
-    /// The bill to pay.
-    pub bill: Bill,
-    /// True when the payer gives no password.
-    pub without_password: bool,
-}
-
-/// Payment of a bill whose order another province took. See [`crate::Verb::PayForBill`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PayForBill {
-    /// The payment request; its `verdict` counts only with the password.
-    pub request: PayRequest,
-    /// The customer who is billed; `None` when the SP does not say.
-    pub customer: Option<BillCustomer>,
-    /// True when the payer gives no password.
-    pub without_password: bool,
 }
 
 /// The bills that were paid here, or are being paid.

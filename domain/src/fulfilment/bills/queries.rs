@@ -12,7 +12,7 @@ impl State {
     /// The bill that an order is for.
     #[must_use]
     pub fn bill_of(&self, order: OrderId) -> Option<Bill> {
-        self.outside.bills.of_order.get(&order).copied()
+        self.bills.of_order.get(&order).copied()
     }
 
     /// The status of the order that pays a bill of an SP, or has paid it.
@@ -25,7 +25,7 @@ impl State {
     /// The order that pays a bill of an SP, or has paid it.
     #[must_use]
     pub fn bill_payer(&self, sp: SpId, number: BillNumber) -> Option<OrderId> {
-        self.outside.bills.held.get(&(sp, number)).copied()
+        self.bills.held.get(&(sp, number)).copied()
     }
 }
 
@@ -35,7 +35,7 @@ impl State {
 /// In this order: [`Refusal::BillNeeded`], [`Refusal::NotForBills`], [`Refusal::BillBeingPaid`],
 /// [`Refusal::BillPaid`].
 pub(crate) fn check_bill(state: &State, terms: &Terms, bill: Option<&Bill>) -> Result<(), Refusal> {
-    let is_for_bills = terms.application == Application::BillPayment && state.version.has_outside_rails();
+    let is_for_bills = terms.application == Application::BillPayment;
     match bill {
         None if is_for_bills => Err(Refusal::BillNeeded),
         None => Ok(()),
@@ -53,8 +53,8 @@ pub(crate) fn check_bill(state: &State, terms: &Terms, bill: Option<&Bill>) -> R
 /// The order has the bill from here on.
 pub(crate) fn hold_bill(state: &mut State, order: &Order, bill: Bill) {
     state.entry.digest.feed(&(order.id, &bill));
-    state.outside.bills.of_order.insert(order.id, bill);
-    state.outside.bills.held.insert((order.sp, bill.number), order.id);
+    state.bills.of_order.insert(order.id, bill);
+    state.bills.held.insert((order.sp, bill.number), order.id);
 }
 
 /// Something happened to an order: when it comes to nothing, its bill may be paid again.
@@ -71,8 +71,8 @@ pub(crate) fn bill_follows(state: &mut State, order: &Order, event: OrderEvent) 
 
 fn let_go(state: &mut State, order: &Order, bill: Bill) {
     let key = (order.sp, bill.number);
-    if state.outside.bills.held.get(&key) == Some(&order.id) {
-        state.outside.bills.held.remove(&key);
+    if state.bills.held.get(&key) == Some(&order.id) {
+        state.bills.held.remove(&key);
     }
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn check_bill_to_refund(state: &State, order: &Order, amount: Money) 
 
 /// The order is forgotten: whether its bill is paid is the SP's to say from here on.
 pub(crate) fn forget_bill(state: &mut State, order: &Order) {
-    if let Some(bill) = state.outside.bills.of_order.remove(&order.id) {
+    if let Some(bill) = state.bills.of_order.remove(&order.id) {
         let_go(state, order, bill);
     }
 }

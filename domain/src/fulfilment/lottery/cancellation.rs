@@ -59,13 +59,13 @@ pub(crate) fn cancel_draw(
     let next = Some(OrderId::issue(row.opened_at, state.province, 0));
     row.cancelled = Some(DrawCancellation { id, at: state.now, by: by.clone(), next });
     row.closes_at = row.closes_at.min(state.now);
-    if let Some(open) = state.outside.draws.of_product.get_mut(&product).filter(|open| open.id == draw) {
+    if let Some(open) = state.lottery.draws.of_product.get_mut(&product).filter(|open| open.id == draw) {
         open.closes_at = row.closes_at;
         state.entry.digest.feed(&(product, &*open));
     }
     state.entry.digest.feed(&row);
-    state.safeguards.draws.rows.insert((product, draw), row);
-    state.safeguards.draws.cancelling.insert(id, (product, draw));
+    state.lottery.draw_records.rows.insert((product, draw), row);
+    state.lottery.draw_records.cancelling.insert(id, (product, draw));
     state.timers.insert(Timer::new(state.now, TimerKind::DrawCancelled(id)), ());
     Ok(Outcome::Product(product))
 }
@@ -73,10 +73,10 @@ pub(crate) fn cancel_draw(
 /// Gives the next bets of a cancelled draw their money back.
 pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
     state.timers.remove(&timer);
-    let Some(&(product, draw)) = state.safeguards.draws.cancelling.get(&id) else { return };
+    let Some(&(product, draw)) = state.lottery.draw_records.cancelling.get(&id) else { return };
     let from = state.draw_record(product, draw).and_then(|row| row.cancelled.as_ref()?.next);
     let from = from.expect("a draw that is being cancelled knows where it stands");
-    let mut bets = state.outside.draws.of_order.iter_from(from);
+    let mut bets = state.lottery.draws.of_order.iter_from(from);
     let looked_at: Vec<(OrderId, DrawId)> =
         bets.by_ref().take(BETS_PER_FIRING).map(|(order, bet)| (*order, bet.id)).collect();
     let mut next = bets.next().map(|(order, _)| *order);
@@ -93,13 +93,13 @@ pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
             give_bet_back(state, order);
         }
     }
-    let row = state.safeguards.draws.rows.get_mut(&(product, draw)).expect("just found");
+    let row = state.lottery.draw_records.rows.get_mut(&(product, draw)).expect("just found");
     row.cancelled.as_mut().expect("just found").next = next;
     state.entry.digest.feed(&*row);
     if next.is_some() {
         state.timers.insert(Timer::new(again, TimerKind::DrawCancelled(id)), ());
     } else {
-        state.safeguards.draws.cancelling.remove(&id);
+        state.lottery.draw_records.cancelling.remove(&id);
     }
 }
 
@@ -107,10 +107,10 @@ pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
 pub(crate) fn next_bets(state: &State) -> Vec<OrderId> {
     let of_draw = |(_, &(product, draw)): (_, &(ProductId, DrawId))| {
         let from = state.draw_record(product, draw)?.cancelled.as_ref()?.next?;
-        let bets = state.outside.draws.of_order.iter_from(from).take(4 * BETS_PER_FIRING);
+        let bets = state.lottery.draws.of_order.iter_from(from).take(4 * BETS_PER_FIRING);
         Some(bets.filter(move |(_, bet)| bet.id == draw).map(|(order, _)| *order))
     };
-    state.safeguards.draws.cancelling.iter().filter_map(of_draw).flatten().collect()
+    state.lottery.draw_records.cancelling.iter().filter_map(of_draw).flatten().collect()
 }
 
 fn give_bet_back(state: &mut State, id: OrderId) {
@@ -134,21 +134,21 @@ pub(crate) fn prune_draws(state: &mut State, before: LogTime, rows_max: usize) {
     let over = |(_, row): &(&(ProductId, DrawId), &DrawRecord)| {
         row.closes_at < before && row.cancelled.as_ref().is_none_or(|cancelled| cancelled.next.is_none())
     };
-    let old: Vec<_> = state.safeguards.draws.rows.iter().filter(over).map(|(key, _)| *key).take(rows_max).collect();
+    let old: Vec<_> = state.lottery.draw_records.rows.iter().filter(over).map(|(key, _)| *key).take(rows_max).collect();
     for key in old {
-        state.safeguards.draws.rows.remove(&key);
+        state.lottery.draw_records.rows.remove(&key);
     }
 }
 
 /// See [`State::check_all`].
 pub(crate) fn check_cancellations(state: &State) -> Result<(), String> {
-    let open = state.safeguards.draws.rows.iter().filter_map(|(key, row)| {
+    let open = state.lottery.draw_records.rows.iter().filter_map(|(key, row)| {
         let cancelled = row.cancelled.as_ref().filter(|cancelled| cancelled.next.is_some())?;
         Some((cancelled.id, *key))
     });
     let mut open: Vec<_> = open.collect();
     open.sort_unstable();
-    let listed: Vec<_> = state.safeguards.draws.cancelling.iter().map(|(id, key)| (*id, *key)).collect();
+    let listed: Vec<_> = state.lottery.draw_records.cancelling.iter().map(|(id, key)| (*id, *key)).collect();
     if open != listed {
         return Err(format!("draws being cancelled: {open:?}, listed: {listed:?}"));
     }

@@ -11,7 +11,7 @@
 //!
 //! An SP says when the draw closes that its bets are for; a bet is for the draw that was open when it was
 //! taken. A lottery without a draw sells bets at any time: for those it has when it gives somebody a prize, a draw has been
-//! held. The rows came with state version 3.
+//! held.
 
 use crate::base::ids::{DrawId, OrderId, ProductId};
 use crate::base::refusal::Refusal;
@@ -27,19 +27,19 @@ impl State {
     /// The last draw that was opened for a product; it may have closed.
     #[must_use]
     pub fn draw_of_product(&self, product: ProductId) -> Option<Draw> {
-        self.outside.draws.of_product.get(&product).copied()
+        self.lottery.draws.of_product.get(&product).copied()
     }
 
     /// The draw that a bet is for.
     #[must_use]
     pub fn draw_of(&self, order: OrderId) -> Option<Draw> {
-        self.outside.draws.of_order.get(&order).copied()
+        self.lottery.draws.of_order.get(&order).copied()
     }
 
-    /// What is known of a draw of a product: since state version 5, and for as long as its bets are kept.
+    /// What is known of a draw of a product, for as long as its bets are kept.
     #[must_use]
     pub fn draw_record(&self, product: ProductId, draw: DrawId) -> Option<&DrawRecord> {
-        self.safeguards.draws.rows.get(&(product, draw))
+        self.lottery.draw_records.rows.get(&(product, draw))
     }
 }
 
@@ -65,14 +65,12 @@ pub(crate) fn set_draw(state: &mut State, &SetDraw { product, draw }: &SetDraw) 
     if draw.closes_at <= state.now {
         return Err(Refusal::DrawInPast);
     }
-    if state.version.has_safeguards() {
-        if state.draw_record(product, draw.id).is_some_and(|known| known.cancelled.is_some()) {
-            return Err(Refusal::DrawCancelled);
-        }
-        note_draw(state, product, draw);
+    if state.draw_record(product, draw.id).is_some_and(|known| known.cancelled.is_some()) {
+        return Err(Refusal::DrawCancelled);
     }
+    note_draw(state, product, draw);
     state.entry.digest.feed(&(product, &draw));
-    state.outside.draws.of_product.insert(product, draw);
+    state.lottery.draws.of_product.insert(product, draw);
     Ok(Outcome::Product(product))
 }
 
@@ -84,7 +82,7 @@ fn note_draw(state: &mut State, product: ProductId, draw: Draw) {
     let opened_at = state.draw_record(product, draw.id).map_or(opened_at, |known| known.opened_at);
     let row = DrawRecord { opened_at, closes_at: draw.closes_at, cancelled: None };
     state.entry.digest.feed(&row);
-    state.safeguards.draws.rows.insert((product, draw.id), row);
+    state.lottery.draw_records.rows.insert((product, draw.id), row);
 }
 
 /// Checks that the money of an order may still move by a reversal or a refund that somebody asks for.
@@ -93,22 +91,22 @@ fn note_draw(state: &mut State, product: ProductId, draw: Draw) {
 /// [`Refusal::DrawClosed`] for a bet whose draw has closed, or must have been held.
 pub(crate) fn check_not_at_stake(state: &State, order: OrderId) -> Result<(), Refusal> {
     let closed = closing_time(state, order).map_or_else(|| is_drawn(state, order), |closes_at| closes_at <= state.now);
-    if state.version.has_safeguards() && closed { Err(Refusal::DrawClosed) } else { Ok(()) }
+    if closed { Err(Refusal::DrawClosed) } else { Ok(()) }
 }
 
 /// True for a bet without a draw that was taken before its SP has given somebody else a prize.
 fn is_drawn(state: &State, order: OrderId) -> bool {
     let Some(order) = state.order(order).filter(|_| state.award_of(order).is_none()) else { return false };
     let taken = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
-    state.bounds.awarded.get(&order.product.id).is_some_and(|awarded| taken <= *awarded)
+    state.lottery.awarded.get(&order.product.id).is_some_and(|awarded| taken <= *awarded)
 }
 
 /// An SP gives a prize for a bet. Without a draw nobody has said when there would be a winner: now there is one.
 pub(crate) fn bet_awarded(state: &mut State, order: OrderId) {
-    if state.version.has_tight_bounds() && state.draw_of(order).is_none() {
+    if state.draw_of(order).is_none() {
         let product = state.order(order).expect("the verb has found the bet").product.id;
         state.entry.digest.feed(&(product, state.now));
-        state.bounds.awarded.insert(product, state.now);
+        state.lottery.awarded.insert(product, state.now);
     }
 }
 
@@ -116,7 +114,7 @@ pub(crate) fn bet_awarded(state: &mut State, order: OrderId) {
 /// was taken.
 pub(crate) fn closing_time(state: &State, order: OrderId) -> Option<LogTime> {
     let bet = state.draw_of(order)?;
-    let product = state.order(order).filter(|_| state.version.has_tight_bounds()).map(|order| order.product.id);
+    let product = state.order(order).map(|order| order.product.id);
     let row = product.and_then(|product| state.draw_record(product, bet.id));
     Some(row.map_or(bet.closes_at, |row| row.closes_at))
 }
@@ -127,14 +125,14 @@ pub(crate) fn award_undone(state: &mut State, order: OrderId) {
     let Some((product, bet)) = state.order(order).map(|order| order.product.id).zip(state.draw_of(order)) else {
         return;
     };
-    let row = state.safeguards.draws.rows.get_mut(&(product, bet.id)).filter(|_| state.version.has_tight_bounds());
+    let row = state.lottery.draw_records.rows.get_mut(&(product, bet.id));
     let Some(row) = row.filter(|row| row.cancelled.is_some()) else { return };
     let cancelled = row.cancelled.as_mut().expect("just seen");
     let (id, was_over) = (cancelled.id, cancelled.next.is_none());
     cancelled.next = Some(cancelled.next.map_or(order, |next| next.min(order)));
     state.entry.digest.feed(&*row);
     if was_over {
-        state.safeguards.draws.cancelling.insert(id, (product, bet.id));
+        state.lottery.draw_records.cancelling.insert(id, (product, bet.id));
         state.timers.insert(Timer::new(state.now, TimerKind::DrawCancelled(id)), ());
     }
 }
@@ -153,12 +151,12 @@ pub(crate) fn open_draw(state: &State, product: ProductId, terms: &Terms) -> Res
 
 pub(crate) fn bet_on(state: &mut State, order: OrderId, draw: Draw) {
     state.entry.digest.feed(&(order, &draw));
-    state.outside.draws.of_order.insert(order, draw);
+    state.lottery.draws.of_order.insert(order, draw);
 }
 
 /// See [`State::check_all`].
 pub(crate) fn check_draws(state: &State) -> Result<(), String> {
-    for (id, draw) in state.outside.draws.of_order.iter() {
+    for (id, draw) in state.lottery.draws.of_order.iter() {
         if state.order(*id).is_none() && state.may_be_cold((*id).into()) {
             continue;
         }

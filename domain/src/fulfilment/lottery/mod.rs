@@ -10,6 +10,16 @@ use crate::base::ids::{DrawId, OrderId, ProductId, ReversalId};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
+/// Draws, bets and awards.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct LotteryRows {
+    pub(crate) draws: Draws,
+    pub(crate) draw_records: DrawRecords,
+    pub(crate) awards: awards::Awards,
+    /// For each lottery, the log time of the last award for a bet without a draw.
+    pub(crate) awarded: Table<ProductId, LogTime, 32>,
+}
+
 /// A draw of a lottery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Draw {
@@ -19,7 +29,7 @@ pub struct Draw {
     pub closes_at: LogTime,
 }
 
-/// A draw of a product, from state version 5 on: what is needed to cancel it.
+/// A draw of a product: what is needed to cancel it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrawRecord {
     /// Log time at which it was opened: no bet is older.

@@ -5,7 +5,7 @@ use crate::state::State;
 /// Each code is listed by its subscriber and its end, and nothing else is; a used one names a payment of its
 /// account, at most as large, that no other code names.
 pub(crate) fn check_codes(state: &State) -> Result<(), String> {
-    let codes = &state.outside.payment_codes;
+    let codes = &state.payment_codes;
     let mut paid = std::collections::BTreeSet::new();
     for row in state.payment_codes() {
         let code = row.code;

@@ -37,7 +37,7 @@ pub(crate) fn issue_code(state: &mut State, ask: &IssueCode) -> Result<Outcome, 
     let until = state.now.plus_ms(GOOD_MS);
     let row = IssuedCode { code, account, msisdn, amount, until, used: None };
     state.entry.digest.feed(&row);
-    let codes = &mut state.outside.payment_codes;
+    let codes = &mut state.payment_codes;
     codes.rows.insert(code, row);
     codes.of.insert((msisdn, code), ());
     codes.ends.insert((until, code), ());
@@ -46,7 +46,7 @@ pub(crate) fn issue_code(state: &mut State, ask: &IssueCode) -> Result<Outcome, 
 
 /// Number of a subscriber's codes that may still pay.
 fn codes_open(state: &State, msisdn: Msisdn) -> usize {
-    let of = state.outside.payment_codes.of.iter_from((msisdn, PaymentCode::new(0)));
+    let of = state.payment_codes.of.iter_from((msisdn, PaymentCode::new(0)));
     let codes = of.map(|(key, ())| key).take_while(|(whose, _)| *whose == msisdn);
     let rows = codes.filter_map(|(_, code)| state.payment_code(*code));
     rows.filter(|row| row.used.is_none() && state.now < row.until).count()
@@ -54,7 +54,7 @@ fn codes_open(state: &State, msisdn: Msisdn) -> usize {
 
 /// Log time at which [`State::prune_codes`] has something to do next; `None` for never.
 pub(crate) fn prune_codes_due(state: &State) -> Option<LogTime> {
-    let codes = &state.outside.payment_codes;
+    let codes = &state.payment_codes;
     let end = codes.ends.first().map(|((until, _), ())| until.plus_ms(REMEMBERED_MS));
     let day = codes.wrong.first().map(|((day, _), _)| day.next().start());
     [end, day].into_iter().flatten().min()
@@ -63,7 +63,7 @@ pub(crate) fn prune_codes_due(state: &State) -> Option<LogTime> {
 /// Forgets codes whose end is long past, and guesses of other days.
 pub(crate) fn prune_codes(state: &mut State, rows_max: usize) {
     let (now, today) = (state.now, state.now.business_day());
-    let codes = &mut state.outside.payment_codes;
+    let codes = &mut state.payment_codes;
     let over = codes.ends.iter().map(|(key, ())| *key).take_while(|(until, _)| until.plus_ms(REMEMBERED_MS) < now);
     for (until, code) in over.take(rows_max).collect::<Vec<_>>() {
         codes.ends.remove(&(until, code));

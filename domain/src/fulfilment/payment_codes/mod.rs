@@ -28,7 +28,6 @@ use crate::base::money::Money;
 use crate::base::sealed::SealedCode;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
-use crate::orders::Purchase;
 
 /// Validity of a code, in ms of log time.
 pub const GOOD_MS: u64 = 60_000;
@@ -114,24 +113,6 @@ pub struct CodeView {
     pub until: LogTime,
     /// Its digits, sealed for the account.
     pub sealed: SealedCode,
-}
-
-/// A purchase that is paid by a code; its `verdict` is ignored.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct BuyByCode {
-    /// The purchase; its payer is the code's subscriber and account.
-    pub purchase: Purchase,
-    /// The code; `None` when the payer's home province is another one and will check it.
-    pub code: Option<PaymentCode>,
-}
-
-/// A payment by code for an order of another province; its request's `verdict` is ignored.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PayByCode {
-    /// The payment request of the serving province.
-    pub request: crate::orders::pay_request::PayRequest,
-    /// The code that was presented.
-    pub code: PaymentCode,
 }
 
 /// The rows of codes.

@@ -17,7 +17,7 @@ impl State {
     /// [`Refusal::PaymentCodesLocked`].
     pub fn check_presenter(&self, by: Presenter) -> Result<(), Refusal> {
         let today = self.now.business_day();
-        let wrong = self.outside.payment_codes.wrong.get(&(today, by)).copied().unwrap_or_default();
+        let wrong = self.payment_codes.wrong.get(&(today, by)).copied().unwrap_or_default();
         if wrong < WRONG_CODES_MAX { Ok(()) } else { Err(Refusal::PaymentCodesLocked(today.next().start())) }
     }
 }
@@ -55,11 +55,11 @@ pub(crate) fn check_payer_by_code(
     if amount > row.amount {
         return Err(Refusal::AmountAboveCode);
     }
-    let subscriber = state.subscribers.find(&msisdn).expect("a code belongs to a subscriber");
-    let slot = state.accounts.find(&row.account).expect("an account is kept for ever");
+    let subscriber = state.accounts.subscribers.find(&msisdn).expect("a code belongs to a subscriber");
+    let slot = state.accounts.by_id.find(&row.account).expect("an account is kept for ever");
     let rail = state.link(row.account).map(|link| link.means.rail());
-    let account = state.accounts.at(slot);
-    let tier = state.subscribers.at(subscriber).tier;
+    let account = state.accounts.by_id.at(slot);
+    let tier = state.accounts.subscribers.at(subscriber).tier;
     let ceilings = state.policy.ceilings(account.kind, tier);
     account.check_debit(amount, state.now.business_day(), ceilings, rail.is_none())?;
     Ok(Payer { id: row.account, account: slot, subscriber, rail, bill: None })
@@ -68,7 +68,7 @@ pub(crate) fn check_payer_by_code(
 /// A payment is made by a code, or asked of whoever has the money: the code pays nothing else, whatever becomes of
 /// that.
 pub(crate) fn use_code(state: &mut State, code: PaymentCode, payment: PaymentId) {
-    let row = state.outside.payment_codes.rows.get_mut(&code).expect("the verb has found the code");
+    let row = state.payment_codes.rows.get_mut(&code).expect("the verb has found the code");
     row.used = Some(payment);
     state.entry.digest.feed(row);
 }
@@ -91,8 +91,8 @@ pub(crate) fn guessed(state: &mut State, &CountGuess { by }: &CountGuess) -> Res
 
 fn count_guess(state: &mut State, by: Presenter) -> Refusal {
     let key = (state.now.business_day(), by);
-    let wrong = state.outside.payment_codes.wrong.get(&key).copied().unwrap_or_default() + 1;
+    let wrong = state.payment_codes.wrong.get(&key).copied().unwrap_or_default() + 1;
     state.entry.digest.feed(&(key, wrong));
-    state.outside.payment_codes.wrong.insert(key, wrong);
+    state.payment_codes.wrong.insert(key, wrong);
     Refusal::PaymentCodeUnknown
 }

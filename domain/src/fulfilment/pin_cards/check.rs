@@ -11,7 +11,7 @@ use crate::state::timer::{Timer, TimerKind};
 
 /// See [`State::check_all`].
 pub(crate) fn check_vault(state: &State) -> Result<(), String> {
-    let vault = &state.outside.vault;
+    let vault = &state.pin_cards;
     let mut counted = BTreeMap::<ProductId, Stock>::new();
     let mut with_orders = BTreeSet::new();
     for (order, cards) in vault.dealt.iter() {

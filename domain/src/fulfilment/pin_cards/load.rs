@@ -42,7 +42,7 @@ pub struct LoadCards {
 /// [`Refusal::SpSuspended`]; [`Refusal::BatchSize`].
 pub(crate) fn load_cards(state: &mut State, load: &LoadCards) -> Result<Outcome, Refusal> {
     let terms = state.listed_product(load.product).ok_or(Refusal::ProductNotFound)?.terms();
-    let vault = &state.outside.vault;
+    let vault = &state.pin_cards;
     if let Some(number) = vault.batch_numbers.get(&(load.product, load.batch)) {
         let known = vault.batches.get(number).expect("a batch goes together with its name");
         if known.content != load.content || known.results.len() != load.lines.len() {
@@ -70,16 +70,14 @@ pub(crate) fn load_cards(state: &mut State, load: &LoadCards) -> Result<Outcome,
             CardLine::Card(card) if !card.pin.is_well_formed() => CardResult::Malformed,
             CardLine::Card(card) if card.expires.0 > today.0 + CARD_LIFE_DAYS_MAX => CardResult::Malformed,
             CardLine::Card(card) if card.expires < today => CardResult::Expired,
-            CardLine::Card(card) if state.outside.vault.numbers.get(&(sp, card.number)).is_some() => {
-                CardResult::Duplicate
-            }
+            CardLine::Card(card) if state.pin_cards.numbers.get(&(sp, card.number)).is_some() => CardResult::Duplicate,
             CardLine::Card(card) => {
                 put_in(state, load, sp, card);
                 CardResult::Loaded
             }
         });
     }
-    let vault = &mut state.outside.vault;
+    let vault = &mut state.pin_cards;
     vault.last_batch += 1;
     vault.batch_numbers.insert((load.product, load.batch), vault.last_batch);
     let (product, name, content, at) = (load.product, load.batch, load.content, state.now);
@@ -88,7 +86,7 @@ pub(crate) fn load_cards(state: &mut State, load: &LoadCards) -> Result<Outcome,
 }
 
 fn put_in(state: &mut State, load: &LoadCards, sp: crate::base::ids::SpId, card: &NewCard) {
-    let vault = &mut state.outside.vault;
+    let vault = &mut state.pin_cards;
     let serial = CardSerial(vault.last_card.0 + 1);
     vault.last_card = serial;
     let row = PinCard {
@@ -116,7 +114,7 @@ fn put_in(state: &mut State, load: &LoadCards, sp: crate::base::ids::SpId, card:
 /// the same batch would find each of them loaded already.
 pub(crate) fn forget_batches(state: &mut State) {
     let keep = state.policy.retention_ms;
-    let vault = &mut state.outside.vault;
+    let vault = &mut state.pin_cards;
     for _ in 0..BATCHES_PER_TICK_MAX {
         let Some((&number, batch)) = vault.batches.first() else { return };
         if state.now.ms_since(batch.at) <= keep {

@@ -9,7 +9,7 @@
 //!
 //! Stock is an account, not a check: a card is taken off its shelf by the command that takes the order,
 //! before any debit, so that what is not there is not sold however many ask at once. The vault of a
-//! product is where the product is sold; its rows came with state version 3.
+//! product is where the product is sold.
 //!
 //! It never holds a PIN that can be read: PINs are sealed where they come in, and opened where they are
 //! shown. What may be shown, and whether it was, is decided here, by the order of the log.

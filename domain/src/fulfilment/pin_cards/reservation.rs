@@ -13,12 +13,12 @@ pub const CARDS_PER_ORDER_MAX: u32 = 100;
 
 /// True when the product is sold from the vault. One that never had stock is delivered by its SP.
 pub(crate) fn sells_from_vault(state: &State, product: ProductId, terms: &Terms) -> bool {
-    terms.application == Application::CardSale && state.outside.vault.stocks.get(&product).is_some()
+    terms.application == Application::CardSale && state.pin_cards.stocks.get(&product).is_some()
 }
 
 /// True when the order was taken from the vault and still has its cards.
 pub(crate) fn is_from_vault(state: &State, order: OrderId) -> bool {
-    state.outside.vault.dealt.get(&order).is_some()
+    state.pin_cards.dealt.get(&order).is_some()
 }
 
 /// True when the stock covers the quantity of an order.
@@ -30,7 +30,7 @@ pub(crate) fn has_in_stock(state: &State, product: ProductId, quantity: u32) -> 
 /// ended, though nobody may have taken it off the shelf yet.
 fn for_sale(state: &State, product: ProductId, quantity: u32) -> Vec<CardSerial> {
     let first = (product, state.now.business_day(), CardSerial(0));
-    let shelf = state.outside.vault.shelf.iter_from(first).take_while(|((of, ..), ())| *of == product);
+    let shelf = state.pin_cards.shelf.iter_from(first).take_while(|((of, ..), ())| *of == product);
     shelf.take(quantity as usize).map(|((.., serial), ())| *serial).collect()
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn reserve_cards(state: &mut State, order: &Order) {
     for &serial in &cards {
         move_card(state, serial, CardState::Reserved(order.id));
     }
-    state.outside.vault.dealt.insert(order.id, cards);
+    state.pin_cards.dealt.insert(order.id, cards);
 }
 
 /// Something happened to an order: its cards go with it.
@@ -52,13 +52,13 @@ pub(crate) fn cards_follow(state: &mut State, order: &Order, event: OrderEvent) 
         OrderEvent::CardsShown => move_cards(state, order.id, CardState::Shown(order.id)),
         // From here on nothing revives the order, so the cards need not wait for the money.
         OrderEvent::Declined(_) | OrderEvent::ReversalAsked(..) => {
-            if let Some(cards) = state.outside.vault.dealt.remove(&order.id) {
+            if let Some(cards) = state.pin_cards.dealt.remove(&order.id) {
                 take_back(state, &cards);
             }
         }
         OrderEvent::Refunded(_, amount) => {
             let price = order.amount.as_fen() / i64::from(order.quantity);
-            let vault = &mut state.outside.vault;
+            let vault = &mut state.pin_cards;
             if let Some(cards) = vault.dealt.get_mut(&order.id) {
                 // The refund was checked to be of whole cards; the last ones go first.
                 let back = usize::try_from(amount.as_fen() / price).expect("no refund is above its order");
@@ -72,7 +72,7 @@ pub(crate) fn cards_follow(state: &mut State, order: &Order, event: OrderEvent) 
 }
 
 fn move_cards(state: &mut State, order: OrderId, to: CardState) {
-    for serial in state.outside.vault.dealt.get(&order).cloned().unwrap_or_default() {
+    for serial in state.pin_cards.dealt.get(&order).cloned().unwrap_or_default() {
         move_card(state, serial, to);
     }
 }
@@ -80,7 +80,7 @@ fn move_cards(state: &mut State, order: OrderId, to: CardState) {
 /// Cards come back from an order that came to nothing: for sale again, unless their time is over.
 fn take_back(state: &mut State, cards: &[CardSerial]) {
     for &serial in cards {
-        let card = state.outside.vault.cards.get(&serial).expect("a card is kept as long as its order");
+        let card = state.pin_cards.cards.get(&serial).expect("a card is kept as long as its order");
         let (shown, over) = (matches!(card.state, CardState::Shown(_)), card.expires < state.now.business_day());
         assert!(!shown || forgets_what_was_shown(state), "broken invariant: a card that was shown comes back");
         if over {
@@ -117,7 +117,7 @@ pub(crate) fn forgets_what_was_shown(state: &State) -> bool {
 
 /// The one place where a card goes from one place to another.
 fn move_card(state: &mut State, serial: CardSerial, to: CardState) {
-    let vault = &mut state.outside.vault;
+    let vault = &mut state.pin_cards;
     let card = vault.cards.get_mut(&serial).expect("the caller has found the card");
     let from = std::mem::replace(&mut card.state, to);
     let place = (card.product, card.expires, serial);
@@ -137,7 +137,7 @@ fn move_card(state: &mut State, serial: CardSerial, to: CardState) {
 /// The last day of a card is over, or what is remembered of it has been kept long enough.
 pub(crate) fn card_ends(state: &mut State, timer: Timer, serial: CardSerial) {
     state.timers.remove(&timer);
-    match state.outside.vault.cards.get(&serial).expect("a card with a timer is kept").state {
+    match state.pin_cards.cards.get(&serial).expect("a card with a timer is kept").state {
         CardState::InStock => {
             move_card(state, serial, CardState::Expired);
             card_row_ends_later(state, serial);
@@ -154,7 +154,7 @@ pub(crate) fn card_ends(state: &mut State, timer: Timer, serial: CardSerial) {
 
 /// A card that nobody bought is remembered for the retention.
 fn card_row_ends_later(state: &mut State, serial: CardSerial) {
-    let card = state.outside.vault.cards.get(&serial).expect("the caller has found the card");
+    let card = state.pin_cards.cards.get(&serial).expect("the caller has found the card");
     state.timers.remove(&Timer::new(card.expires.next().start(), TimerKind::CardEnds(serial)));
     let due = state.now.plus_ms(state.policy.retention_ms);
     state.timers.insert(Timer::new(due, TimerKind::CardEnds(serial)), ());
@@ -172,8 +172,8 @@ pub(crate) fn has_cards_to_show(state: &State, order: OrderId) -> bool {
 /// The order of these cards is forgotten. A number is remembered to its card's last day, so that the
 /// same card can not be loaded and sold a second time; its PIN is not needed for that.
 pub(crate) fn forget_cards_of(state: &mut State, order: OrderId) {
-    for serial in state.outside.vault.dealt.remove(&order).unwrap_or_default() {
-        let card = state.outside.vault.cards.get_mut(&serial).expect("a card is kept as long as its order");
+    for serial in state.pin_cards.dealt.remove(&order).unwrap_or_default() {
+        let card = state.pin_cards.cards.get_mut(&serial).expect("a card is kept as long as its order");
         if state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardEnds(serial))).is_some() {
             card.pin.wipe();
         } else {
@@ -183,9 +183,9 @@ pub(crate) fn forget_cards_of(state: &mut State, order: OrderId) {
 }
 
 fn forget_card(state: &mut State, serial: CardSerial) {
-    let vault = &mut state.outside.vault;
+    let vault = &mut state.pin_cards;
     let card = vault.cards.remove(&serial).expect("the caller has found the card");
-    let sp = state.products.get(&card.product).expect("a product is kept").terms().sp;
+    let sp = state.products.by_id.get(&card.product).expect("a product is kept").terms().sp;
     vault.numbers.remove(&(sp, card.number));
     vault.stocks.get_mut(&card.product).expect("a product with cards has a stock").forgotten += 1;
 }

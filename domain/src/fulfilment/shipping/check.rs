@@ -8,7 +8,7 @@ use crate::state::timer::{Timer, TimerKind};
 
 /// See [`State::check_all`].
 pub(crate) fn check_shipments(state: &State) -> Result<(), String> {
-    for (id, row) in state.outside.shipping.rows.iter() {
+    for (id, row) in state.shipping.rows.iter() {
         let order = state.order(*id).ok_or_else(|| format!("goods of {id} are sent and it is forgotten"))?;
         let happened = |event| order.timeline.iter().find(|entry| entry.event == event).map(|entry| entry.at);
         let told = (row.sent.as_ref().map(|sent| sent.at), row.received_at);

@@ -10,7 +10,7 @@ use crate::state::timer::{Timer, TimerKind};
 pub(crate) fn keep_recipient(state: &mut State, order: &Order, to: &Recipient) {
     state.entry.digest.feed(&(order.id, to));
     let row = Shipment { to: Some(to.clone()), sent: None, received_at: None };
-    state.outside.shipping.rows.insert(order.id, row);
+    state.shipping.rows.insert(order.id, row);
 }
 
 /// What happens to an order happens to its goods: when it comes to nothing they need not be sent.
@@ -42,7 +42,7 @@ pub(crate) fn is_on_its_way(state: &State, order: &Order) -> bool {
 }
 
 pub(crate) fn change_shipment<R>(state: &mut State, id: OrderId, change: impl FnOnce(&mut Shipment) -> R) -> R {
-    let row = state.outside.shipping.rows.get_mut(&id).expect("the caller has found it");
+    let row = state.shipping.rows.get_mut(&id).expect("the caller has found it");
     let changed = change(row);
     state.entry.digest.feed(&(id, &*row));
     changed

@@ -9,7 +9,7 @@
 //!
 //! An order is undone until its goods are on their way; from then on money goes back by a refund. Whoever
 //! received says so, or it is taken for received after [`RECEIPT_MS`]. The recipient is personal: it is kept
-//! where the order is, until the goods are there or will never be. The rows came with state version 3.
+//! where the order is, until the goods are there or will never be.
 
 pub(crate) mod check;
 pub(crate) mod follow;
@@ -23,7 +23,6 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{OrderId, TrackingNumber};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
-use crate::orders::Purchase;
 
 /// Goods on their way are taken for received after this many milliseconds.
 pub const RECEIPT_MS: u64 = 15 * 86_400_000;
@@ -64,15 +63,6 @@ impl fmt::Debug for Recipient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Recipient(******)")
     }
-}
-
-/// A purchase of goods that are shipped. See [`crate::Verb::BuyShipped`].
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct BuyShipped {
-    /// Payer, account, approval and product.
-    pub purchase: Purchase,
-    /// Recipient and delivery address.
-    pub to: Recipient,
 }
 
 /// Carrier and time of a shipment.

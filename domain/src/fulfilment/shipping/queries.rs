@@ -8,6 +8,6 @@ impl State {
     /// The shipment of an order; `None` when nothing is shipped for it.
     #[must_use]
     pub fn shipment_of(&self, order: OrderId) -> Option<&Shipment> {
-        self.outside.shipping.rows.get(&order)
+        self.shipping.rows.get(&order)
     }
 }

@@ -18,8 +18,8 @@ use serde::{Deserialize, Serialize};
 ///
 /// # Errors
 /// [`Refusal::RecipientNeeded`], [`Refusal::NotShippedGoods`].
-pub(crate) fn check_recipient(state: &State, terms: &Terms, to: Option<&Recipient>) -> Result<(), Refusal> {
-    let is_shipped = terms.application == Application::Shopping && state.version.has_outside_rails();
+pub(crate) fn check_recipient(terms: &Terms, to: Option<&Recipient>) -> Result<(), Refusal> {
+    let is_shipped = terms.application == Application::Shopping;
     match to {
         None if is_shipped => Err(Refusal::RecipientNeeded),
         None => Ok(()),

@@ -6,7 +6,7 @@ use crate::state::State;
 
 /// See [`State::check_all`].
 pub(crate) fn check_tickets(state: &State) -> Result<(), String> {
-    for (id, tickets) in state.outside.tickets.issued.iter() {
+    for (id, tickets) in state.tickets.issued.iter() {
         let order = state.order(*id).ok_or_else(|| format!("{id} has tickets and is forgotten"))?;
         if tickets.len() != order.quantity as usize {
             return Err(format!("{id} is of {} and has {} tickets", order.quantity, tickets.len()));

@@ -18,7 +18,7 @@ pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent
         OrderEvent::Delivered if has_tickets(state, order) => {
             let tickets = vec![Ticket::Valid; order.quantity as usize];
             state.entry.digest.feed(&(order.id, &tickets));
-            state.outside.tickets.issued.insert(order.id, tickets);
+            state.tickets.issued.insert(order.id, tickets);
         }
         // The last ones go first, so that those that are kept are the first of the order.
         OrderEvent::RefundAsked(refund, amount) => {
@@ -42,7 +42,7 @@ pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent
 /// True when the order comes with tickets issued here.
 fn has_tickets(state: &State, order: &Order) -> bool {
     let is_ticketing = |order| state.terms_of(order).is_some_and(|terms| terms.application == Application::Ticketing);
-    state.version.has_outside_rails() && is_ticketing(order)
+    is_ticketing(order)
 }
 
 /// Number of tickets that an amount stands for.
@@ -52,7 +52,7 @@ fn tickets_in(order: &Order, amount: Money) -> usize {
 }
 
 pub(crate) fn change_tickets(state: &mut State, order: OrderId, change: impl FnOnce(&mut [Ticket])) {
-    if let Some(tickets) = state.outside.tickets.issued.get_mut(&order) {
+    if let Some(tickets) = state.tickets.issued.get_mut(&order) {
         change(tickets);
         state.entry.digest.feed(&(order, &*tickets));
     }

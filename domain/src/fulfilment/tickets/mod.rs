@@ -15,7 +15,7 @@
 //! that is being paid back.
 //!
 //! What a ticket looks like, and that nobody can make one up, is the edge's: here a ticket is its order and
-//! its place in it. The rows came with state version 3; orders that were delivered before have none.
+//! its place in it.
 
 pub(crate) mod admit;
 pub(crate) mod check;

@@ -8,7 +8,7 @@ impl State {
     /// The tickets of an order, the first at place 1; `None` when none were issued.
     #[must_use]
     pub fn tickets_of(&self, order: OrderId) -> Option<&[Ticket]> {
-        self.outside.tickets.issued.get(&order).map(Vec::as_slice)
+        self.tickets.issued.get(&order).map(Vec::as_slice)
     }
 
     /// One ticket.

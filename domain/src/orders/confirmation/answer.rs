@@ -105,14 +105,14 @@ pub(crate) fn recall_confirmation(state: &mut State, payment: PaymentId, reversa
     let row = state.confirmation(payment).expect("the caller has found it").clone();
     take_confirmation(state, &row);
     let decided = never_paid(state, &row, PaymentStatus::Reversed);
-    state.payments.insert(payment, Payment { reversal: Some(reversal), ..decided });
+    state.orders.payments.insert(payment, Payment { reversal: Some(reversal), ..decided });
 }
 
 /// Ends a confirmation without a payment.
 fn end_confirmation(state: &mut State, row: &Confirmation, refusal: Refusal) {
     take_confirmation(state, row);
     let decided = never_paid(state, row, PaymentStatus::Declined(refusal));
-    state.payments.insert(row.payment, decided);
+    state.orders.payments.insert(row.payment, decided);
     if row.serving == state.province {
         orders::progress::change_order(state, row.order, |state, order| {
             orders::progress::order_event(state, order, OrderEvent::Declined(refusal))
@@ -132,7 +132,7 @@ fn never_paid(state: &State, row: &Confirmation, status: PaymentStatus) -> Payme
 
 /// Removes the row of a confirmation.
 fn take_confirmation(state: &mut State, row: &Confirmation) {
-    let rows = &mut state.doors.confirmations;
+    let rows = &mut state.orders.confirmations;
     rows.rows.remove(&row.payment);
     rows.of.remove(&(row.msisdn, row.payment));
     state.timers.remove(&Timer::new(row.until, TimerKind::ConfirmationLapses(row.payment)));
@@ -143,7 +143,7 @@ fn take_confirmation(state: &mut State, row: &Confirmation) {
 fn count_wrong_code(state: &mut State, msisdn: Msisdn) {
     let open: Vec<PaymentId> = state.confirmations_of(msisdn).map(|row| row.payment).collect();
     for payment in open {
-        let row = state.doors.confirmations.rows.get_mut(&payment).expect("just found");
+        let row = state.orders.confirmations.rows.get_mut(&payment).expect("just found");
         row.wrong_codes += 1;
         let row = row.clone();
         state.entry.digest.feed(&row);

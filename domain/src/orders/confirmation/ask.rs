@@ -6,7 +6,8 @@ use crate::accounts::payer::Approval;
 use crate::base::ids::Msisdn;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::orders::confirmation::{AskConfirmation, CONFIRM_WITHIN_MS, Confirmation, OPEN_MAX};
+use crate::orders::confirmation::{CONFIRM_WITHIN_MS, Confirmation, ConfirmationRequest, OPEN_MAX};
+use crate::orders::pay_request::PayRequest;
 use crate::sms;
 use crate::sms::templates::SmsText;
 use crate::state::State;
@@ -32,8 +33,12 @@ pub(crate) fn check_askable(
 ///
 /// # Errors
 /// As [`State::check_askable`].
-pub(crate) fn ask_for_province(state: &mut State, ask: &AskConfirmation) -> Result<Outcome, Refusal> {
-    let request = &ask.request;
+pub(crate) fn ask_for_province(
+    state: &mut State,
+    request: &PayRequest,
+    merchant: &str,
+    ask: ConfirmationRequest,
+) -> Result<Outcome, Refusal> {
     check_askable(state, request.msisdn, request.account, request.amount)?;
     let row = Confirmation {
         payment: request.payment,
@@ -50,7 +55,7 @@ pub(crate) fn ask_for_province(state: &mut State, ask: &AskConfirmation) -> Resu
         reserve: ask.reserve,
     };
     let payment = row.payment;
-    ask_subscriber(state, row, &ask.merchant);
+    ask_subscriber(state, row, merchant);
     Ok(Outcome::ConfirmationAsked(payment))
 }
 
@@ -79,7 +84,7 @@ pub(crate) fn ask_subscriber(state: &mut State, row: Confirmation, merchant: &st
             reserve,
         },
     );
-    let rows = &mut state.doors.confirmations;
+    let rows = &mut state.orders.confirmations;
     rows.of.insert((msisdn, row.payment), ());
     rows.rows.insert(row.payment, row);
 }

@@ -10,7 +10,7 @@ use crate::state::timer::{Timer, TimerKind};
 /// Each is listed by its subscriber, ends by itself, has no payment yet and, when the order was taken here, an order
 /// that waits for it; no subscriber has two with one code.
 pub(crate) fn check_confirmations(state: &State) -> Result<(), String> {
-    let rows = &state.doors.confirmations;
+    let rows = &state.orders.confirmations;
     let mut codes = BTreeSet::new();
     for row in state.confirmations() {
         let (id, order) = (row.payment, row.order);

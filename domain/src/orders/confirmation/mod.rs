@@ -24,8 +24,6 @@ use crate::base::ids::{Msisdn, OrderId, PaymentId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
-use crate::orders::Purchase;
-use crate::orders::pay_request::PayRequest;
 
 /// Time the subscriber has to reply before the order expires, in ms.
 pub const CONFIRM_WITHIN_MS: u64 = 5 * 60_000;
@@ -75,41 +73,19 @@ impl fmt::Debug for Confirmation {
     }
 }
 
-/// A purchase that needs the subscriber's confirmation. See [`crate::Verb::AskPurchase`].
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub struct AskPurchase {
-    /// The purchase; its `verdict` is ignored.
-    pub purchase: Purchase,
-    /// The code to repeat when this province is home: six digits, drawn by whoever proposes.
+/// The terms on which a subscriber confirms a purchase by SMS (二次确认).
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConfirmationRequest {
+    /// The six digits that the subscriber must send back, drawn by the proposer. Used only in the home province.
     pub code: u32,
-    /// True for a pre-authorisation hold only.
+    /// True when the confirmation reserves the amount instead of paying it.
     pub reserve: bool,
 }
 
-/// Confirmation asked for by the serving province. See [`crate::Verb::AskConfirmation`].
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AskConfirmation {
-    /// The payment request; its `verdict` is ignored.
-    pub request: PayRequest,
-    /// The SP's name, for the text message.
-    pub merchant: String,
-    /// The code to repeat: six digits, drawn by whoever proposes.
-    pub code: u32,
-    /// True for a pre-authorisation hold only.
-    pub reserve: bool,
-}
-
-impl fmt::Debug for AskPurchase {
-    /// Without the code: debug output ends in logs.
+impl fmt::Debug for ConfirmationRequest {
+    /// Omits the code, because debug output is written to logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("AskPurchase").field("purchase", &self.purchase).finish_non_exhaustive()
-    }
-}
-
-impl fmt::Debug for AskConfirmation {
-    /// Without the code: debug output ends in logs.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("AskConfirmation").field("request", &self.request).finish_non_exhaustive()
+        f.debug_struct("ConfirmationRequest").field("reserve", &self.reserve).finish_non_exhaustive()
     }
 }
 

@@ -9,13 +9,13 @@ impl State {
     /// The number of the newest change of national goods; 0 before the first, and in a province.
     #[must_use]
     pub fn goods_changed(&self) -> u64 {
-        self.doors.national_goods.changes.last
+        self.products.national.changes.last
     }
 
     /// The changes of national goods after a number, `max` at most, and the number that is reached with them.
     #[must_use]
     pub fn goods_changes_after(&self, after: u64, max: usize) -> (Vec<GoodsChange>, u64) {
-        let changes = &self.doors.national_goods.changes;
+        let changes = &self.products.national.changes;
         let mut upto = after;
         let rows = changes.by_number.iter_from(after.saturating_add(1)).take(max);
         let changes = rows.map(|(number, changed)| {
@@ -36,24 +36,11 @@ pub(crate) fn product_changed(state: &mut State, id: ProductId) {
     number_change(state, Changed::Product(id));
 }
 
-/// From here on changes are numbered: what is there now comes first.
-pub(crate) fn begin_distribution(state: &mut State) {
-    let sps: Vec<SpId> = state.sps().map(|sp| sp.id).collect();
-    let on_sale = state.products().filter(|product| product.status == ProductStatus::Published);
-    let products: Vec<ProductId> = on_sale.map(|product| product.id).collect();
-    for id in sps {
-        sp_changed(state, id);
-    }
-    for id in products {
-        product_changed(state, id);
-    }
-}
-
 fn number_change(state: &mut State, changed: Changed) {
-    if !state.province.is_national() || !state.version.has_doors() {
+    if !state.province.is_national() {
         return;
     }
-    let changes = &mut state.doors.national_goods.changes;
+    let changes = &mut state.products.national.changes;
     changes.last += 1;
     if let Some(before) = changes.of.insert(changed, changes.last) {
         changes.by_number.remove(&before);

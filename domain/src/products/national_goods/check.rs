@@ -8,7 +8,7 @@ use crate::state::State;
 /// At the national platform each thing that provinces know has one number, each number one thing, and whatever is
 /// on sale has one. A province has no numbers, and copies of national goods only.
 pub(crate) fn check_national_goods(state: &State) -> Result<(), String> {
-    let (changes, copies) = (&state.doors.national_goods.changes, &state.doors.national_goods.copies);
+    let (changes, copies) = (&state.products.national.changes, &state.products.national.copies);
     for (number, changed) in changes.by_number.iter() {
         if changes.of.get(changed) != Some(number) || *number > changes.last {
             return Err(format!("change {number} of {} is not the newest of {changed:?}", changes.last));
@@ -24,7 +24,7 @@ pub(crate) fn check_national_goods(state: &State) -> Result<(), String> {
         let on_sale = state.products().filter(|product| product.status == ProductStatus::Published);
         let things = on_sale.map(|product| Changed::Product(product.id));
         let mut things = things.chain(state.sps().map(|sp| Changed::Sp(sp.id)));
-        return match things.find(|thing| state.version.has_doors() && changes.of.get(thing).is_none()) {
+        return match things.find(|thing| changes.of.get(thing).is_none()) {
             Some(thing) => Err(format!("{thing:?} is nothing that provinces know of")),
             None => Ok(()),
         };

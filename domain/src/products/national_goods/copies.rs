@@ -35,18 +35,18 @@ impl State {
     /// Number of the last change of national goods taken here; 0 when none was ever taken.
     #[must_use]
     pub fn national_goods_upto(&self) -> u64 {
-        self.doors.national_goods.copies.upto
+        self.products.national.copies.upto
     }
 
     /// The national goods known here that are on sale, by id, each with its SP.
     pub fn national_goods(&self) -> impl Iterator<Item = (&NationalProduct, &NationalSp)> {
-        self.doors.national_goods.copies.on_sale()
+        self.products.national.copies.on_sale()
     }
 
     /// The same as they would be with these changes, which are not taken yet.
     #[must_use]
     pub fn national_goods_with(&self, news: &[GoodsChange]) -> Vec<(NationalProduct, NationalSp)> {
-        let mut copies = self.doors.national_goods.copies.clone();
+        let mut copies = self.products.national.copies.clone();
         news.iter().for_each(|change| copies.take(change));
         copies.on_sale().map(|(product, sp)| (product.clone(), sp.clone())).collect()
     }
@@ -62,7 +62,7 @@ pub(crate) fn take_national_goods(state: &mut State, take: &TakeGoods) -> Result
     if state.province.is_national() {
         return Err(Refusal::WrongPlaceForScope);
     }
-    let known = state.doors.national_goods.copies.upto;
+    let known = state.products.national.copies.upto;
     let in_order = if take.anew { take.after == 0 } else { take.after <= known };
     if !in_order || take.upto < take.after || take.changes.len() > CHANGES_PER_TAKE_MAX {
         return Err(Refusal::GoodsChangesOutOfOrder);
@@ -73,7 +73,7 @@ pub(crate) fn take_national_goods(state: &mut State, take: &TakeGoods) -> Result
 
     // From here it must succeed.
     state.entry.digest.feed(take);
-    let copies = &mut state.doors.national_goods.copies;
+    let copies = &mut state.products.national.copies;
     if take.anew {
         *copies = Copies::default();
     }

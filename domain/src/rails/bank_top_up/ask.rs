@@ -68,11 +68,11 @@ pub(crate) fn top_up_by_bank(state: &mut State, ask: &TopUpByBank) -> Result<Out
         calls: Vec::new(),
     };
     state.entry.digest.feed(&row);
-    state.outside.bank_top_ups.open.insert((id, top_up), ());
-    state.outside.bank_top_ups.rows.insert(top_up, row);
-    state.accounts.get_mut(&bank).expect("just found").count_use(amount, today);
+    state.rails.bank_top_ups.open.insert((id, top_up), ());
+    state.rails.bank_top_ups.rows.insert(top_up, row);
+    state.accounts.by_id.get_mut(&bank).expect("just found").count_use(amount, today);
     for account in [id, bank] {
-        state.accounts.get_mut(&account).expect("just found").open_orders += 1;
+        state.accounts.by_id.get_mut(&account).expect("just found").open_orders += 1;
     }
     let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Take };
     rails::calls::add_call(state, rail, step, Subject::BankTopUp(top_up), amount, None);
@@ -172,13 +172,13 @@ fn end_bank_top_up(state: &mut State, id: TopUpId, status: BankTopUpStatus) {
         row.final_at = Some(end);
         (row.account, row.bank)
     });
-    state.outside.bank_top_ups.open.remove(&(account, id));
+    state.rails.bank_top_ups.open.remove(&(account, id));
     payment_calls::one_order_less(state, account);
     payment_calls::one_order_less(state, bank);
 }
 
 fn change_bank_top_up<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut BankTopUp) -> R) -> R {
-    let row = state.outside.bank_top_ups.rows.get_mut(&id).expect("a top-up is kept until it is final");
+    let row = state.rails.bank_top_ups.rows.get_mut(&id).expect("a top-up is kept until it is final");
     let result = change(row);
     state.entry.digest.feed(row);
     result
@@ -187,7 +187,7 @@ fn change_bank_top_up<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mu
 /// Log time at which [`State::prune_bank_top_ups`] has something to do next; rows are kept for `longer` ms.
 pub(crate) fn prune_bank_top_ups_due(state: &State, longer: u64) -> Option<LogTime> {
     use crate::base::ids::IssuedId;
-    state.outside.bank_top_ups.rows.first().map(|(id, _)| id.issued_at().plus_ms(longer))
+    state.rails.bank_top_ups.rows.first().map(|(id, _)| id.issued_at().plus_ms(longer))
 }
 
 /// Forgets top-ups issued before `before` that are over.
@@ -199,9 +199,9 @@ pub(crate) fn prune_bank_top_ups(state: &mut State, before: LogTime, rows_max: u
     };
     let old = state.bank_top_ups().take_while(|row| row.id.issued_at() < before);
     for id in old.filter(over).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
-        let Some(row) = state.outside.bank_top_ups.rows.remove(&id) else { continue };
+        let Some(row) = state.rails.bank_top_ups.rows.remove(&id) else { continue };
         for call in row.calls {
-            state.outside.calls.remove(&call);
+            state.rails.calls.remove(&call);
         }
     }
 }

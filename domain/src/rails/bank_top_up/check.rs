@@ -25,7 +25,7 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
         if status.is_final() != row.final_at.is_some() {
             return Err(format!("{} and its end is {:?}", here(), row.final_at));
         }
-        let is_listed = state.outside.bank_top_ups.open.get(&(row.account, id)).is_some();
+        let is_listed = state.rails.bank_top_ups.open.get(&(row.account, id)).is_some();
         if is_listed == status.is_final() {
             return Err(format!("{} and counts as open: {is_listed}", here()));
         }
@@ -51,7 +51,7 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
             return Err(format!("{} and another account or amount is called for it", here()));
         }
     }
-    if listed != state.outside.bank_top_ups.open.len() {
+    if listed != state.rails.bank_top_ups.open.len() {
         return Err("open top-ups by bank card without a row".into());
     }
     Ok(())

@@ -9,12 +9,12 @@ impl State {
     /// A top-up by bank card.
     #[must_use]
     pub fn bank_top_up(&self, id: TopUpId) -> Option<&BankTopUp> {
-        self.outside.bank_top_ups.rows.get(&id)
+        self.rails.bank_top_ups.rows.get(&id)
     }
 
     /// All top-ups by bank card that are kept, oldest first.
     pub fn bank_top_ups(&self) -> impl Iterator<Item = &BankTopUp> {
-        self.outside.bank_top_ups.rows.iter().map(|(_, row)| row)
+        self.rails.bank_top_ups.rows.iter().map(|(_, row)| row)
     }
 }
 
@@ -22,6 +22,6 @@ impl State {
 pub(crate) fn coming_from_bank(state: &State, account: AccountId) -> Money {
     use crate::base::ids::IssuedId;
     let first = (account, TopUpId::from_bits(0));
-    let open = state.outside.bank_top_ups.open.iter_from(first).take_while(|((whose, _), ())| *whose == account);
+    let open = state.rails.bank_top_ups.open.iter_from(first).take_while(|((whose, _), ())| *whose == account);
     open.filter_map(|((_, id), ())| state.bank_top_up(*id)).map(|row| row.amount).sum()
 }

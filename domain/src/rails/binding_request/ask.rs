@@ -53,14 +53,14 @@ pub(crate) fn ask_binding(state: &mut State, ask: &AskBinding) -> Result<Outcome
     };
     state.timers.insert(Timer::new(until, TimerKind::BindingRequestLapses(id)), ());
     state.entry.digest.feed(&binding_request);
-    state.outside.binding_requests.rows.insert(id, binding_request);
-    state.outside.binding_requests.open.insert(msisdn, id);
+    state.rails.binding_requests.rows.insert(id, binding_request);
+    state.rails.binding_requests.open.insert(msisdn, id);
     Ok(Outcome::BindingRequest(id))
 }
 
 /// The bank has acknowledged a binding request: the card's number need not be known here any more.
 pub(crate) fn binding_request_told(state: &mut State, id: BindingRequestId) {
-    let Some(binding_request) = state.outside.binding_requests.rows.get_mut(&id) else { return };
+    let Some(binding_request) = state.rails.binding_requests.rows.get_mut(&id) else { return };
     if binding_request.status == BindingRequestStatus::Waiting {
         binding_request.status = BindingRequestStatus::Told;
         binding_request.waits_for = EffectId(0);
@@ -129,14 +129,14 @@ pub(crate) fn binding_request_lapses(state: &mut State, id: BindingRequestId) {
 }
 
 fn end_binding_request(state: &mut State, id: BindingRequestId, status: BindingRequestStatus) {
-    let binding_request = state.outside.binding_requests.rows.get_mut(&id).expect("the verb has found the wish");
+    let binding_request = state.rails.binding_requests.rows.get_mut(&id).expect("the verb has found the wish");
     binding_request.status = status;
     binding_request.number.wipe();
     let told = std::mem::take(&mut binding_request.waits_for);
     let (msisdn, until) = (binding_request.msisdn, binding_request.until);
     state.entry.digest.feed(binding_request);
     state.timers.remove(&Timer::new(until, TimerKind::BindingRequestLapses(id)));
-    state.outside.binding_requests.open.remove(&msisdn);
+    state.rails.binding_requests.open.remove(&msisdn);
     state.end_effect(told);
 }
 
@@ -148,6 +148,6 @@ pub(crate) fn prune_binding_requests(state: &mut State, before: LogTime, rows_ma
         .map(|binding_request| binding_request.id)
         .take(rows_max);
     for id in over.collect::<Vec<_>>() {
-        state.outside.binding_requests.rows.remove(&id);
+        state.rails.binding_requests.rows.remove(&id);
     }
 }

@@ -10,7 +10,7 @@ use crate::state::timer::{Timer, TimerKind};
 pub(crate) fn check_binding_requests(state: &State) -> Result<(), String> {
     for binding_request in state.binding_requests() {
         let (id, open) = (binding_request.id, binding_request.status.is_open());
-        let listed = state.outside.binding_requests.open.get(&binding_request.msisdn) == Some(&id);
+        let listed = state.rails.binding_requests.open.get(&binding_request.msisdn) == Some(&id);
         let timer = state.timers.get(&Timer::new(binding_request.until, TimerKind::BindingRequestLapses(id))).is_some();
         if open != listed || open != timer {
             return Err(format!(
@@ -19,14 +19,14 @@ pub(crate) fn check_binding_requests(state: &State) -> Result<(), String> {
             ));
         }
         let waits = binding_request.status == BindingRequestStatus::Waiting;
-        let effect = state.effects.get(&binding_request.waits_for).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(&binding_request.waits_for).map(|row| &row.effect);
         let told = matches!(effect, Some(Effect::AskBank { binding_request }) if *binding_request == id);
         if waits != told || waits == binding_request.number.as_bytes().is_empty() {
             return Err(format!("{id} is {:?} and waits for {effect:?}", binding_request.status));
         }
     }
     let open = state.binding_requests().filter(|binding_request| binding_request.status.is_open()).count();
-    if open == state.outside.binding_requests.open.len() {
+    if open == state.rails.binding_requests.open.len() {
         Ok(())
     } else {
         Err("a wish is listed that is not there".into())

@@ -8,17 +8,17 @@ impl State {
     /// A binding request.
     #[must_use]
     pub fn binding_request(&self, id: BindingRequestId) -> Option<&BindingRequest> {
-        self.outside.binding_requests.rows.get(&id)
+        self.rails.binding_requests.rows.get(&id)
     }
 
     /// The subscriber's binding request that the bank may still answer.
     #[must_use]
     pub fn open_binding_request(&self, msisdn: Msisdn) -> Option<&BindingRequest> {
-        self.outside.binding_requests.open.get(&msisdn).and_then(|id| self.binding_request(*id))
+        self.rails.binding_requests.open.get(&msisdn).and_then(|id| self.binding_request(*id))
     }
 
     /// All binding requests kept, oldest first.
     pub fn binding_requests(&self) -> impl Iterator<Item = &BindingRequest> {
-        self.outside.binding_requests.rows.iter().map(|(_, binding_request)| binding_request)
+        self.rails.binding_requests.rows.iter().map(|(_, binding_request)| binding_request)
     }
 }

@@ -60,7 +60,7 @@ pub(crate) fn top_up_by_card(
     if wrong >= WRONG_PINS_MAX {
         return Err(Refusal::RechargeLocked(state.now.business_day().next().start()));
     }
-    if let Some(other) = state.outside.recharges.cards.get(&card) {
+    if let Some(other) = state.rails.recharges.cards.get(&card) {
         let credited = state.recharge(*other).is_some_and(|row| row.status == RechargeStatus::Credited);
         return Err(if credited { Refusal::RechargeCardUsed } else { Refusal::RechargeCardInUse });
     }
@@ -90,12 +90,12 @@ pub(crate) fn top_up_by_card(
         calls: Vec::new(),
     };
     state.entry.digest.feed(&row);
-    let rows = &mut state.outside.recharges;
+    let rows = &mut state.rails.recharges;
     rows.cards.insert(card, top_up);
     rows.open.insert((id, top_up), ());
     rows.rows.insert(top_up, row);
     // It counts as an order: an account is not closed while money is on its way to it.
-    state.accounts.get_mut(&id).expect("just found").open_orders += 1;
+    state.accounts.by_id.get_mut(&id).expect("just found").open_orders += 1;
     rails::calls::add_call(state, RAIL, CallStep::Hold, Subject::Recharge(top_up), Money::ZERO, None);
     Ok(Outcome::TopUpTaken(top_up))
 }
@@ -221,7 +221,7 @@ fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     if row.status.is_final() {
         return;
     }
-    let account = state.accounts.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
     account.open_orders = account.open_orders.checked_sub(1).expect("every open top-up was counted");
     end_recharge(state, id, RechargeStatus::Refused(refusal));
     free_card(state, id);
@@ -242,7 +242,7 @@ fn end_recharge(state: &mut State, id: TopUpId, status: RechargeStatus) {
         row.pin.wipe();
         row.account
     });
-    state.outside.recharges.open.remove(&(account, id));
+    state.rails.recharges.open.remove(&(account, id));
 }
 
 /// The card may be asked for again once it was not used here and nothing is open about it.
@@ -251,13 +251,13 @@ fn free_card(state: &mut State, id: TopUpId) {
     let open = state.calls_about(Subject::Recharge(id)).any(|call| !call.phase.is_final());
     let card = row.card;
     if matches!(row.status, RechargeStatus::Refused(_)) && !open {
-        state.outside.recharges.cards.remove(&card);
+        state.rails.recharges.cards.remove(&card);
     }
 }
 
 /// Number of wrong PINs of a subscriber today.
 fn wrong_pins(state: &State, msisdn: Msisdn) -> u8 {
-    state.outside.recharges.wrong.get(&(state.now.business_day(), msisdn)).copied().unwrap_or_default()
+    state.rails.recharges.wrong.get(&(state.now.business_day(), msisdn)).copied().unwrap_or_default()
 }
 
 /// Counts a wrong PIN. True when this one locks.
@@ -265,12 +265,12 @@ fn count_wrong_pin(state: &mut State, msisdn: Msisdn) -> bool {
     let wrong = wrong_pins(state, msisdn).saturating_add(1);
     let key = (state.now.business_day(), msisdn);
     state.entry.digest.feed(&(key, wrong));
-    state.outside.recharges.wrong.insert(key, wrong);
+    state.rails.recharges.wrong.insert(key, wrong);
     wrong == WRONG_PINS_MAX
 }
 
 fn change_recharge<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut Recharge) -> R) -> R {
-    let row = state.outside.recharges.rows.get_mut(&id).expect("a top-up is kept until it is final");
+    let row = state.rails.recharges.rows.get_mut(&id).expect("a top-up is kept until it is final");
     let result = change(row);
     state.entry.digest.feed(row);
     result
@@ -279,8 +279,8 @@ fn change_recharge<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut R
 /// Log time at which [`State::prune_recharges`] has something to do next; rows are kept for `longer` ms.
 pub(crate) fn prune_recharges_due(state: &State, longer: u64) -> Option<LogTime> {
     use crate::base::ids::IssuedId;
-    let row = state.outside.recharges.rows.first().map(|(id, _)| id.issued_at().plus_ms(longer));
-    let day = state.outside.recharges.wrong.first().map(|((day, _), _)| day.next().start());
+    let row = state.rails.recharges.rows.first().map(|(id, _)| id.issued_at().plus_ms(longer));
+    let day = state.rails.recharges.wrong.first().map(|((day, _), _)| day.next().start());
     [row, day].into_iter().flatten().min()
 }
 
@@ -294,7 +294,7 @@ pub(crate) fn prune_recharges(state: &mut State, before: LogTime, rows_max: usiz
     let old = state.recharges().take_while(|row| row.id.issued_at() < before);
     for id in old.filter(over).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
         let by_clearing = used_at_platform(state, id);
-        let rows = &mut state.outside.recharges;
+        let rows = &mut state.rails.recharges;
         let Some(row) = rows.rows.remove(&id) else { continue };
         if by_clearing {
             rows.forgotten += row.amount;
@@ -303,13 +303,13 @@ pub(crate) fn prune_recharges(state: &mut State, before: LogTime, rows_max: usiz
             rows.cards.remove(&row.card);
         }
         for call in row.calls {
-            state.outside.calls.remove(&call);
+            state.rails.calls.remove(&call);
         }
     }
     let today = state.now.business_day();
-    let old = state.outside.recharges.wrong.iter().map(|(key, _)| *key).take_while(|(day, _)| *day < today);
+    let old = state.rails.recharges.wrong.iter().map(|(key, _)| *key).take_while(|(day, _)| *day < today);
     for key in old.take(rows_max).collect::<Vec<_>>() {
-        state.outside.recharges.wrong.remove(&key);
+        state.rails.recharges.wrong.remove(&key);
     }
 }
 

@@ -11,7 +11,7 @@ use crate::state::State;
 
 /// See [`State::check_all`]. Counts open top-ups in `open`, by account.
 pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>) -> Result<(), String> {
-    let rows = &state.outside.recharges;
+    let rows = &state.rails.recharges;
     let mut clearing = i128::from(rows.forgotten.as_fen());
     let (mut listed, mut with_card) = (0, 0);
     for row in state.recharges() {

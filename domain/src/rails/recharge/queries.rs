@@ -9,19 +9,19 @@ impl State {
     /// A top-up by card.
     #[must_use]
     pub fn recharge(&self, id: TopUpId) -> Option<&Recharge> {
-        self.outside.recharges.rows.get(&id)
+        self.rails.recharges.rows.get(&id)
     }
 
     /// All top-ups by card that are kept, oldest first.
     pub fn recharges(&self) -> impl Iterator<Item = &Recharge> {
-        self.outside.recharges.rows.iter().map(|(_, row)| row)
+        self.rails.recharges.rows.iter().map(|(_, row)| row)
     }
 
     /// The top-ups by card of an account that are checking or using, oldest first.
     pub fn recharges_open(&self, account: AccountId) -> impl Iterator<Item = &Recharge> {
         use crate::base::ids::IssuedId;
         let first = (account, TopUpId::from_bits(0));
-        let open = self.outside.recharges.open.iter_from(first).take_while(move |((whose, _), ())| *whose == account);
+        let open = self.rails.recharges.open.iter_from(first).take_while(move |((whose, _), ())| *whose == account);
         open.filter_map(|((_, id), ())| self.recharge(*id))
     }
 }

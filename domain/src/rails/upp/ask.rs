@@ -59,7 +59,7 @@ pub(crate) fn pay_upp(state: &mut State, ask: &PayUpp) -> Result<Outcome, Refusa
                 msisdn: ask.msisdn,
                 payer,
                 amount: ask.amount,
-                epoch: state.plan.epoch,
+                epoch: state.number_plan.active.epoch,
                 against: LedgerAccount::DueToUpp,
                 // The UPP may never say how its order ended, so it can not hold the account open.
                 open_orders: OpenOrders::Same,
@@ -72,10 +72,10 @@ pub(crate) fn pay_upp(state: &mut State, ask: &PayUpp) -> Result<Outcome, Refusa
                 order: Some(order),
                 msisdn: Some(ask.msisdn),
                 amount: ask.amount,
-                epoch: state.plan.epoch,
+                epoch: state.number_plan.active.epoch,
                 ..progress::payment_decided(state, payment, state.province, PaymentStatus::Declined(refusal))
             };
-            state.payments.insert(payment, row);
+            state.orders.payments.insert(payment, row);
         }
     }
     let status = state.payment(payment).expect("just made").status;
@@ -155,7 +155,7 @@ pub(crate) fn reverse_upp(
             reversal::undo_payment(state, id, undone, LedgerAccount::DueToUpp, OpenOrders::Same);
         }
         PaymentStatus::Declined(_) => {
-            let payment = state.payments.get_mut(&id).expect("just found");
+            let payment = state.orders.payments.get_mut(&id).expect("just found");
             payment.status = PaymentStatus::Reversed;
             payment.reversal = Some(undone);
         }
@@ -263,7 +263,7 @@ pub(crate) fn confirm_upp(state: &mut State, &ConfirmUpp { number, msisdn }: &Co
 
 /// Checks that this is the home of a subscriber that the UPP names, by the number plan in force here.
 fn check_upp_number(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
-    home_check::check_home(state, msisdn, state.province, state.plan.epoch)?;
+    home_check::check_home(state, msisdn, state.province, state.number_plan.active.epoch)?;
     if state.province.is_national() { Err(Refusal::NotHome) } else { Ok(()) }
 }
 
@@ -278,14 +278,16 @@ fn upp_outcome(state: &State, number: UppNumber) -> Outcome {
 /// Remembers that an order never seen is reversed.
 fn forbid_upp(state: &mut State, number: UppNumber, msisdn: Msisdn, reversal: UppNumber) {
     let (payment, undone) = (state.ids.issue(state.now, state.province), state.ids.issue(state.now, state.province));
-    let (reversed, epoch) =
-        (progress::payment_decided(state, payment, state.province, PaymentStatus::Reversed), state.plan.epoch);
-    state.payments.insert(payment, Payment { epoch, reversal: Some(undone), ..reversed });
+    let (reversed, epoch) = (
+        progress::payment_decided(state, payment, state.province, PaymentStatus::Reversed),
+        state.number_plan.active.epoch,
+    );
+    state.orders.payments.insert(payment, Payment { epoch, reversal: Some(undone), ..reversed });
     keep_upp(state, UppOrder { reversal: Some(reversal), ..UppOrder::new(number, payment, msisdn) });
 }
 
 fn keep_upp(state: &mut State, row: UppOrder) {
     state.entry.digest.feed(&row);
-    state.outside.upp.numbers.insert(row.payment, row.number);
-    state.outside.upp.rows.insert(row.number, row);
+    state.rails.upp.numbers.insert(row.payment, row.number);
+    state.rails.upp.rows.insert(row.number, row);
 }

@@ -18,7 +18,7 @@ pub(crate) fn owed_for(payment: &Payment) -> Money {
 
 /// See [`State::check_all`].
 pub(crate) fn check_upp(state: &State) -> Result<(), String> {
-    let upp = &state.outside.upp;
+    let upp = &state.rails.upp;
     let mut owed = i128::from(upp.forgotten.as_fen());
     for (number, row) in upp.rows.iter() {
         let id = row.payment;
@@ -41,7 +41,7 @@ pub(crate) fn check_upp(state: &State) -> Result<(), String> {
             return Err(format!("{}, and for its end the UPP waits: {:?}", here(), row.wait));
         }
         if let UppWait::Told(effect) = row.wait
-            && effect > state.last_effect
+            && effect > state.outbox.last_effect
         {
             return Err(format!("{}, and the UPP is told by nothing", here()));
         }

@@ -16,7 +16,7 @@
 //! by the UPP's own number, and whatever is asked again under it is answered as before. What is kept under
 //! a number is a payment like any other, so its rails, its reversal and its refunds are those of every
 //! purchase. A refusal that concerns the payer is kept with the number; one that says the number plan
-//! leads elsewhere, or that an amount is none, tried nothing and is not. The rows came with state version 3.
+//! leads elsewhere, or that an amount is none, tried nothing and is not.
 
 pub(crate) mod ask;
 pub(crate) mod check;

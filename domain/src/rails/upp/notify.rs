@@ -8,7 +8,7 @@ use crate::state::effect::Effect;
 
 /// A payment that was pending has ended: when it is the UPP's, the UPP is told.
 pub(crate) fn tell_upp(state: &mut State, payment: PaymentId) {
-    let Some(number) = state.outside.upp.numbers.get(&payment).copied() else { return };
+    let Some(number) = state.rails.upp.numbers.get(&payment).copied() else { return };
     let end = match state.payment(payment).expect("a payment is kept with its order").status {
         PaymentStatus::Declined(refusal) => UppEnd::Declined(refusal),
         PaymentStatus::Reversed => UppEnd::Reversed,
@@ -23,7 +23,7 @@ pub(crate) fn tell_upp(state: &mut State, payment: PaymentId) {
 }
 
 pub(crate) fn change_upp(state: &mut State, number: UppNumber, change: impl FnOnce(&mut UppOrder)) {
-    let row = state.outside.upp.rows.get_mut(&number).expect("the verb has found the order");
+    let row = state.rails.upp.rows.get_mut(&number).expect("the verb has found the order");
     change(row);
     state.entry.digest.feed(row);
 }

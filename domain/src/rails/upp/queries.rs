@@ -9,12 +9,12 @@ impl State {
     /// An order of the UPP.
     #[must_use]
     pub fn upp_order(&self, number: UppNumber) -> Option<&UppOrder> {
-        self.outside.upp.rows.get(&number)
+        self.rails.upp.rows.get(&number)
     }
 
     /// All orders of the UPP that are kept, by number.
     pub fn upp_orders(&self) -> impl Iterator<Item = &UppOrder> {
-        self.outside.upp.rows.iter().map(|(_, row)| row)
+        self.rails.upp.rows.iter().map(|(_, row)| row)
     }
 
     /// An order of the UPP as it is now.
@@ -38,12 +38,12 @@ impl State {
 
 /// True when a payment is for an order of the UPP, and so for none that is kept here.
 pub(crate) fn is_for_upp(state: &State, payment: PaymentId) -> bool {
-    state.outside.upp.numbers.get(&payment).is_some()
+    state.rails.upp.numbers.get(&payment).is_some()
 }
 
 /// Its payment is forgotten, and with it the order of the UPP, when it is for one.
 pub(crate) fn forget_upp(state: &mut State, payment: &Payment) {
-    let upp = &mut state.outside.upp;
+    let upp = &mut state.rails.upp;
     if let Some(number) = upp.numbers.remove(&payment.id) {
         upp.rows.remove(&number);
         upp.forgotten += rows::owed_for(payment);

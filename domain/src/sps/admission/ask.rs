@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::SpApplicationId;
-use crate::base::person::is_same_person;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::sps;
@@ -72,7 +71,7 @@ pub(crate) fn ask_admission(state: &mut State, ask: &AskAdmission) -> Result<Out
         at: state.now,
     };
     state.entry.digest.feed(&row);
-    state.doors.admissions.rows.insert(id, row);
+    state.sps.admissions.rows.insert(id, row);
     Ok(Outcome::SpApplication(id))
 }
 
@@ -101,7 +100,7 @@ pub(crate) fn decide_admission(
     if row.status != AdmissionStatus::InReview {
         return Err(Refusal::SpApplicationOver);
     }
-    if is_same_person(state.version, &row.by, by) {
+    if row.by.eq_ignore_ascii_case(by) {
         return Err(Refusal::AdmittedByAsker);
     }
     let (by, at) = (by.to_owned(), state.now);
@@ -113,11 +112,11 @@ pub(crate) fn decide_admission(
             admission::documents::check_documents(state, &row.documents)?;
             let (name, notice_url) = (row.name.clone(), row.notice_url.clone());
             let sp = sps::admit::add_sp(state, &name, &notice_url);
-            state.doors.admissions.of_sp.insert(sp, id);
+            state.sps.admissions.of_sp.insert(sp, id);
             (AdmissionStatus::Admitted { sp, grade: *grade, by, at }, Outcome::Sp(sp))
         }
     };
-    let row = state.doors.admissions.rows.get_mut(&id).expect("just found");
+    let row = state.sps.admissions.rows.get_mut(&id).expect("just found");
     row.status = status;
     state.entry.digest.feed(row);
     Ok(outcome)
@@ -129,6 +128,6 @@ pub(crate) fn prune_admissions(state: &mut State, before: LogTime, rows_max: usi
     let over = over.filter(|row| matches!(row.status, AdmissionStatus::Rejected { at, .. } if at < before));
     let over: Vec<SpApplicationId> = over.map(|row| row.id).take(rows_max).collect();
     for id in over {
-        state.doors.admissions.rows.remove(&id);
+        state.sps.admissions.rows.remove(&id);
     }
 }

@@ -17,7 +17,7 @@ pub(crate) fn check_admissions(state: &State) -> Result<(), String> {
             AdmissionStatus::Rejected { by, .. } => by,
             AdmissionStatus::Admitted { sp, by, .. } => {
                 admitted += 1;
-                if state.sp(*sp).is_none() || state.doors.admissions.of_sp.get(sp) != Some(&id) {
+                if state.sp(*sp).is_none() || state.sps.admissions.of_sp.get(sp) != Some(&id) {
                     return Err(format!("{id} is admitted as {sp}, which is not there"));
                 }
                 by
@@ -27,6 +27,6 @@ pub(crate) fn check_admissions(state: &State) -> Result<(), String> {
             return Err(format!("{id} was asked for and decided by one person"));
         }
     }
-    let known = state.doors.admissions.of_sp.len();
+    let known = state.sps.admissions.of_sp.len();
     if known == admitted { Ok(()) } else { Err(format!("{known} SPs came by {admitted} applications")) }
 }

@@ -1,7 +1,6 @@
 //! Documents of SPs: expiry and renewal.
 
 use crate::base::ids::{SpApplicationId, SpId};
-use crate::base::person::is_same_person;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::sps::admission::{AdmissionStatus, Document, SpApplication};
@@ -66,13 +65,13 @@ pub(crate) fn renew_document(
     if !matches!(row.status, AdmissionStatus::Admitted { .. }) {
         return Err(Refusal::SpApplicationOver);
     }
-    if is_same_person(state.version, by, checked_by) {
+    if by.eq_ignore_ascii_case(checked_by) {
         return Err(Refusal::AdmittedByAsker);
     }
     check_documents(state, std::slice::from_ref(document))?;
 
     // From here it must succeed.
-    let row = state.doors.admissions.rows.get_mut(&id).expect("just found");
+    let row = state.sps.admissions.rows.get_mut(&id).expect("just found");
     match row.documents.binary_search_by_key(&document.kind, |known| known.kind) {
         Ok(at) => row.documents[at] = Document::clone(document),
         Err(at) => row.documents.insert(at, Document::clone(document)),

@@ -25,7 +25,7 @@ impl State {
     /// The admission policy in force.
     #[must_use]
     pub fn admission_policy(&self) -> &AdmissionPolicy {
-        &self.doors.admissions.policy
+        &self.sps.admissions.policy
     }
 
     /// Risk grade of an SP; `None` for one admitted without an application.
@@ -47,7 +47,7 @@ pub(crate) fn set_admission_policy(state: &mut State, policy: &AdmissionPolicy) 
         return Err(Refusal::PolicyNotNewer);
     }
     state.entry.digest.feed(policy);
-    state.doors.admissions.policy = policy.clone();
+    state.sps.admissions.policy = policy.clone();
     Ok(Outcome::Done)
 }
 

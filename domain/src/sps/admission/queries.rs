@@ -8,17 +8,17 @@ impl State {
     /// An application of an SP.
     #[must_use]
     pub fn sp_application(&self, id: SpApplicationId) -> Option<&SpApplication> {
-        self.doors.admissions.rows.get(&id)
+        self.sps.admissions.rows.get(&id)
     }
 
     /// All applications kept, oldest first.
     pub fn sp_applications(&self) -> impl Iterator<Item = &SpApplication> {
-        self.doors.admissions.rows.iter().map(|(_, row)| row)
+        self.sps.admissions.rows.iter().map(|(_, row)| row)
     }
 
     /// The application of an admitted SP; `None` for one admitted without.
     #[must_use]
     pub fn application_of(&self, sp: SpId) -> Option<&SpApplication> {
-        self.doors.admissions.of_sp.get(&sp).and_then(|id| self.sp_application(*id))
+        self.sps.admissions.of_sp.get(&sp).and_then(|id| self.sp_application(*id))
     }
 }

@@ -5,7 +5,7 @@ use crate::state::effect::Effect;
 
 /// See [`State::check_all`].
 pub(crate) fn check_sp_events(state: &State) -> Result<(), String> {
-    for (id, number) in state.doors.sp_events.notices.iter() {
+    for (id, number) in state.sps.events.notices.iter() {
         let sp = match state.effect(*id).map(|row| &row.effect) {
             Some(Effect::DeliveryNotice { sp, .. } | Effect::CancelNotice { sp, .. }) => *sp,
             other => return Err(format!("event {number} is told by {other:?}")),
@@ -14,7 +14,7 @@ pub(crate) fn check_sp_events(state: &State) -> Result<(), String> {
             return Err(format!("a notice is about event {number} of {sp}, the last is {}", state.last_sp_event(sp)));
         }
     }
-    for (sp, number) in state.doors.sp_events.last.iter() {
+    for (sp, number) in state.sps.events.last.iter() {
         if state.sp(*sp).is_none() || *number == 0 {
             return Err(format!("{sp} was told {number} events and is not there"));
         }

@@ -8,7 +8,7 @@
 //! The number is given by the state machine, with what happened and in its order: an SP that was away for a day reads
 //! on from the last number it knows, from whichever node, and misses nothing. What is told to the SP at once
 //! (`effect.rs`) is the same sequence, as far as it is told. The state keeps the last number of each SP, and the
-//! number that each open notice is about; the rest is the journal's. The rows came with state version 4.
+//! number that each open notice is about; the rest is the journal's.
 
 pub(crate) mod check;
 pub(crate) mod notify;

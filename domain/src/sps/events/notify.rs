@@ -9,11 +9,8 @@ use crate::state::journal::JournalBody;
 
 /// Gives what happened the SP's next number.
 pub(crate) fn tell_sp(state: &mut State, sp: SpId, event: SpEvent) {
-    if !state.version.has_doors() {
-        return;
-    }
     let number = state.last_sp_event(sp) + 1;
-    state.doors.sp_events.last.insert(sp, number);
+    state.sps.events.last.insert(sp, number);
     state.entry.record(None, JournalBody::SpTold { sp, number, event });
 }
 
@@ -26,13 +23,11 @@ pub(crate) fn sp_follows(state: &mut State, order: &Order, event: OrderEvent, be
 
 /// A notice that was just added is about the event that was just numbered.
 pub(crate) fn number_notice(state: &mut State, id: EffectId, sp: SpId) {
-    if state.version.has_doors() {
-        let number = state.last_sp_event(sp);
-        state.doors.sp_events.notices.insert(id, number);
-    }
+    let number = state.last_sp_event(sp);
+    state.sps.events.notices.insert(id, number);
 }
 
 /// A notice is no longer open.
 pub(crate) fn forget_notice(state: &mut State, id: EffectId) {
-    state.doors.sp_events.notices.remove(&id);
+    state.sps.events.notices.remove(&id);
 }

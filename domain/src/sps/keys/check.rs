@@ -10,7 +10,7 @@ use crate::state::State;
 /// has more of them than it may.
 pub(crate) fn check_sp_keys(state: &State) -> Result<(), String> {
     let mut count = BTreeMap::<SpId, usize>::new();
-    for ((sp, id), key) in state.doors.sp_keys.rows.iter() {
+    for ((sp, id), key) in state.sps.keys.rows.iter() {
         if state.sp(*sp).is_none() {
             return Err(format!("the key {id} is nobody's: {sp}"));
         }

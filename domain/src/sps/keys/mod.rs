@@ -7,7 +7,7 @@
 //!
 //! Here stands what a signature is checked with; nothing here checks one. A secret comes sealed and leaves sealed:
 //! only the edge has the key to it, and it is wiped when the key is ended. A key is never changed and its id never
-//! used again while it is remembered: a signature names one key for ever. The rows came with state version 4.
+//! used again while it is remembered: a signature names one key for ever.
 
 pub(crate) mod check;
 pub(crate) mod queries;

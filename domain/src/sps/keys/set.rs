@@ -36,7 +36,7 @@ pub(crate) fn set_sp_key(state: &mut State, ask: &SetSpKey) -> Result<Outcome, R
     // From here it must succeed.
     for id in forgotten {
         state.entry.digest.feed(&id);
-        state.doors.sp_keys.rows.remove(&(ask.sp, id));
+        state.sps.keys.rows.remove(&(ask.sp, id));
     }
     let key = SpKey {
         algorithm: ask.algorithm,
@@ -47,7 +47,7 @@ pub(crate) fn set_sp_key(state: &mut State, ask: &SetSpKey) -> Result<Outcome, R
         ended_at: None,
     };
     state.entry.digest.feed(&(ask.sp, ask.key, &key));
-    state.doors.sp_keys.rows.insert((ask.sp, ask.key), key);
+    state.sps.keys.rows.insert((ask.sp, ask.key), key);
     Ok(Outcome::Sp(ask.sp))
 }
 
@@ -73,7 +73,7 @@ pub(crate) fn end_sp_key(state: &mut State, &EndSpKey { sp, key: id }: &EndSpKey
 
     // From here it must succeed.
     let now = state.now;
-    let key = state.doors.sp_keys.rows.get_mut(&(sp, id)).expect("just found");
+    let key = state.sps.keys.rows.get_mut(&(sp, id)).expect("just found");
     key.ended_at = Some(now);
     if let SpKeyMaterial::Secret(sealed) = &mut key.material {
         sealed.wipe();

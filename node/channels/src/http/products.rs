@@ -222,7 +222,11 @@ impl<'a> ProductBody<'a> {
 pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadAsk<'_>, by: Option<String>) -> Answer {
     let (terms, named) = ask.understand()?;
     let by = by.unwrap_or(named);
-    let verb = Verb::UploadProduct(command::UploadProduct { product: None, terms: terms.clone(), by: by.clone() });
+    let verb = Verb::UploadProduct(command::UploadProduct {
+        target: command::UploadTarget::New,
+        terms: terms.clone(),
+        by: by.clone(),
+    });
     let reply = api.propose(request, verb).await?;
     let Outcome::Product(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let body = ProductBody::uploaded(id, &terms, &by, reply.index);
@@ -264,7 +268,11 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
     if let Some(elsewhere) = api.elsewhere(id.province()) {
         return api.pass_on(&call, elsewhere).await;
     }
-    let verb = Verb::UploadProduct(command::UploadProduct { product: Some(id), terms: terms.clone(), by: by.clone() });
+    let verb = Verb::UploadProduct(command::UploadProduct {
+        target: command::UploadTarget::Existing(id),
+        terms: terms.clone(),
+        by: by.clone(),
+    });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(missing_product)?;
     let status = match reply.outcome {
         Outcome::DeadlineChanged { on_sale: true, .. } => ProductStatus::Published,

@@ -42,6 +42,7 @@ use mpss_core::request_error::RequestError;
 use mpss_core::staff::checkpoints;
 use mpss_domain::base::ids::{AnyId, IssuedId};
 use mpss_domain::base::time::IdError;
+use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::fulfilment::payment_codes::Presenter;
 use mpss_domain::orders::pay_request::PayRequest;
@@ -293,6 +294,7 @@ async fn pay(State(door): State<PeerDoor>, mut message: Message) -> Answer {
         title: text::text("title", &ask.title, text::TITLE_CHARS_MAX)?,
         // Reached at home, where the password is judged.
         verdict: PasswordVerdict { verifier_version: 0, matches: false },
+        kind: command::PaymentKind::Plain,
     };
     message.keep_signature(&door.context, &ask, &pay)?;
     message.caller.note =
@@ -450,16 +452,10 @@ async fn award(State(door): State<PeerDoor>, mut message: Message) -> Answer {
     door.dated_answer(About::Credit(AnyId::of(award)), door.home.credit_award(message.caller, prize).await).await
 }
 
-/// What passwords are sealed to. Not before every node of the group takes sealed ones: a node that does not would
-/// not understand the payment.
+/// What passwords are sealed to.
 async fn seal_key(State(door): State<PeerDoor>) -> Answer {
-    let look = |state: &mpss_domain::State| (state.version().has_doors(), state.index());
-    let (mut all_take_it, mut log_index) = door.context.replica.read(look);
-    if !all_take_it {
-        // A replica that has yet to catch up must not speak for its province: whoever asks would send the clear one.
-        (all_take_it, log_index) = door.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    }
-    match door.context.seal.given_out().filter(|_| all_take_it) {
+    let log_index = door.context.replica.read(mpss_domain::State::index);
+    match door.context.seal.given_out() {
         Some(key) => Ok(encoded(&PeerAnswer { result: PeerResult::SealKey(key), log_index })),
         // What a program from before says.
         None => Err(Problem::edge(EdgeCode::UnknownRoute)),

@@ -4,9 +4,10 @@ use axum::http::request::Parts;
 use mpss_config::Callers;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::context::Context;
+use mpss_domain::ProvinceId;
+use mpss_domain::audit::signatures::DebitEvidence;
 use mpss_domain::audit::{PeerSignature, SignedDebit};
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::{ProvinceId, StateVersion};
 use mpss_routing::wire::PaymentMessage;
 use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered, FROM};
 use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
@@ -82,12 +83,10 @@ impl Message {
                 "ids and number must be spelled as they are shown",
             ));
         }
-        let (version, is_new) =
-            context.replica.read(|state| (state.version(), state.signer(serving, signature.key).is_none()));
-        if version >= StateVersion::STAFF {
-            let evidence = (SignedDebit { payment, order, msisdn, amount, signature }, is_new.then_some(certificates));
-            self.caller = Caller::new(Who::Signer(serving, Box::new(evidence)), Proof::Signature);
-        }
+        let is_new = context.replica.read(|state| state.signer(serving, signature.key).is_none());
+        let debit = SignedDebit { payment, order, msisdn, amount, signature };
+        let evidence = DebitEvidence { debit, certificates: is_new.then_some(certificates) };
+        self.caller = Caller::new(Who::Signer(serving, Box::new(evidence)), Proof::Signature);
         Ok(())
     }
 }

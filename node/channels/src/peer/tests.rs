@@ -482,16 +482,6 @@ async fn an_unknown_key_is_for_another_node_and_two_passwords_are_for_none() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_key_is_given_once_all_nodes_take_sealed_passwords() {
-    let old = |settings: &mut mpss_config::Settings| settings.replication.state_version_max = 3;
-    let trial = Trial::start_with(old).await;
-    let (router, _) = router(trial.context.clone(), trial.home.clone());
-    let border = Border { trial, router, next: 1.into() };
-    let (status, _, answer) = border.send("GET", SEAL_KEY, "").await;
-    assert_eq!((status, &answer["code"]), (404, &json!("unknown_route")), "as a program from before says: {answer}");
-}
-
-#[tokio::test(start_paused = true)]
 async fn where_passwords_must_be_sealed_one_in_the_clear_is_not_judged() {
     let mut border = Border::open().await;
     let mut settings = (*border.trial.context.settings).clone();

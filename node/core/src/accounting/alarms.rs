@@ -19,9 +19,7 @@ pub fn holding(context: &Context) -> Vec<Alarm> {
     // A copy, so that `apply` does not wait for the walk.
     let state = context.replica.read(State::clone);
     let mut all = context.desk.alarms();
-    if state.version().has_accounting() {
-        all.extend(state.alarms(state.now().max(wall(context)), context.settings.accounting.receipt_due_ms));
-    }
+    all.extend(state.alarms(state.now().max(wall(context)), context.settings.accounting.receipt_due_ms));
     all.sort_by_key(|alarm| (alarm.code, alarm.since));
     all
 }

@@ -9,7 +9,7 @@ use mpss_domain::accounting::reconciliation::TakenFile;
 use mpss_domain::accounting::{AlarmCode, Counterparty};
 use mpss_domain::base::ids::LayoutName;
 use mpss_domain::command::TakeFile;
-use mpss_domain::{BusinessDay, LogTime, Money, Refusal, Reply, State, StateVersion, Verb};
+use mpss_domain::{BusinessDay, LogTime, Money, Refusal, Reply, State, Verb};
 use mpss_formats::{Bounds, Checked, Expected, Fault, Layout, ReadError};
 
 use super::alarms;
@@ -90,7 +90,6 @@ impl Awaited {
     /// [`Refusal::NotYet`], [`Refusal::SpNotFound`], [`Refusal::FileNotThisOne`] for a counterparty that has no files,
     /// [`Refusal::LayoutUnknown`]; what a linearizable read gives.
     pub async fn of(context: &Context, offer: Offer) -> Result<Self, RequestError> {
-        context.is_readable(StateVersion::ACCOUNTING).await?;
         let bounds = Bounds { file_bytes_max: context.settings.accounting.file_bytes_max, ..Bounds::default() };
         let look = |state: &State| {
             let Offer { counterparty, day, .. } = &offer;

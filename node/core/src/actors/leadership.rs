@@ -2,7 +2,7 @@
 //! and proposes nothing after it: the next leader finds the same rows and goes on.
 
 use mpss_cluster::{ProposeError, ReadError, Replica, ReplicaStatus, Role};
-use mpss_domain::{Command, Reply, State, Verb};
+use mpss_domain::{Command, Reply, State};
 use tokio::sync::watch;
 
 /// One term of leadership of this replica. Cheap to clone.
@@ -19,9 +19,6 @@ pub(crate) enum NotRecorded {
     /// This replica does not lead any more.
     #[error("this replica does not lead any more")]
     TermOver,
-    /// Not every replica can read it yet.
-    #[error("a newer program is being installed")]
-    TooEarly,
     /// The log did not take it, or did not answer.
     #[error(transparent)]
     Propose(#[from] ProposeError),
@@ -49,11 +46,11 @@ impl LeadershipTerm {
     }
 
     /// Proposes something that is idempotent by what it names.
-    pub(crate) async fn record(&self, verb: Verb) -> Result<Reply, NotRecorded> {
+    pub(crate) async fn record(&self, command: impl Into<Command>) -> Result<Reply, NotRecorded> {
         if !self.holds() {
             return Err(NotRecorded::TermOver);
         }
-        Ok(self.replica.propose(Command::internal(verb)).await?)
+        Ok(self.replica.propose(command.into()).await?)
     }
 
     /// Reads the state as of a reply.

@@ -10,7 +10,7 @@
 
 use mpss_domain::command;
 use mpss_domain::rails::call::{Answer, CallAnswer, Phase, Subject};
-use mpss_domain::{CallId, RailName, Reply, State, StateVersion, Verb};
+use mpss_domain::{CallId, RailName, Reply, State, Verb};
 use mpss_gateways::rail::RailRequest;
 
 use super::steps::{Again, Step};
@@ -55,22 +55,14 @@ impl Step<'_> {
         };
         let what = if asks { "ask" } else { request.call.step.name() };
         metrics::counter!("mpss_calls_total", "rail" => rail.name(), "what" => what, "result" => result).increment(1);
-        record_answer(self.context, self.leadership, CallAnswer { call: id, answer }).await?;
+        record_answer(self.leadership, CallAnswer { call: id, answer }).await?;
         Ok(())
     }
 }
 
 /// Records an answer; with the peer's settlement date as soon as every replica can read it.
-async fn record_answer(
-    context: &Context,
-    leadership: &LeadershipTerm,
-    CallAnswer { call, answer }: CallAnswer,
-) -> Result<Reply, NotRecorded> {
-    let has_date = answer.settlement().is_some();
-    let dated = has_date && context.replica.is_readable(StateVersion::SAFEGUARDS).await?;
-    let answer = if dated { answer } else { answer.without_date() };
-    let answers = command::RecordCalls { answers: vec![CallAnswer { call, answer }] };
-    leadership.record(if dated { Verb::RecordSettledCalls(answers) } else { Verb::RecordCalls(answers) }).await
+async fn record_answer(leadership: &LeadershipTerm, answer: CallAnswer) -> Result<Reply, NotRecorded> {
+    leadership.record(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] })).await
 }
 
 /// Records answers that come after their calls were given up: they revive nothing, and are known.
@@ -78,12 +70,12 @@ pub(super) fn hear_late_answers(context: &Context, leadership: &LeadershipTerm) 
     // The two bank rails are one way.
     let gateways = [RailName::Communication, RailName::BankRealTime].map(|rail| context.rails.of(rail));
     let hear = |gateway: std::sync::Arc<dyn mpss_gateways::rail::RailGateway>| {
-        let (hears, leadership) = (context.clone(), leadership.clone());
+        let leadership = leadership.clone();
         let work = async move {
             loop {
                 let late = gateway.late().await;
                 let call = late.call;
-                if let Err(error) = record_answer(&hears, &leadership, late).await {
+                if let Err(error) = record_answer(&leadership, late).await {
                     tracing::debug!(%call, %error, "a late answer is not recorded");
                 }
             }

@@ -4,8 +4,7 @@
 
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::{
-    AccountKind, Money, OrderId, OrderStatus, Outcome, Refusal, Scope, StateVersion, TransferId, TransferStatus, Verb,
-    command,
+    AccountKind, Money, OrderId, OrderStatus, Outcome, Refusal, Scope, TransferId, TransferStatus, Verb, command,
 };
 use mpss_routing::wire::PaymentFate;
 
@@ -198,7 +197,6 @@ async fn a_transfer_that_is_refused_comes_back() {
 #[tokio::test(start_paused = true)]
 async fn an_award_whose_home_does_not_know_awards_yet_waits_for_it() {
     let trial = Trial::start().await;
-    trial.propose(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST })).await;
     let product = trial.product(Scope::Roaming).await;
     let order = trial.paying_order(product).await;
     trial.propose(Verb::RecordPayment(command::RecordPayment { order, result: Ok(()) })).await;

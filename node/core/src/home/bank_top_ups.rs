@@ -21,7 +21,6 @@ impl Home {
         amount: Money,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let verb = |verdict: PasswordVerdict| Verb::TopUpByBank(Box::new(TopUpByBank { account, amount, verdict }));
         propose_judged(&self.context, &request, Owner::Account(account), password, verb).await
     }

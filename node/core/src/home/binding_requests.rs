@@ -33,7 +33,6 @@ impl Home {
         safe: &CardCipher,
         card: RequestedCard,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let RequestedCard { msisdn, bank, number } = card;
         let last_four = number.digits()[number.digits().len() - 4..].to_owned();
         let number = safe.seal_card_number(msisdn, &number, &*self.context.seams.random);
@@ -52,7 +51,6 @@ impl Home {
         msisdn: Msisdn,
         card: Card,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let code = self.six_digits();
         self.propose(
             request,
@@ -71,7 +69,6 @@ impl Home {
         binding_request: BindingRequestId,
         why: BindingRequestRefusal,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         self.propose(request, Verb::RefuseBindingRequest(command::RefuseBindingRequest { binding_request, why })).await
     }
 }

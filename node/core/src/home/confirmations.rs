@@ -1,9 +1,9 @@
 //! Purchase confirmation (二次确认): a subscriber is asked by text, and answers (product §5, 6.3.1).
 
 use mpss_domain::command;
-use mpss_domain::orders::confirmation::AskConfirmation;
-use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::{Msisdn, Outcome, Reply, State, StateVersion, Verb};
+use mpss_domain::orders::confirmation::ConfirmationRequest;
+use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
+use mpss_domain::{Msisdn, Outcome, Reply, State, Verb};
 
 use super::Home;
 use crate::caller::{Caller, CallerRequest};
@@ -22,14 +22,14 @@ impl Home {
         merchant: String,
         reserve: bool,
     ) -> Result<Reply, RequestError> {
-        self.context.is_readable(StateVersion::DOORS).await?;
         let payment = ask.payment;
         let look = |state: &State| state.confirmation(payment).map(|_| state.index());
         if let Some(index) = self.context.replica.read(look) {
             return Ok(Reply { outcome: Outcome::ConfirmationAsked(payment), index, replayed: true });
         }
         let code = self.six_digits();
-        let verb = Verb::AskConfirmation(Box::new(AskConfirmation { request: ask, merchant, code, reserve }));
+        let kind = PaymentKind::Confirmed { merchant, confirmation: ConfirmationRequest { code, reserve } };
+        let verb = Verb::Pay(Box::new(PayRequest { kind, ..ask }));
         let reply = self.propose(CallerRequest::without_id(caller), verb).await?;
         match reply.outcome {
             Outcome::PaymentPending(account) => self.rail_answer(payment, account, reply).await,
@@ -48,7 +48,6 @@ impl Home {
         code: u32,
         agreed: bool,
     ) -> Result<Reply, RequestError> {
-        self.context.is_readable(StateVersion::DOORS).await?;
         self.propose(request, Verb::Confirm(command::Confirm { msisdn, code, agreed })).await
     }
 }

@@ -2,11 +2,11 @@
 //! about, so that it may come again.
 
 use mpss_domain::command;
-use mpss_domain::fulfilment::bills::{BillCustomer, PayForBill};
-use mpss_domain::orders::pay_request::PayRequest;
+use mpss_domain::fulfilment::bills::BillCustomer;
+use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
 use mpss_domain::{
     AccountKind, AwardId, Money, Msisdn, OrderId, Outcome, PasswordVerdict, PaymentId, RefundId, Reply, ReversalId,
-    State, TransferId, Verb,
+    TransferId, Verb,
 };
 use mpss_secrets::password::PaymentPassword;
 
@@ -66,26 +66,18 @@ impl Home {
         customer: Option<BillCustomer>,
         password: Option<PaymentPassword>,
     ) -> Result<Reply, RequestError> {
-        let known = self.context.replica.read(State::version).has_outside_rails();
         let (msisdn, payment) = (ask.msisdn, ask.payment);
         let without_password = password.is_none();
         let verb = |verdict: PasswordVerdict| {
-            let request = PayRequest { verdict, ..ask.clone() };
-            // Where bills are not told apart yet they are purchases like any other.
-            match known || without_password {
-                true => Verb::PayForBill(Box::new(PayForBill { request, customer, without_password })),
-                false => Verb::Pay(Box::new(request)),
-            }
+            let kind = PaymentKind::Bill { customer, without_password };
+            Verb::Pay(Box::new(PayRequest { verdict, kind, ..ask.clone() }))
         };
         let reply = match password {
             Some(password) => {
                 propose_judged(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, verb)
                     .await?
             }
-            None => {
-                self.outside_is_known().await?;
-                self.propose(CallerRequest::without_id(caller), verb(ask.verdict)).await?
-            }
+            None => self.propose(CallerRequest::without_id(caller), verb(ask.verdict)).await?,
         };
         match reply.outcome {
             Outcome::PaymentPending(account) => self.rail_answer(payment, account, reply).await,

@@ -17,7 +17,7 @@ use mpss_domain::rails::funding::{Billing, Card, FundingSource};
 use mpss_domain::rails::upp::PayUpp;
 use mpss_domain::{
     AccountId, AccountKind, BindingId, LogTime, Money, Msisdn, Outcome, PasswordVerdict, PaymentId, PaymentStatus,
-    ProvinceId, Refusal, Reply, State, StateVersion, Verb,
+    ProvinceId, Refusal, Reply, State, Verb,
 };
 use mpss_secrets::password::PaymentPassword;
 
@@ -120,7 +120,7 @@ impl Home {
             return Err(RequestError::weak_password("payment_password"));
         }
         let verifier = self.context.judge.verifier(msisdn, &password, &*self.context.seams.random);
-        let outside = match kind {
+        let funding = match kind {
             AccountKind::Communication => Some(FundingSource::PhoneBill(self.billing_of(msisdn).await?)),
             AccountKind::StoredValue if self.context.settings.upp.keeps_virtual_accounts() => {
                 self.check_at_upp(msisdn).await?;
@@ -128,21 +128,6 @@ impl Home {
             }
             AccountKind::StoredValue | AccountKind::Bank => None,
         };
-        if let Some(means) = outside {
-            let verb = |verdict| {
-                Verb::OpenOutside(command::OpenOutside {
-                    msisdn,
-                    tier,
-                    language,
-                    verifier: verifier.clone(),
-                    verdict,
-                    per_payment_limit,
-                    daily_limit,
-                    means: means.clone(),
-                })
-            };
-            return propose_judged(&self.context, &request, Owner::Number(msisdn), password, verb).await;
-        }
         let verb = |verdict| {
             Verb::OpenAccount(command::OpenAccount {
                 msisdn,
@@ -153,6 +138,7 @@ impl Home {
                 verdict,
                 per_payment_limit,
                 daily_limit,
+                funding: funding.clone(),
             })
         };
         propose_judged(&self.context, &request, Owner::Number(msisdn), password, verb).await
@@ -161,7 +147,6 @@ impl Home {
     /// How a line is billed, by the ISMP: only one in service can have an account on its bill (product §5,
     /// 6.1.1).
     async fn billing_of(&self, msisdn: Msisdn) -> Result<Billing, RequestError> {
-        self.outside_is_known().await?;
         let Some(ismp) = &self.context.rails.ismp else {
             return Err(RequestError::refused(Refusal::AccountKindUnsupported));
         };
@@ -174,7 +159,6 @@ impl Home {
 
     /// The UPP keeps virtual accounts: only who has one there can have it opened here.
     async fn check_at_upp(&self, msisdn: Msisdn) -> Result<(), RequestError> {
-        self.outside_is_known().await?;
         let Some(upp) = &self.context.rails.upp else {
             return Err(RequestError::refused(Refusal::AccountKindUnsupported));
         };
@@ -278,7 +262,6 @@ impl Home {
     /// # Errors
     /// See [`RequestError`].
     pub async fn bind_card(&self, request: CallerRequest, msisdn: Msisdn, card: Card) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let code = self.six_digits();
         self.propose(request, Verb::BindCard(command::BindCard { msisdn, card, code })).await
     }
@@ -288,7 +271,6 @@ impl Home {
     /// # Errors
     /// See [`RequestError`].
     pub async fn confirm_binding(&self, request: CallerRequest, ask: ConfirmBinding) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let ConfirmBinding { msisdn, code, password, per_payment_limit, daily_limit } = ask;
         let is_new = self.context.replica.read(|state| state.subscriber(msisdn).is_none());
         if is_new && password.is_trivial(msisdn) {
@@ -325,7 +307,6 @@ impl Home {
         binding: BindingId,
         card: Card,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let code = self.six_digits();
         self.propose(request, Verb::ChangeCard(command::ChangeCard { binding, card, code })).await
     }
@@ -340,7 +321,6 @@ impl Home {
     /// # Errors
     /// See [`RequestError`].
     pub async fn unbind_card(&self, request: CallerRequest, binding: BindingId) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         self.propose(request, Verb::UnbindCard(command::UnbindCard { binding })).await
     }
 
@@ -355,13 +335,7 @@ impl Home {
         amount: Money,
         reference: Option<String>,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
-        let verb = if self.context.replica.is_readable(StateVersion::SAFEGUARDS).await? {
-            let reference = reference.unwrap_or_default();
-            Verb::PushTopUpNamed(command::PushTopUpNamed { msisdn, amount, reference })
-        } else {
-            Verb::PushTopUp(command::PushTopUp { msisdn, amount })
-        };
+        let verb = Verb::PushTopUp(command::PushTopUp { msisdn, amount, reference: reference.unwrap_or_default() });
         self.propose(request, verb).await
     }
 
@@ -376,7 +350,6 @@ impl Home {
         until: Option<LogTime>,
         by: &str,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         self.propose(request, Verb::FreezeByOffice(command::FreezeByOffice { account, until, by: by.to_owned() })).await
     }
 
@@ -390,13 +363,7 @@ impl Home {
         account: AccountId,
         by: &str,
     ) -> Result<Reply, RequestError> {
-        self.context.is_readable(StateVersion::TIGHT_BOUNDS).await?;
         self.propose(request, Verb::UnfreezeByOffice(command::UnfreezeByOffice { account, by: by.to_owned() })).await
-    }
-
-    /// Verbs that came with state version 3 are not proposed before every replica can read them.
-    async fn outside_is_known(&self) -> Result<(), RequestError> {
-        self.context.is_readable(StateVersion::OUTSIDE_RAILS).await
     }
 
     /// Sends money to another subscriber, of this province or another.
@@ -427,7 +394,6 @@ impl Home {
         ask: PayUpp,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let verb = |verdict: PasswordVerdict| Verb::PayUpp(Box::new(PayUpp { verdict, ..ask.clone() }));
         propose_judged(&self.context, &request, Owner::Number(ask.msisdn), password, verb).await
     }

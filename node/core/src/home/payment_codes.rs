@@ -2,8 +2,8 @@
 
 use mpss_domain::command;
 use mpss_domain::fulfilment::payment_codes;
-use mpss_domain::fulfilment::payment_codes::{IssuedCode, PayByCode, Presenter};
-use mpss_domain::orders::pay_request::PayRequest;
+use mpss_domain::fulfilment::payment_codes::{IssuedCode, Presenter};
+use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
 use mpss_domain::{AccountId, Money, Outcome, PasswordVerdict, Refusal, Reply, State, Verb};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::code_digits::CodeDigits;
@@ -36,7 +36,6 @@ impl Home {
         safe: &CardCipher,
         ask: IssueCode,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let IssueCode { account, amount, password } = ask;
         let random = &*self.context.seams.random;
         let digits = CodeDigits::draw(self.context.province, self.context.settings.door.short_payment_codes, random);
@@ -60,7 +59,6 @@ impl Home {
         by: Presenter,
         digits: &CodeDigits,
     ) -> Result<IssuedCode, RequestError> {
-        self.outside_is_known().await?;
         let safe = self.context.pins.as_ref().ok_or(RequestError::refused(Refusal::PaymentCodeUnknown))?;
         let code = safe.payment_code(digits);
         let look = |state: &State| {
@@ -90,13 +88,15 @@ impl Home {
         ask: PayRequest,
         digits: CodeDigits,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let safe = self.context.pins.as_ref().ok_or(RequestError::refused(Refusal::PaymentCodeUnknown))?;
         let code = safe.payment_code(&digits);
         drop(digits);
         let payment = ask.payment;
         let reply = self
-            .propose(CallerRequest::without_id(caller), Verb::PayByCode(Box::new(PayByCode { request: ask, code })))
+            .propose(
+                CallerRequest::without_id(caller),
+                Verb::Pay(Box::new(PayRequest { kind: PaymentKind::Code(code), ..ask })),
+            )
             .await?;
         match reply.outcome {
             Outcome::PaymentPending(account) => self.rail_answer(payment, account, reply).await,

@@ -20,7 +20,6 @@ impl Home {
         account: AccountId,
         pin: &CardPin,
     ) -> Result<Reply, RequestError> {
-        self.outside_is_known().await?;
         let card = safe.recharge_card(pin);
         let pin = safe.seal_recharge(account, pin, &*self.context.seams.random);
         self.propose(request, Verb::TopUpByCard(command::TopUpByCard { account, card, pin })).await

@@ -1,7 +1,7 @@
 //! Signing in by the payment password: judged here and counted in the log, like whatever else it is given for.
 
 use mpss_domain::command;
-use mpss_domain::{Msisdn, StateVersion, Verb};
+use mpss_domain::{Msisdn, Verb};
 use mpss_secrets::password::PaymentPassword;
 
 use super::Home;
@@ -21,7 +21,6 @@ impl Home {
         msisdn: Msisdn,
         password: PaymentPassword,
     ) -> Result<u32, RequestError> {
-        self.context.is_readable(StateVersion::DOORS).await?;
         let verb = |verdict| Verb::CheckPassword(command::CheckPassword { msisdn, verdict });
         let reply =
             propose_judged(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, verb)

@@ -139,6 +139,7 @@ async fn a_payment_for_another_province_is_judged_here_and_answered_the_same_aga
             amount: Money::yuan(3),
             title: "a thing".into(),
             verdict: mpss_domain::PasswordVerdict { verifier_version: 0, matches: false },
+            kind: command::PaymentKind::Plain,
         }
     };
     let (first, second) = (ask(1), ask(2));

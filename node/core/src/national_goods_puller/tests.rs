@@ -25,7 +25,6 @@ struct National {
 impl National {
     fn new() -> Arc<Self> {
         let national = Self { state: Mutex::new(State::new(ProvinceId::NATIONAL)), cut_off: AtomicBool::new(false) };
-        national.does(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
         Arc::new(national)
     }
 
@@ -50,7 +49,7 @@ impl National {
             price: Money::yuan(1),
             delivery_deadline_ms: 60_000,
         };
-        let upload = Verb::UploadProduct(command::UploadProduct { product, terms, by: "lucy".into() });
+        let upload = Verb::UploadProduct(command::UploadProduct { target: product.into(), terms, by: "lucy".into() });
         let Outcome::Product(product) = self.does(upload) else { panic!("no product") };
         self.does(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() }));
         self.does(Verb::PublishProduct(command::PublishProduct { product }));
@@ -165,7 +164,6 @@ async fn what_is_new_comes_in_pieces_and_anew_after_a_restoration() {
 
     // The platform's books are restored from a copy that knew less.
     *national.state.lock() = State::new(ProvinceId::NATIONAL);
-    national.does(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST }));
     let airline = national.admits("airline");
     national.publishes(airline, "ferry", None);
     catch_up(&context, &leadership).await;

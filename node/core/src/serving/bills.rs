@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  query   number ─▶ SP ─▶ due, how much │ paid │ unknown
-//!  pay     number, amount as the payer saw it ─▶ SP: still due, the same? ─▶ PayBill
+//!  pay     number, amount as the payer saw it ─▶ SP: still due, the same? ─▶ PlaceOrder
 //!                                                  └─ no ─▶ refused, nothing moved
 //! ```
 //!

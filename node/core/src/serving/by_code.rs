@@ -2,13 +2,13 @@
 //! goes as any order.
 //!
 //! ```text
-//!  code ─▶ home by its digits ─▶ whose, from which account ─┬─ here: BuyByCode, order and payment in one step
-//!                                                           └─ elsewhere: BuyByCode ─▶ home is asked, with the code
+//!  code ─▶ home by its digits ─▶ whose, from which account ─┬─ here: PlaceOrder, order and payment in one step
+//!                                                           └─ elsewhere: PlaceOrder ─▶ home is asked, with the code
 //! ```
 //!
 //! The same request again is answered before the code is looked at: by then it is used.
 
-use mpss_domain::fulfilment::payment_codes::{BuyByCode, Presenter};
+use mpss_domain::fulfilment::payment_codes::Presenter;
 use mpss_domain::{AccountSelector, Channel, Outcome, ProductId, ProvinceId, Purchase, Refusal, Reply, State, Verb};
 use mpss_routing::CodeOwner;
 use mpss_secrets::code_digits::CodeDigits;
@@ -68,8 +68,9 @@ impl Serving {
             account: AccountSelector::Id(owner.account),
             channel: Channel::Pos,
             verdict: None,
+            kind: mpss_domain::PurchaseKind::Code(code.flatten()),
         };
-        let verb = Verb::BuyByCode(Box::new(BuyByCode { purchase, code: code.flatten() }));
+        let verb = Verb::PlaceOrder(purchase);
         let taken = self.context.propose(&request, verb).await?;
         self.seen_to(accepted(taken)?, ask.code).await
     }

@@ -2,8 +2,8 @@
 //! and the code pays.
 //!
 //! ```text
-//!  home here       AskPurchase ─▶ awaiting_confirmation, the text is sent ─▶ Confirm pays
-//!  home elsewhere  AskPurchase ─▶ awaiting_confirmation ─▶ the effect worker has home ask, and finds out what came of it
+//!  home here       PlaceOrder ─▶ awaiting_confirmation, the text is sent ─▶ Confirm pays
+//!  home elsewhere  PlaceOrder ─▶ awaiting_confirmation ─▶ the effect worker has home ask, and finds out what came of it
 //! ```
 
 use std::time::Duration;

@@ -13,10 +13,10 @@
 use std::time::Duration;
 
 use mpss_domain::command;
-use mpss_domain::fulfilment::bills::{Bill, PayBill};
-use mpss_domain::fulfilment::shipping::{BuyShipped, Recipient};
+use mpss_domain::fulfilment::bills::Bill;
+use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::orders::confirmation::AskPurchase;
+use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::{
     AccountSelector, Channel, LogTime, Money, Msisdn, OrderId, Outcome, PasswordVerdict, ProductId, ProvinceId,
     Purchase, Refusal, Reply, Verb,
@@ -158,29 +158,27 @@ impl Serving {
         let code = self.home.six_digits();
         let without_password = typed.without;
         let verb = |verdict: Option<PasswordVerdict>| {
-            let purchase = Purchase { msisdn, home, epoch, location, product, quantity, account, channel, verdict };
-            match &ask.with {
-                PurchaseKind::Nothing => Verb::PlaceOrder(command::Purchase {
-                    msisdn,
-                    home,
-                    epoch,
-                    location,
-                    product,
-                    quantity,
-                    account,
-                    channel,
-                    verdict,
-                }),
-                PurchaseKind::Bill(bill) => {
-                    Verb::PayBill(Box::new(PayBill { purchase, bill: *bill, without_password }))
-                }
-                PurchaseKind::Recipient(to) => Verb::BuyShipped(Box::new(BuyShipped { purchase, to: to.clone() })),
+            let kind = match &ask.with {
+                PurchaseKind::Nothing => command::PurchaseKind::Plain,
+                &PurchaseKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
+                PurchaseKind::Recipient(to) => command::PurchaseKind::Shipped(Box::new(to.clone())),
                 &PurchaseKind::Consent { reserve } => {
-                    Verb::AskPurchase(Box::new(AskPurchase { purchase, code, reserve }))
+                    command::PurchaseKind::Confirmed(ConfirmationRequest { code, reserve })
                 }
-            }
+            };
+            Verb::PlaceOrder(Purchase {
+                msisdn,
+                home,
+                epoch,
+                location,
+                product,
+                quantity,
+                account,
+                channel,
+                verdict,
+                kind,
+            })
         };
-        self.context.is_readable(verb(None).since()).await?;
         if matches!(ask.with, PurchaseKind::Consent { .. })
             && (home == self.context.province || self.is_connected(home))
         {

@@ -18,9 +18,7 @@ use mpss_domain::accounting::noted::Note;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::OrderEvent;
-use mpss_domain::{
-    AccountSelector, Command, Order, OrderId, OrderStatus, Outcome, ProvinceId, Refusal, Reply, State, Verb,
-};
+use mpss_domain::{AccountSelector, Order, OrderId, OrderStatus, Outcome, ProvinceId, Refusal, Reply, State, Verb};
 use mpss_routing::Paid;
 use mpss_routing::wire::{BillMessage, ConfirmationMessage, PaymentMessage};
 use mpss_secrets::code_digits::CodeDigits;
@@ -150,13 +148,7 @@ async fn ask_and_record(
 ) -> Option<(u64, Option<Refusal>)> {
     let exchange = context.dispatch.exchange(context.replica.read(|state| goods_note(state, order)));
     let verb = match exchange.ask().pay(home, message).await {
-        Ok(Ok(Paid { held: true, .. })) => {
-            if !context.replica.read(State::version).has_outside_rails() {
-                // Not known here yet how to have it taken: in the end it is given up.
-                return None;
-            }
-            Verb::RecordHold(command::RecordHold { order })
-        }
+        Ok(Ok(Paid { held: true, .. })) => Verb::RecordHold(command::RecordHold { order }),
         Ok(result) => Verb::RecordPayment(command::RecordPayment { order, result: result.map(|_| ()) }),
         Err(error) if error.is_unknown() => {
             tracing::warn!(%error, "the payment is left to the effect worker");
@@ -169,10 +161,10 @@ async fn ask_and_record(
             Verb::GiveUpPayment(command::GiveUpPayment { order })
         }
     };
-    let verb = exchange.dated(verb);
+    let command = exchange.dated(verb);
     for _ in 0..RECORD_TRIES_MAX {
         // Recording twice does no harm: the order's status decides.
-        match context.replica.propose(Command::internal(verb.clone())).await {
+        match context.replica.propose(command.clone()).await {
             Ok(reply) => {
                 let find = |state: &State| state.order(order).and_then(decided);
                 return context.replica.read_at_about(reply.index, order, find).await.ok().flatten();

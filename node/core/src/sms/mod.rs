@@ -16,8 +16,7 @@ use mpss_domain::sms::answer::SmsAnswer;
 use mpss_domain::sms::inbound::REPEATED_MS;
 use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::{
-    LogTime, Msisdn, Operator, Outcome, ProvinceId, Refusal, Reply, Request as RequestId, State, StateVersion, Verb,
-    command,
+    LogTime, Msisdn, Operator, Outcome, ProvinceId, Refusal, Reply, Request as RequestId, State, Verb, command,
 };
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
@@ -86,10 +85,9 @@ impl Words {
     ) -> Result<Reply, RequestError> {
         let verb = self.heard(refused, from, words).await?;
         let payment = match &verb {
-            Verb::HearOrder(command::HearOrder { words, order: SmsOrder::Payment, .. }) => Some(*words),
+            Verb::RecordInboundSms(command::RecordInboundSms { words, order: SmsOrder::Payment, .. }) => Some(*words),
             _ => None,
         };
-        self.context.is_readable(verb.readable_since()).await?;
         let wall = LogTime(self.context.seams.clock.wall_ms());
         let home = self.context.replica.read(|state| {
             let belonging = state.plan().lookup(from, state.now().max(wall));
@@ -143,11 +141,9 @@ impl Words {
             }
             Err(error) => Err(error),
             Ok(_) => {
-                if self.context.replica.is_readable(StateVersion::TIGHT_BOUNDS).await? {
-                    let answer = SmsAnswer::DoneBefore(keyword);
-                    let verb = Verb::ReplyBySms(command::ReplyBySms { to: from, language, answer });
-                    accepted(self.context.propose(&request(from, number, Step::Again), verb).await?)?;
-                }
+                let answer = SmsAnswer::DoneBefore(keyword);
+                let verb = Verb::ReplyBySms(command::ReplyBySms { to: from, language, answer });
+                accepted(self.context.propose(&request(from, number, Step::Again), verb).await?)?;
                 Ok(Reply { replayed: true, ..heard })
             }
         }
@@ -159,20 +155,14 @@ impl Words {
             None => self.context.judge.words_digest(from, words),
             Some(number) => self.context.judge.words_digest(from, &Zeroizing::new(format!("{words}\0{number}"))),
         };
-        if !self.context.replica.is_readable(StateVersion::SAFEGUARDS).await? {
-            return Ok(Verb::RecordInboundSms(command::RecordInboundSms { from, words: digest }));
-        }
         let order = match understand(words).1 {
             Some(Ok(Spoken::Pay { .. } | Spoken::TopUp { .. })) => SmsOrder::Payment,
             // Limits may have been changed elsewhere, as an answer may be another; but twice at once they would be told twice.
             Some(Ok(Spoken::Balance | Spoken::Mine | Spoken::Statement | Spoken::Limits { .. })) => SmsOrder::Question,
-            Some(Ok(Spoken::Freeze { .. })) => {
-                let is_known = self.context.replica.is_readable(StateVersion::TIGHT_BOUNDS).await?;
-                if is_known { SmsOrder::Idempotent } else { SmsOrder::Setting }
-            }
+            Some(Ok(Spoken::Freeze { .. })) => SmsOrder::Idempotent,
             _ => SmsOrder::Setting,
         };
-        Ok(Verb::HearOrder(command::HearOrder { from, words: digest, order }))
+        Ok(Verb::RecordInboundSms(command::RecordInboundSms { from, words: digest, order }))
     }
 
     /// Does and answers what follows from words that were heard.

@@ -204,8 +204,6 @@ fn texts(state: &State, to: Msisdn) -> Vec<String> {
 }
 
 impl Trial {
-    async fn doors(&self) {}
-
     async fn says(&self, from: Msisdn, words: &str) -> Vec<String> {
         let before = self.context.replica.read(|state| texts(state, from)).len();
         Words::new(self.context.clone()).hear(CallerRequest::without_id(Caller::ANYBODY), from, words).await.unwrap();
@@ -223,7 +221,6 @@ impl Trial {
 #[tokio::test(start_paused = true)]
 async fn a_subscriber_does_everything_by_text() {
     let trial = Trial::start().await;
-    trial.doors().await;
     let (me, other) = (local(1), local(2));
     assert!(trial.says(me, "0000").await[0].contains("您尚未开通账户"));
     assert!(trial.says(me, "KT 739164").await[0].contains("您的虚拟账户已开通"));
@@ -253,7 +250,6 @@ async fn a_subscriber_does_everything_by_text() {
 #[tokio::test(start_paused = true)]
 async fn words_that_come_again_do_and_answer_nothing_again() {
     let trial = Trial::start().await;
-    trial.doors().await;
     let (me, other) = (local(1), local(2));
     trial.open(me, Money::yuan(50)).await;
     trial.open(other, Money::ZERO).await;
@@ -280,7 +276,6 @@ async fn words_that_come_again_do_and_answer_nothing_again() {
 #[tokio::test(start_paused = true)]
 async fn a_payment_ordered_again_is_done_when_it_was_refused_and_else_its_sender_is_told() {
     let trial = Trial::start().await;
-    trial.doors().await;
     let (me, other) = (local(1), local(2));
     let account = trial.open(me, Money::yuan(10)).await;
     trial.open(other, Money::ZERO).await;
@@ -303,11 +298,11 @@ async fn a_payment_ordered_again_is_done_when_it_was_refused_and_else_its_sender
 #[tokio::test(start_paused = true)]
 async fn without_a_kind_an_order_is_never_about_the_account_that_is_left() {
     let trial = Trial::start().await;
-    trial.doors().await;
     let me = local(1);
     trial.open(me, Money::ZERO).await;
     let verifier = trial.context.replica.read(|state| state.subscriber(me).unwrap().credential.verifier.clone());
-    let opening = command::OpenOutside {
+    let opening = command::OpenAccount {
+        kind: mpss_domain::AccountKind::Communication,
         msisdn: me,
         tier: Tier::Basic,
         language: Language::Chinese,
@@ -315,9 +310,9 @@ async fn without_a_kind_an_order_is_never_about_the_account_that_is_left() {
         verdict: PasswordVerdict { verifier_version: 1, matches: true },
         per_payment_limit: None,
         daily_limit: None,
-        means: FundingSource::PhoneBill(Billing::Postpaid),
+        funding: Some(FundingSource::PhoneBill(Billing::Postpaid)),
     };
-    trial.propose(Verb::OpenOutside(opening)).await;
+    trial.propose(Verb::OpenAccount(opening)).await;
     assert!(trial.says(me, "ZX 739164").await[0].contains("虚拟账户已注销"));
     trial.later(21_000).await;
     trial.says(me, "YE").await;
@@ -333,7 +328,6 @@ async fn without_a_kind_an_order_is_never_about_the_account_that_is_left() {
 async fn what_was_heard_and_not_finished_is_finished_when_it_comes_again() {
     use mpss_domain::{Command, Outcome, Verb};
     let trial = Trial::start().await;
-    trial.doors().await;
     let me = local(1);
     trial.open(me, Money::yuan(50)).await;
     // A node heard it and died.
@@ -341,7 +335,11 @@ async fn what_was_heard_and_not_finished_is_finished_when_it_comes_again() {
     let heard = trial
         .context
         .replica
-        .propose(Command::internal(Verb::RecordInboundSms(command::RecordInboundSms { from: me, words })))
+        .propose(Command::internal(Verb::RecordInboundSms(command::RecordInboundSms {
+            from: me,
+            words,
+            order: command::SmsOrder::Question,
+        })))
         .await
         .unwrap();
     assert!(matches!(heard.outcome, Outcome::Heard { again: false, .. }));
@@ -352,7 +350,6 @@ async fn what_was_heard_and_not_finished_is_finished_when_it_comes_again() {
 #[tokio::test(start_paused = true)]
 async fn who_is_at_home_elsewhere_is_told_where_and_strangers_nothing() {
     let trial = Trial::start().await;
-    trial.doors().await;
     assert_eq!(
         trial.says(visitor(1), "KT 739164").await,
         ["【移动支付】本号码的归属省为51，请发送至归属省的服务号码。"]

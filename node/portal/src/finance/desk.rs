@@ -35,9 +35,6 @@ impl<'a> Desk<'a> {
             return Err(visit.nowhere().into());
         }
         let state = visit.told(visit.portal.api.look(State::clone).await)?;
-        if !state.version().has_accounting() {
-            return Err(visit.refused(&problem(Refusal::NotYet)).into());
-        }
         Ok(Self { visit, lang: visit.lang, name, state })
     }
 
@@ -103,7 +100,6 @@ impl<'a> Desk<'a> {
             Counterparty::Custody => ("备付金存管银行", "Custody bank"),
             Counterparty::EverySp => ("所有商户", "All merchants"),
             Counterparty::EveryAgent => ("所有代理点", "All agents"),
-            Counterparty::CarriedOver => ("期初结转", "Brought forward"),
         };
         self.t(zh, en).to_owned()
     }

@@ -149,8 +149,6 @@ named! {
         CashOut "现金支出" "Cash out";
         Payout "出款" "Payout";
         ExpectedIn "来款" "Money in";
-        Opening "期初余额" "Opening balance";
-        OpeningBack "期初余额（反向）" "Opening balance, other side";
     }
     AlarmCode {
         FileMissing "对账文件逾期未到" "A counterparty's file is overdue";

@@ -25,19 +25,8 @@ async fn open(visit: &Visit) -> Result<(Desk<'_>, SpId), Refused> {
 }
 
 pub(super) async fn show(visit: Visit) -> Shown {
-    let (_, sp) = visit.must_be_of_sp()?;
-    let state = visit.told(visit.portal.api.look(State::clone).await)?;
-    if state.version().has_accounting() {
-        return Ok(page(&open(&visit).await?.0, sp, None));
-    }
-
-    // While a province is being upgraded there are the books, and no more.
-    let mut sheet = Sheet::new(&visit, visit.w.settlement, SETTLEMENT);
-    let (lines, name) = (state.trial_balance().lines, mpss_domain::LedgerAccount::SpPayable(sp).to_string());
-    let payable = lines.iter().find(|line| line.name == name).map_or(0, |line| line.credit - line.debit);
-    sheet.figures(vec![(visit.w.payable, Cell::fen(payable))]);
-    show_sales(&visit, &mut sheet, &state, sp);
-    Ok(sheet.shown(None))
+    let (desk, sp) = open(&visit).await?;
+    Ok(page(&desk, sp, None))
 }
 
 fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {

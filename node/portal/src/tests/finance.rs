@@ -24,7 +24,6 @@ struct Books {
 impl Books {
     async fn open() -> Self {
         let (site, sp) = people::site().await;
-        site.trial.propose(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::ACCOUNTING })).await;
         let actors = site.trial.actors().await;
         // To one in the morning, so that no midnight falls into a test.
         let to_next_day =

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use mpss_domain::{LogTime, Msisdn, StateVersion};
+use mpss_domain::{LogTime, Msisdn};
 use serde::Serialize;
 
 use self::bounds::Bounds;
@@ -15,8 +15,8 @@ use super::door::{self, Errand};
 use super::latency::figure;
 use super::midnight::set_clocks;
 use super::processes::Province;
+use super::proposer::wait_for_eviction_policy;
 use super::shop::{self, Shop};
-use super::version_cost::until_raised;
 use super::{Bench, report, rows};
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
@@ -127,7 +127,7 @@ impl<'a> Market<'a> {
         province: &'a Province,
         printer: &mut Printer,
     ) -> Result<Self, Failure> {
-        until_raised(province, StateVersion::NEWEST).await?;
+        wait_for_eviction_policy(province).await?;
         let midnight = (LogTime(rows(province).await?.now_ms).business_day().next().next().start(), 4 * OVER);
         set_clocks(province, midnight.0, midnight.1).await?;
         let bench = Bench { arguments, province, visitors: None };

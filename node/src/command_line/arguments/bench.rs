@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use mpss_domain::StateVersion;
 
 /// Purchases per second, durable, beside the disk's own speed.
 #[derive(Debug, Args)]
@@ -60,15 +59,6 @@ pub struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub tls_rounds: u8,
 
-    /// Also measure the HTTP API and the proposer with the newest state version and the one before, so many times each in
-    /// turn; 0 skips it
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    pub version_rounds: u8,
-
-    /// The state version that --version-rounds compares with the one before
-    #[arg(long, value_name = "N", default_value_t = StateVersion::NEWEST.0, value_parser = clap::value_parser!(u16).range(2..=i64::from(StateVersion::NEWEST.0)))]
-    pub state_version: u16,
-
     /// Also have midnight come under load, and compare the second of the cut with the ten before
     #[arg(long)]
     pub midnight: bool,
@@ -78,7 +68,7 @@ pub struct BenchArguments {
     pub no_postgres: bool,
 
     /// Time nothing, and count instead what a purchase costs: instructions, allocations, bytes of log and of disk
-    #[arg(long, conflicts_with_all = ["midnight", "version_rounds", "tls_rounds", "scale_accounts", "purchases"])]
+    #[arg(long, conflicts_with_all = ["midnight", "tls_rounds", "scale_accounts", "purchases"])]
     pub count: bool,
 
     /// With --count: fail when a count is above its bound in this file

@@ -44,18 +44,16 @@ pub(super) fn is_done(country: &Country) -> bool {
     })
 }
 
-/// The state of each province that has a leader and keeps accounts.
+/// The state of each province that has a leader.
 fn states(country: &Country) -> Vec<(ProvinceId, State)> {
     let state = |province: &ProvinceId| Some((*province, country.read(&country.leader(*province)?, State::clone)?));
-    country.plan().provinces.iter().filter_map(state).filter(|(_, state)| state.version().has_accounting()).collect()
+    country.plan().provinces.iter().filter_map(state).collect()
 }
 
-/// An entry that is applied for the first time, from the one that brings accounting on.
+/// An entry that is applied for the first time.
 fn accounted<'a>(seen: &Seen<'a>) -> Option<(ProvinceId, &'a AppliedEntry<'a>)> {
     match *seen {
-        Seen::Applied { province, entry, first: true, .. } if entry.state.version().has_accounting() => {
-            Some((province, entry))
-        }
+        Seen::Applied { province, entry, first: true, .. } => Some((province, entry)),
         _ => None,
     }
 }
@@ -71,7 +69,7 @@ fn lines_of<'a>(entry: &AppliedEntry<'a>) -> impl Iterator<Item = &'a ClearingLi
 /// A line's amount in fen, negative when it goes against the usual direction of trade with its counterparty.
 fn signed(line: &ClearingLine) -> i128 {
     use LineKind::*;
-    let is_back = matches!(line.kind, Reversal | Refund | Void | Credit | CashOut | ShareOut | OpeningBack);
+    let is_back = matches!(line.kind, Reversal | Refund | Void | Credit | CashOut | ShareOut);
     i128::from(line.amount.as_fen()) * if is_back { -1 } else { 1 }
 }
 

@@ -70,7 +70,7 @@ impl FinanceDesk {
     async fn ask(&self, key: &str, verb: Verb) -> Option<Outcome> {
         let name = verb.name();
         let request = Request { key: xxh3_128(format!("finance {key}").as_bytes()), content: 0 };
-        let command = Command { request: Some(request), verb };
+        let command = Command::new(Some(request), verb);
         let outcome = propose(self.country(), self.province, &command, &self.random(key)).await.1?.outcome;
         match &outcome {
             Outcome::Refused(refusal) => self.country().tally().count(&format!("refused: {}", refusal.code())),

@@ -5,7 +5,6 @@ use crate::accounts::AccountKind;
 use crate::accounts::movement;
 use crate::base::ids::{AwardId, EffectId, IssuedId, Msisdn, OrderId, SpId};
 use crate::base::money::Money;
-use crate::base::person::is_same_person;
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::awards;
 use crate::fulfilment::lottery::awards::{Award, AwardStatus};
@@ -75,7 +74,7 @@ pub(crate) fn fund_pool(
 
     // From here it must succeed.
     movement::post(state, PostingReason::PoolFunded(sp), debit, credit, amount);
-    state.entry.record_ordered(state.version, OrderedChange::PoolFunded(sp), by, "");
+    state.entry.record_ordered(OrderedChange::PoolFunded(sp), by, "");
     accounting::pool_funded(state, sp, if out { -amount } else { amount });
     Ok(Outcome::Pool { sp, balance: state.prize_pool(sp) })
 }
@@ -91,7 +90,7 @@ pub(crate) fn fund_pool(
 pub(crate) fn ask_award(state: &mut State, asked: &AskAward) -> Result<Outcome, Refusal> {
     asked.prize.check_request()?;
     let suspended = state.sp(asked.sp).ok_or(Refusal::SpNotFound)?.suspended;
-    if let Some(known) = state.outside.awards.references.get(&asked.key).and_then(|id| state.award(*id)) {
+    if let Some(known) = state.lottery.awards.references.get(&asked.key).and_then(|id| state.award(*id)) {
         let same = known.reference == asked.reference
             && (known.sp, known.order, known.msisdn, known.prize, known.wanted)
                 == (asked.sp, asked.order, asked.msisdn, asked.prize, asked.wanted);
@@ -148,9 +147,9 @@ pub(crate) fn ask_award(state: &mut State, asked: &AskAward) -> Result<Outcome, 
     let (pool, pending) = (LedgerAccount::PrizePool(asked.sp), LedgerAccount::AwardsPending);
     movement::post(state, PostingReason::Award(id), pool, pending, asked.prize);
     state.entry.digest.feed(&award);
-    state.outside.awards.awards.insert(id, award);
-    state.outside.awards.references.insert(asked.key, id);
-    state.outside.awards.bets.insert(asked.order, id);
+    state.lottery.awards.awards.insert(id, award);
+    state.lottery.awards.references.insert(asked.key, id);
+    state.lottery.awards.bets.insert(asked.order, id);
     if approval {
         let status = AwardStatus::AwaitingApproval;
         events::notify::tell_sp(state, asked.sp, SpEvent::Award { award: id, order: asked.order, status });
@@ -184,12 +183,12 @@ pub(crate) fn decide_award(
     if award.status != AwardStatus::AwaitingApproval {
         return Err(Refusal::WrongAwardStatus);
     }
-    if is_same_person(state.version, &award.asked_by, by) {
+    if award.asked_by.eq_ignore_ascii_case(by) {
         return Err(Refusal::ApprovedByAsker);
     }
 
     // From here it must succeed.
-    by.clone_into(&mut state.outside.awards.awards.get_mut(&id).expect("just found").decided_by);
+    by.clone_into(&mut state.lottery.awards.awards.get_mut(&id).expect("just found").decided_by);
     if approved {
         send_award(state, id);
     } else {
@@ -273,7 +272,7 @@ fn take_award_back(state: &mut State, id: AwardId, status: AwardStatus) {
     let award = state.award(id).expect("the caller has found it");
     let (sp, prize, order) = (award.sp, award.prize, award.order);
     movement::post(state, PostingReason::Award(id), LedgerAccount::AwardsPending, LedgerAccount::PrizePool(sp), prize);
-    state.outside.awards.bets.remove(&order);
+    state.lottery.awards.bets.remove(&order);
     end_award(state, id, status);
     draws::award_undone(state, order);
 }
@@ -288,7 +287,7 @@ fn end_award(state: &mut State, id: AwardId, status: AwardStatus) {
 }
 
 fn change_award(state: &mut State, id: AwardId, change: impl FnOnce(&mut Award)) {
-    let row = state.outside.awards.awards.get_mut(&id).expect("the verb has found the award");
+    let row = state.lottery.awards.awards.get_mut(&id).expect("the verb has found the award");
     let before = row.status;
     change(row);
     let row = row.clone();
@@ -316,10 +315,10 @@ pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime
     let awards = state.awards().take_while(|award| award.id.issued_at() < before);
     let awards = awards.filter(|award| ended(award) && state.order(award.order).is_none());
     for award in awards.take(rows_max).cloned().collect::<Vec<_>>() {
-        state.outside.awards.awards.remove(&award.id);
-        state.outside.awards.references.remove(&award.key);
-        if state.outside.awards.bets.get(&award.order) == Some(&award.id) {
-            state.outside.awards.bets.remove(&award.order);
+        state.lottery.awards.awards.remove(&award.id);
+        state.lottery.awards.references.remove(&award.key);
+        if state.lottery.awards.bets.get(&award.order) == Some(&award.id) {
+            state.lottery.awards.bets.remove(&award.order);
         }
     }
     let prizes = state.prizes().take_while(|prize| prize.id.issued_at() < before);
@@ -336,9 +335,9 @@ pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime
             )
     };
     for id in prizes.filter(over).map(|prize| prize.id).take(rows_max).collect::<Vec<_>>() {
-        let calls = state.outside.awards.prizes.remove(&id).map(|prize| prize.calls).unwrap_or_default();
+        let calls = state.lottery.awards.prizes.remove(&id).map(|prize| prize.calls).unwrap_or_default();
         for call in calls {
-            state.outside.calls.remove(&call);
+            state.rails.calls.remove(&call);
         }
     }
 }

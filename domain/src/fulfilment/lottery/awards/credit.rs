@@ -106,7 +106,7 @@ pub(crate) fn credit_award(state: &mut State, coming: &CreditAward) -> Result<Ou
     if let Err(refusal) = result {
         let refused = Prize { status: PrizeStatus::Refused(refusal), ..new_prize(state, coming) };
         state.entry.digest.feed(&refused);
-        state.outside.awards.prizes.insert(coming.award, refused);
+        state.lottery.awards.prizes.insert(coming.award, refused);
     }
     result.map(|()| Outcome::Award(coming.award))
 }
@@ -143,14 +143,14 @@ pub(crate) fn accept_prize(state: &mut State, coming: &CreditAward) -> Result<()
     movement::post(state, PostingReason::Award(coming.award), from, LedgerAccount::AwardsWaiting, coming.amount);
     accounting::prize_accepted(state, coming.award, serving, coming.amount);
     let prize = new_prize(state, coming);
-    state.outside.awards.waiting.insert((coming.msisdn, coming.award), ());
-    state.outside.awards.prizes.insert(coming.award, prize);
+    state.lottery.awards.waiting.insert((coming.msisdn, coming.award), ());
+    state.lottery.awards.prizes.insert(coming.award, prize);
     pay_prize(state, coming.award);
     if state.prize(coming.award).is_some_and(|prize| prize.status == PrizeStatus::Waiting)
         && state.subscriber(coming.msisdn).is_some()
     {
         let (order, amount) = (coming.order, coming.amount);
-        let is_full = state.version.has_safeguards() && state.prize_waits(coming.award) == Some(PrizeWaits::ForRoom);
+        let is_full = state.prize_waits(coming.award) == Some(PrizeWaits::ForRoom);
         let text =
             if is_full { SmsText::AwardTooLarge { order, amount } } else { SmsText::AwardWaits { order, amount } };
         sms::tell::tell(state, coming.msisdn, text);
@@ -164,13 +164,14 @@ fn pay_prize(state: &mut State, id: AwardId) {
     assert!(prize.status == PrizeStatus::Waiting, "only what waits is paid: {prize:?}");
     match way_of(state, &prize) {
         Way::Wait(waits) => {
-            let for_room = waits == PrizeWaits::ForRoom && state.version.has_tight_bounds();
+            // Each attempt calls the providers again, so one that has declined is not called once a minute.
+            let for_room = waits == PrizeWaits::ForRoom && !prize.declined.contains(&true);
             let again = state.now.plus_ms(if for_room { LOOK_FOR_ROOM_MS } else { LOOK_AGAIN_MS });
             look_again_at(state, id, again);
         }
         Way::To(account) => {
             look_again_at(state, id, LogTime(0));
-            state.outside.awards.waiting.remove(&(prize.msisdn, id));
+            state.lottery.awards.waiting.remove(&(prize.msisdn, id));
             match state.link(account).map(|link| link.means.rail()) {
                 None => pay_into_wallet(state, &prize, account),
                 Some(rail) => {
@@ -203,8 +204,8 @@ fn way_of(state: &State, prize: &Prize) -> Way {
     }
     match of_kind(prize.wanted) {
         Some(account) if account.status != AccountStatus::Active => return Way::Wait(PrizeWaits::ForAccount),
-        Some(_) if state.version.has_tight_bounds() => return Way::Wait(PrizeWaits::ForRoom),
-        _ => {}
+        Some(_) => return Way::Wait(PrizeWaits::ForRoom),
+        None => {}
     }
     let mut kinds: Vec<AccountKind> = state.award_policy().fallback.clone();
     kinds.retain(|kind| *kind != prize.wanted);
@@ -269,7 +270,7 @@ pub(crate) fn prize_is_in_doubt(state: &mut State, id: AwardId, call: &Call) {
 pub(crate) fn prize_waits_again(state: &mut State, id: AwardId) {
     change_prize(state, id, |prize| prize.status = PrizeStatus::Waiting);
     let msisdn = state.prize(id).expect("just found").msisdn;
-    state.outside.awards.waiting.insert((msisdn, id), ());
+    state.lottery.awards.waiting.insert((msisdn, id), ());
     pay_prize(state, id);
 }
 
@@ -286,7 +287,7 @@ pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
     }
     movement::post(state, reason, returning, LedgerAccount::AwardsWaiting, amount);
     let kind = state.account(account).expect("an account is kept for ever").kind;
-    state.outside.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid").declined[kind as usize] = true;
+    state.lottery.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid").declined[kind as usize] = true;
     prize_waits_again(state, id);
 }
 
@@ -307,7 +308,7 @@ pub(crate) fn prize_due(state: &mut State, id: AwardId) {
 
 /// Sets the timer of a prize; zero takes it away.
 fn look_again_at(state: &mut State, id: AwardId, at: LogTime) {
-    let row = state.outside.awards.prizes.get_mut(&id).expect("a prize that waits is kept");
+    let row = state.lottery.awards.prizes.get_mut(&id).expect("a prize that waits is kept");
     let before = std::mem::replace(&mut row.next_at, at);
     if before != LogTime(0) {
         state.timers.remove(&Timer::new(before, TimerKind::PrizeDue(id)));
@@ -318,7 +319,7 @@ fn look_again_at(state: &mut State, id: AwardId, at: LogTime) {
 }
 
 fn change_prize(state: &mut State, id: AwardId, change: impl FnOnce(&mut Prize)) {
-    let row = state.outside.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid");
+    let row = state.lottery.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid");
     change(row);
     let row = row.clone();
     state.entry.digest.feed(&row);

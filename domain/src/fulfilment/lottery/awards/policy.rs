@@ -13,7 +13,7 @@ pub(crate) fn set_award_policy(state: &mut State, policy: &AwardPolicy) -> Resul
     if policy.version <= state.award_policy().version || !policy.is_sound() {
         return Err(Refusal::PolicyNotNewer);
     }
-    state.outside.awards.policy = policy.clone();
+    state.lottery.awards.policy = policy.clone();
     state.entry.digest.feed(policy);
     Ok(Outcome::Done)
 }

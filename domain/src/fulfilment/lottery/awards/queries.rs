@@ -9,41 +9,41 @@ impl State {
     /// The rules for awards in force.
     #[must_use]
     pub fn award_policy(&self) -> &AwardPolicy {
-        &self.outside.awards.policy
+        &self.lottery.awards.policy
     }
 
     /// An award of an SP of this province.
     #[must_use]
     pub fn award(&self, id: AwardId) -> Option<&Award> {
-        self.outside.awards.awards.get(&id)
+        self.lottery.awards.awards.get(&id)
     }
 
     /// All awards kept, oldest first.
     pub fn awards(&self) -> impl Iterator<Item = &Award> {
-        self.outside.awards.awards.iter().map(|(_, award)| award)
+        self.lottery.awards.awards.iter().map(|(_, award)| award)
     }
 
     /// The award of a bet that stands.
     #[must_use]
     pub fn award_of(&self, order: OrderId) -> Option<&Award> {
-        self.award(*self.outside.awards.bets.get(&order)?)
+        self.award(*self.lottery.awards.bets.get(&order)?)
     }
 
     /// A prize in the winner's home province, under the id of its award.
     #[must_use]
     pub fn prize(&self, id: AwardId) -> Option<&Prize> {
-        self.outside.awards.prizes.get(&id)
+        self.lottery.awards.prizes.get(&id)
     }
 
     /// All prizes kept, oldest first.
     pub fn prizes(&self) -> impl Iterator<Item = &Prize> {
-        self.outside.awards.prizes.iter().map(|(_, prize)| prize)
+        self.lottery.awards.prizes.iter().map(|(_, prize)| prize)
     }
 
     /// The prizes that wait for a subscriber, oldest first.
     pub fn prizes_waiting(&self, msisdn: Msisdn) -> impl Iterator<Item = &Prize> {
         let first = (msisdn, AwardId::from_bits(0));
-        let waiting = self.outside.awards.waiting.iter_from(first).take_while(move |((whose, _), ())| *whose == msisdn);
+        let waiting = self.lottery.awards.waiting.iter_from(first).take_while(move |((whose, _), ())| *whose == msisdn);
         waiting.filter_map(|((_, id), ())| self.prize(*id))
     }
 

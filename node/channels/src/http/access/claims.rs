@@ -50,12 +50,7 @@ impl ApiParts {
     ) -> Result<(), Problem> {
         let who = match &call.caller.who {
             Who::Staff(rights, _) => rights.to_string(),
-            // Older rules have no audit log, and a group must be changed and certified under them too.
-            Who::Replica(number)
-                if self.context.replica.read(|state| state.version() >= mpss_domain::StateVersion::STAFF) =>
-            {
-                format!("node:{number}")
-            }
+            Who::Replica(number) => format!("node:{number}"),
             _ => return Ok(()),
         };
         let note = Note {

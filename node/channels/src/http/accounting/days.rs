@@ -135,15 +135,15 @@ impl HeadBody {
         }
     }
 
-    fn open(state: &mpss_domain::State) -> Option<Self> {
-        state.version().has_accounting().then(|| Self {
+    fn open(state: &mpss_domain::State) -> Self {
+        Self {
             day: state.open_day().to_string(),
             status: DayStatus::Open.name(),
             first_index: state.open_day_first_entry(),
             last_index: state.index(),
             checks: Vec::new(),
             certificate_sha256: None,
-        })
+        }
     }
 }
 
@@ -154,7 +154,7 @@ impl HeadBody {
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let state = view(&api, &call).await?;
-    let mut days: Vec<_> = state.days().map(HeadBody::of).chain(HeadBody::open(&state)).collect();
+    let mut days: Vec<_> = state.days().map(HeadBody::of).chain([HeadBody::open(&state)]).collect();
     days.reverse();
     Ok(answer::found(&DaysBody { days }))
 }
@@ -170,7 +170,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
     let row = state.day(day);
-    let head = if day == state.open_day() { HeadBody::open(&state) } else { row.map(HeadBody::of) };
+    let head = if day == state.open_day() { Some(HeadBody::open(&state)) } else { row.map(HeadBody::of) };
     let head = head.ok_or_else(|| not_there(&state, day, "no such day is kept"))?;
     let accounts = state.books_at(day).unwrap_or_default().into_iter().map(|line| AccountBody {
         account: line.name,

@@ -25,8 +25,8 @@ use futures::StreamExt as _;
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::products::UploadListed;
-use mpss_domain::{GoodsReference, Outcome, ProductId, Refusal, SpId, StateVersion, Verb};
+use mpss_domain::command::{UploadProduct, UploadTarget};
+use mpss_domain::{GoodsReference, Outcome, ProductId, Refusal, SpId, Verb};
 use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
@@ -115,7 +115,7 @@ pub(crate) enum AnswerLine {
 struct Line {
     number: u64,
     reference: Option<String>,
-    ask: Result<UploadListed, Problem>,
+    ask: Result<UploadProduct, Problem>,
 }
 
 /// Upload a batch file of products.
@@ -174,7 +174,6 @@ impl Whose {
 
 /// Takes a file whose sender is known.
 pub(super) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whose: Whose, by: &str) -> Answer {
-    api.context.is_readable(StateVersion::DOORS).await?;
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let mut lines = read(&csv_file::decode(content_type, &call.body)?, whose.beside(), by)?;
     if let Whose::Only(own) = whose {
@@ -204,9 +203,9 @@ fn read(text: &str, sp: Option<SpId>, by: &str) -> Result<Vec<Line>, Problem> {
             return Err(Problem::detailed(EdgeCode::BodyTooLarge, format!("at most {LINES_MAX} lines")));
         }
         let mut line = understood(number, &header, row, sp, by);
-        if let Ok(ask) = &line.ask {
+        if let Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, .. }) = &line.ask {
             // Which of the two was meant, nobody can know; what comes first is taken.
-            let before = *first.entry((ask.terms.sp, ask.reference)).or_insert(number);
+            let before = *first.entry((terms.sp, *reference)).or_insert(number);
             if before != number {
                 let problem = Problem::refused(Refusal::GoodsReferenceUsed).blaming("reference");
                 line.ask = Err(problem.because(format!("line {before} has it")));
@@ -246,7 +245,7 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
             deadline.transpose()?,
         );
         let (terms, _) = ask.understand()?;
-        Ok(UploadListed { reference, terms, by: by.to_owned() })
+        Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, by: by.to_owned() })
     };
     let ask = ask();
     Line { number, reference, ask }
@@ -306,7 +305,7 @@ async fn take_line(api: ApiState, caller: Caller, key: RequestKey, line: Line) -
         Err(refusal) => return refuse(body, &blamed(refusal)),
     }
     let request = CallerRequest::new(caller, key.of_line(number).with_content("POST", PATH, &ask));
-    let proposed = api.context.propose(&request, Verb::UploadListed(Box::new(ask)));
+    let proposed = api.context.propose(&request, Verb::UploadProduct(ask));
     let reply = tokio::select! {
         biased;
         reply = proposed => reply.and_then(accepted),

@@ -286,9 +286,9 @@ async fn the_journal_keeps_what_a_top_up_is_settled_by() {
     let cash = json!({"method": "cash", "amount": "1.00", "agent_id": "agent-7"});
     here.ask(&account, "cash", cash).await.is(201);
     let reference = "20260101000042".to_owned();
-    let pushed = command::PushTopUpNamed { msisdn: local(1), amount: Money::yuan(2), reference: reference.clone() };
+    let pushed = command::PushTopUp { msisdn: local(1), amount: Money::yuan(2), reference: reference.clone() };
     let replica = &here.shop.trial.context.replica;
-    let reply = replica.propose(Command::internal(Verb::PushTopUpNamed(pushed))).await.unwrap();
+    let reply = replica.propose(Command::internal(Verb::PushTopUp(pushed))).await.unwrap();
 
     replica.history().watch().wait_for(|upto| *upto >= reply.index).await.unwrap();
     let journal = replica.history().range(RecordPosition::new(1, 0), 10_000).unwrap();

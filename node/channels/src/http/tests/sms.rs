@@ -39,7 +39,7 @@ async fn the_centre_brings_the_words_and_their_sender_asks_for_what_follows() {
     let words = format!("KT {RIGHT}");
     let (told, proposals) = proposals(shop.says("k1", 1, &words)).await;
     told.is(200);
-    let expected = ["the SMS centre, by shared key: HearOrder", "a subscriber, by calling number: OpenAccount"];
+    let expected = ["the SMS centre, by shared key: RecordInboundSms", "a subscriber, by calling number: OpenAccount"];
     assert_eq!(proposals, expected);
 }
 

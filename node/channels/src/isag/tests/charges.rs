@@ -90,7 +90,7 @@ async fn a_price_that_has_changed_does_not_change_what_was_asked() {
     let terms = shop.trial.context.replica.read(|state| state.product(shop.product).unwrap().terms().clone());
     let terms = mpss_domain::products::Terms { price: Money::yuan(7), ..terms };
     let upload = mpss_domain::Verb::UploadProduct(command::UploadProduct {
-        product: Some(shop.product),
+        target: command::UploadTarget::Existing(shop.product),
         terms,
         by: "uploader".into(),
     });

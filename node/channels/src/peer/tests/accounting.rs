@@ -18,8 +18,7 @@ impl Border {
 #[tokio::test(start_paused = true)]
 async fn home_keeps_the_goods_names_its_days_and_shows_each_province_its_own_lines() {
     let border = Border::open().await;
-    let day =
-        border.trial.until("accounting", |state| state.version().has_accounting().then(|| state.open_day())).await;
+    let day = border.trial.context.replica.read(mpss_domain::State::open_day);
     let (sp, payments) = (border.id('S'), [border.payment(100), border.payment(200)]);
     let goods = format!("{sp};{};2;lottery;app", border.id('G'));
     let pay =

@@ -1,7 +1,7 @@
 //! Billing's receipts (回执, accounting 1.6), from the door or the inbox.
 
 use mpss_domain::command::{RecordCdrFiles, RecordCdrReceipt};
-use mpss_domain::{Refusal, Reply, StateVersion, Verb};
+use mpss_domain::{Refusal, Reply, Verb};
 use mpss_formats::Fault;
 use mpss_formats::receipt::{Receipt, Rejected};
 
@@ -29,7 +29,6 @@ pub async fn record(
     file: Option<u64>,
     bytes: &[u8],
 ) -> Result<(Reply, Receipt), TakeError> {
-    context.is_readable(StateVersion::ACCOUNTING).await?;
     let (parsed, mismatch_at) = (Receipt::parse(bytes), |fault| TakeError::At(Refusal::ReceiptMismatch, fault));
     let number = match (file, &parsed) {
         (Some(number), _) => number,

@@ -28,7 +28,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
 use crate::actors::keyed_queues::KeyedQueues;
-use crate::actors::leadership::{LeadershipTerm, NotRecorded};
+use crate::actors::leadership::LeadershipTerm;
 use crate::actors::tasks::{Alarm, Report, Task};
 use crate::actors::wakeup::Wakeup;
 use crate::caller::{Caller, CallerRequest, Proof, Who};
@@ -242,9 +242,9 @@ impl Desk {
         let verb = Verb::RecordTexts(command::RecordTexts { news: news.clone(), receipts: said });
         self.in_record = (news, receipts);
         let report = Report::new(myself.clone(), DeskMessage::Recorded(false));
-        let (leadership, context) = (self.leadership.clone(), self.context.clone());
+        let leadership = self.leadership.clone();
         let work = async move {
-            let recorded = record(&context, &leadership, verb).await;
+            let recorded = leadership.record(verb).await.map(drop);
             if let Err(error) = &recorded {
                 tracing::warn!(%error, "what became of texts is not recorded yet");
             }
@@ -334,14 +334,6 @@ impl Desk {
             }
         }
     }
-}
-
-/// Records in a leadership, once every replica can read it.
-async fn record(context: &Context, leadership: &LeadershipTerm, verb: Verb) -> Result<(), NotRecorded> {
-    if context.replica.read(|state| state.version() < verb.readable_since()) {
-        return Err(NotRecorded::TooEarly);
-    }
-    leadership.record(verb).await.map(drop)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use mpss_domain::accounting::noted::{ClearingDays, Note, Noted};
+use mpss_domain::accounting::noted::{ClearingDays, Note};
 use mpss_domain::base::ids::{AnyId, IssuedId};
 use mpss_domain::{Money, Scope, command};
 use mpss_routing::peer::PeerDoor;
@@ -74,13 +74,14 @@ fn closer(trial: &Trial, asked: Arc<Asked>) -> Closer {
 #[tokio::test(start_paused = true)]
 async fn what_one_side_has_alone_is_repaired_once_within_three_questions() {
     let trial = Trial::start().await;
-    let day = trial.until("accounting", |state| state.version().has_accounting().then(|| state.open_day())).await;
+    let day = trial.context.replica.read(mpss_domain::State::open_day);
     let (product, mut ours) = (trial.product(Scope::Roaming).await, Vec::new());
     for _ in 0..3 {
         let order = trial.order(trial.paying_order(product).await);
         let verb = Verb::RecordPayment(command::RecordPayment { order: order.id, result: Ok(()) });
         let note = Note::Days(ClearingDays { purchase: Some(day), event: None });
-        trial.propose(Verb::Noted(Box::new(Noted { note, verb }))).await;
+        let origin = mpss_domain::Origin::Province { note: Some(Box::new(note)), evidence: None };
+        trial.context.replica.propose(mpss_domain::Command { request: None, origin, verb }).await.unwrap();
         ours.push(Event { kind: LineKind::Purchase, id: AnyId::of(order.payment), amount: order.amount });
     }
     trial.later(86_400_000).await;
