@@ -7,10 +7,6 @@
 //! One folder for each step. [`node::Node`] puts them together for one process; [`command_line`] is
 //! what a person types.
 
-pub mod bench;
 pub mod command_line;
-mod conformance;
-pub mod demo;
 pub mod node;
-mod sandbox;
 pub mod telemetry;

@@ -12,6 +12,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use mpss_cluster::Role;
 use mpss_config::Settings;
 use mpss_core::actors::tasks::Task;
@@ -121,11 +122,18 @@ impl Node {
     ///
     /// # Errors
     /// See [`NodeError`].
-    pub async fn start(settings: Settings, seams: Seams, listeners: Listeners) -> Result<Self, NodeError> {
-        let (outside, peers) = parts::outside(&settings, &seams, &listeners.tls)?;
-        let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
-        let node = Self::start_with(settings, seams, listeners, outside).await?;
-        Ok(Self { _directory: tls.map(|tls| directory::keep(&node.context, peers, tls)), ..node })
+    pub fn start(
+        settings: Settings,
+        seams: Seams,
+        listeners: Listeners,
+    ) -> BoxFuture<'static, Result<Self, NodeError>> {
+        // Boxed, so that other crates do not compile the body again (`docs/BUILDING.md`, rule 1).
+        Box::pin(async move {
+            let (outside, peers) = parts::outside(&settings, &seams, &listeners.tls)?;
+            let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
+            let node = Self::start_with(settings, seams, listeners, outside).await?;
+            Ok(Self { _directory: tls.map(|tls| directory::keep(&node.context, peers, tls)), ..node })
+        })
     }
 
     /// Starts a node with these links to the outside.

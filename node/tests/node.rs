@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::net::TcpListener;
-use std::process::Command;
 use std::sync::Arc;
 
 use mpss_core::seams::real_seams_over;
@@ -51,13 +50,4 @@ async fn a_node_puts_the_national_number_plan_in_force_answers_and_stops() {
     eventually("what was in force is again", || replica.read(|state| state.plan().epoch) == 1).await;
     node.kill();
     spawner.abort_all();
-}
-
-#[test]
-fn demo_day_exits_successfully() {
-    // A fixed start keeps the scripted day away from the day cut at midnight.
-    let arguments = ["demo", "--once", "--starts-at", "2026-11-23T12:00:00+08:00"];
-    let output = Command::new(env!("CARGO_BIN_EXE_mpss")).args(arguments).output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{}\n{stdout}\n{stderr}", output.status);
 }

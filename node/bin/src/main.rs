@@ -1,14 +1,16 @@
-//! The binary `mpss`: reads what was typed and hands it to [`mpss_node::command_line`].
+//! The `mpss` binary: the server, the operator commands and, with the `devtools` feature, the development tools.
 
 use std::process::ExitCode;
 
-use clap::Parser;
-use mpss_node::command_line::{self, Arguments};
+#[cfg(feature = "devtools")]
+use mpss_devtools::run;
+#[cfg(not(feature = "devtools"))]
+use mpss_node::command_line::run;
 
 /// Small allocations from many threads dominate under load.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    command_line::run(Arguments::parse())
+    run()
 }

@@ -16,7 +16,7 @@ use mpss_runtime::real::FileDisk;
 use mpss_runtime::real::handshake::Clear;
 
 use super::arguments::{PointArguments, RestoreArguments, VerifyArguments};
-use super::exit::Failure;
+use super::exit::{Failure, told};
 use super::known_secrets;
 use super::printer::Printer;
 
@@ -54,8 +54,8 @@ pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Resul
 
 /// Makes the node's empty folder that of a founder of a new group.
 pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let settings = Settings::load(Some(&arguments.config), std::env::vars())
-        .map_err(|error| Failure::usage(crate::demo::told(&error)))?;
+    let settings =
+        Settings::load(Some(&arguments.config), std::env::vars()).map_err(|error| Failure::usage(told(&error)))?;
     known_secrets::check(&arguments.from, &settings)?;
     let from = open(&arguments.from)?;
     let to = point(&arguments.point)?;
@@ -63,8 +63,7 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
     let runtime = super::client_runtime()?;
     let reached = runtime.block_on(async {
         // A restore calls nobody and serves nothing.
-        let seams =
-            real_seams(&settings, Arc::new(Clear)).await.map_err(|error| Failure::start(crate::demo::told(&error)))?;
+        let seams = real_seams(&settings, Arc::new(Clear)).await.map_err(|error| Failure::start(told(&error)))?;
         let options = replica_options(&settings, settings.node.province_id());
         let mut tell = |reached| tell(reached, begun);
         restore(&from, to, &options, &seams, &mut tell).await.map_err(|error| match error {
@@ -110,7 +109,7 @@ fn point(asked: &PointArguments) -> Result<Point, Failure> {
 }
 
 fn refused(from: &Path, error: &BackupError) -> Failure {
-    Failure::start(format!("{}: {}", from.display(), crate::demo::told(error)))
+    Failure::start(format!("{}: {}", from.display(), told(error)))
 }
 
 fn words(reached: Reached) -> String {

@@ -25,7 +25,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Asks nodes over HTTP. Cheap to clone; clones share connections and keys.
 #[derive(Clone)]
-pub(crate) struct Caller {
+pub struct Caller {
     /// Carries the requests where they need a certificate or a token.
     link: Option<Arc<dyn NodeLink>>,
     http: reqwest::Client,
@@ -55,37 +55,37 @@ impl<'a> Ask<'a> {
 
 /// A response.
 #[derive(Debug, Clone)]
-pub(crate) struct Answer {
+pub struct Answer {
     /// HTTP status.
-    pub(crate) status: u16,
+    pub status: u16,
     /// The first answer to the same request again.
-    pub(crate) replayed: bool,
+    pub replayed: bool,
     /// The body; null when it is no JSON.
-    pub(crate) body: Value,
+    pub body: Value,
     /// Tries it took.
-    pub(crate) tries: u32,
+    pub tries: u32,
     /// From the first try to this answer.
-    pub(crate) took: Duration,
+    pub took: Duration,
 }
 
 impl Answer {
     /// It was done.
-    pub(crate) fn is_done(&self) -> bool {
+    pub fn is_done(&self) -> bool {
         (200..300).contains(&self.status)
     }
 
     /// A text of the body; empty when there is none of the name.
-    pub(crate) fn text(&self, name: &str) -> &str {
+    pub fn text(&self, name: &str) -> &str {
         self.body[name].as_str().unwrap_or_default()
     }
 
     /// The stable name of a refusal; empty when it is none.
-    pub(crate) fn code(&self) -> &str {
+    pub fn code(&self) -> &str {
         self.text("code")
     }
 
     /// In short, for messages about answers nobody expected.
-    pub(crate) fn told(&self) -> String {
+    pub fn told(&self) -> String {
         const CHARS_MAX: usize = 300;
         let body: String = self.body.to_string().chars().take(CHARS_MAX).collect();
         format!("{} {body}", self.status)
@@ -100,12 +100,12 @@ impl std::fmt::Debug for Caller {
 
 impl Caller {
     /// A caller whose requests go by `link`.
-    pub(crate) fn over(name: &str, link: Arc<dyn NodeLink>) -> Result<Self, Failure> {
+    pub fn over(name: &str, link: Arc<dyn NodeLink>) -> Result<Self, Failure> {
         Ok(Self { link: Some(link), ..Self::new(name)? })
     }
 
     /// Any request to one node, under a new request id.
-    pub(crate) async fn request(
+    pub async fn request(
         &self,
         url: &str,
         method: Method,
@@ -116,12 +116,12 @@ impl Caller {
     }
 
     /// A caller whose request ids start with `name`.
-    pub(crate) fn new(name: impl Into<String>) -> Result<Self, Failure> {
+    pub fn new(name: impl Into<String>) -> Result<Self, Failure> {
         Self::with_patience(name, TRY_MAX)
     }
 
     /// A caller who gives one try this long.
-    pub(crate) fn with_patience(name: impl Into<String>, try_max: Duration) -> Result<Self, Failure> {
+    pub fn with_patience(name: impl Into<String>, try_max: Duration) -> Result<Self, Failure> {
         let http = reqwest::Client::builder()
             .tls_certs_only([])
             .no_proxy()
@@ -134,44 +134,38 @@ impl Caller {
     }
 
     /// A request id that was not used before.
-    pub(crate) fn key(&self) -> String {
+    pub fn key(&self) -> String {
         format!("{}-{}", self.name, self.keys.fetch_add(1, Ordering::Relaxed))
     }
 
     /// Puts something at any of the nodes, under a new request id.
-    pub(crate) async fn replace(&self, urls: &[String], path: &str, body: &Value) -> Result<Answer, Failure> {
+    pub async fn replace(&self, urls: &[String], path: &str, body: &Value) -> Result<Answer, Failure> {
         self.ask(urls, &Ask { method: Method::PUT, key: Some(&self.key()), body: Some(body), ..Ask::get(path) }).await
     }
 
     /// Looks something up.
-    pub(crate) async fn get(&self, urls: &[String], path: &str) -> Result<Answer, Failure> {
+    pub async fn get(&self, urls: &[String], path: &str) -> Result<Answer, Failure> {
         self.ask(urls, &Ask::get(path)).await
     }
 
     /// Looks an order up, and waits for its final status for up to `wait_s` seconds.
-    pub(crate) async fn order(&self, urls: &[String], order: &str, wait_s: u32) -> Result<Answer, Failure> {
+    pub async fn order(&self, urls: &[String], order: &str, wait_s: u32) -> Result<Answer, Failure> {
         let path = format!("/v1/orders/{order}");
         self.ask(urls, &Ask { wait_s, ..Ask::get(&path) }).await
     }
 
     /// Does something once, under a new request id.
-    pub(crate) async fn post(&self, urls: &[String], path: &str, body: &Value) -> Result<Answer, Failure> {
+    pub async fn post(&self, urls: &[String], path: &str, body: &Value) -> Result<Answer, Failure> {
         self.post_as(&self.key(), urls, path, body).await
     }
 
     /// Does something once, under this request id.
-    pub(crate) async fn post_as(
-        &self,
-        key: &str,
-        urls: &[String],
-        path: &str,
-        body: &Value,
-    ) -> Result<Answer, Failure> {
+    pub async fn post_as(&self, key: &str, urls: &[String], path: &str, body: &Value) -> Result<Answer, Failure> {
         self.ask(urls, &Ask { method: Method::POST, key: Some(key), body: Some(body), ..Ask::get(path) }).await
     }
 
     /// Does something once as the bank does, signed with its key.
-    pub(crate) async fn post_signed(
+    pub async fn post_signed(
         &self,
         bank_key: &[u8],
         urls: &[String],
@@ -184,7 +178,7 @@ impl Caller {
     }
 
     /// Sends a file as it is, once; gives the status and the body of the answer.
-    pub(crate) async fn post_file(
+    pub async fn post_file(
         &self,
         url: &str,
         path: &str,
@@ -202,12 +196,12 @@ impl Caller {
     }
 
     /// Sets something.
-    pub(crate) async fn put(&self, url: &str, path: &str, body: &Value) -> Result<Answer, Failure> {
+    pub async fn put(&self, url: &str, path: &str, body: &Value) -> Result<Answer, Failure> {
         self.ask(&[url.to_owned()], &Ask { method: Method::PUT, body: Some(body), ..Ask::get(path) }).await
     }
 
     /// One look at one node, without a second try.
-    pub(crate) async fn look(&self, url: &str, path: &str, deadline: Duration) -> Result<Answer, String> {
+    pub async fn look(&self, url: &str, path: &str, deadline: Duration) -> Result<Answer, String> {
         let begun = Instant::now();
         match tokio::time::timeout(deadline, self.send(url, &Ask { itself: true, ..Ask::get(path) })).await {
             Ok(answer) => answer.map(|answer| Answer { took: begun.elapsed(), ..answer }),
@@ -290,7 +284,7 @@ impl Caller {
 }
 
 /// Fen of an amount as the interface writes it (yuan with two places); `None` when it is something else.
-pub(crate) fn fen(text: &str) -> Option<i128> {
+pub fn fen(text: &str) -> Option<i128> {
     let (yuan, places) = text.split_once('.')?;
     let digits = yuan.strip_prefix('-').unwrap_or(yuan);
     if places.len() != 2 || digits.is_empty() || !digits.bytes().chain(places.bytes()).all(|byte| byte.is_ascii_digit())
@@ -301,7 +295,7 @@ pub(crate) fn fen(text: &str) -> Option<i128> {
 }
 
 /// An amount as the interface writes it.
-pub(crate) fn yuan(fen: i128) -> String {
+pub fn yuan(fen: i128) -> String {
     let sign = if fen < 0 { "-" } else { "" };
     format!("{sign}{}.{:02}", fen.abs() / 100, fen.abs() % 100)
 }

@@ -10,7 +10,7 @@ use mpss_routing::PeerCall;
 use mpss_routing::http::NodeLink;
 
 use super::arguments::CheckSubcommand;
-use super::{Failure, Printer, client_runtime};
+use super::{Failure, Printer, client_runtime, told};
 use crate::node::NodeTls;
 
 /// The ways from one province, by the code of the other.
@@ -41,7 +41,7 @@ pub(super) fn run(CheckSubcommand::Nation { config }: &CheckSubcommand, printer:
 
 /// A link with this province's certificate, and the ways from this node.
 async fn from_here(settings: &Settings) -> Result<(Arc<dyn NodeLink>, Ways), Failure> {
-    let link = NodeTls::open(settings).map_err(|error| Failure::usage(crate::demo::told(&error)))?.link();
+    let link = NodeTls::open(settings).map_err(|error| Failure::usage(told(&error)))?.link();
     let own = [format!("https://{}", settings.listen.peer)];
     let ways = ask(&*link, &settings.node.province, &own, settings.door.request_deadline()).await;
     Ok((

@@ -7,8 +7,8 @@ use mpss_config::Settings;
 use reqwest::Method;
 use serde_json::Value;
 
-use super::{Failure, client_runtime};
-use crate::demo::{Answer, Caller, told};
+use super::caller::{Answer, Caller};
+use super::{Failure, client_runtime, told};
 use crate::node::NodeTls;
 
 /// A blocking client of all nodes.

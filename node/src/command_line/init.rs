@@ -11,7 +11,7 @@ use mpss_secrets::long_password;
 use super::arguments::InitArguments;
 use super::exit::Failure;
 use super::printer::Printer;
-use crate::demo::place::{pepper, write_private};
+use super::secret_files::{pepper, write_private};
 
 /// Replicas that found a province.
 const NODES: u16 = 3;

@@ -1,12 +1,17 @@
-//! The command line. `main.rs` only parses; here each subcommand gets a runtime, is carried out, and becomes an exit
-//! code.
+//! The server and operator subcommands of `mpss`.
+//!
+//! The public items other than [`run`] are for `mpss-devtools`, which adds its own subcommands to these.
 
 use std::process::ExitCode;
+
+use clap::Parser;
 
 mod arguments;
 mod audit;
 mod backup;
+mod books;
 mod ca;
+pub mod caller;
 mod check;
 mod clearing;
 mod exit;
@@ -17,34 +22,38 @@ mod keys;
 mod known_secrets;
 mod portal_password;
 mod printer;
-pub(crate) mod ready_file;
+pub mod ready_file;
 mod recon;
+pub mod secret_files;
 mod secrets;
-mod serve;
-mod simulate;
+pub mod serve;
 mod staff;
 mod staff_link;
 mod status;
-pub(crate) mod stop_signal;
-mod test_clock;
-pub(crate) mod verify_close;
+pub mod stop_signal;
+pub mod verify_close;
 mod waiting;
 
 pub use arguments::{
-    Arguments, BackupSubcommand, BenchArguments, BenchTarget, Breakage, CaSubcommand, CheckSubcommand,
-    ClearingArguments, ClientArguments, ConformanceArguments, CrlSubcommand, DemoArguments, JoinGroupArguments,
-    JoinSubcommand, KeysSubcommand, PointArguments, ReconArguments, RestoreArguments, RootArguments, SandboxArguments,
-    ServeArguments, SimulateArguments, Simulator, StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments,
+    Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments, CrlSubcommand,
+    EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, ReconArguments, RestoreArguments,
+    RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments,
 };
-pub use exit::{Exit, Failure};
+pub use books::Books;
+pub use exit::{Exit, Failure, told};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
 
-/// Carries out what was typed.
+/// Parses the process arguments and runs the subcommand.
 #[must_use]
-pub fn run(arguments: Arguments) -> ExitCode {
+pub fn run() -> ExitCode {
+    dispatch(Arguments::parse().subcommand)
+}
+
+/// Runs `subcommand`, printing to standard output.
+#[must_use]
+pub fn dispatch(subcommand: Subcommand) -> ExitCode {
     let mut printer = Printer::stdout();
-    let done = match arguments.subcommand {
-        Subcommand::Demo(arguments) => crate::demo::run(&arguments, &mut printer),
+    let done = match subcommand {
         Subcommand::Init(arguments) => init::run(&arguments, &mut printer),
         Subcommand::Ca(subcommand) => ca::run(&subcommand, &mut printer),
         Subcommand::Join(JoinSubcommand::Nation { answer, root, key, config }) => {
@@ -54,19 +63,21 @@ pub fn run(arguments: Arguments) -> ExitCode {
         Subcommand::Keys(subcommand) => keys::run(&subcommand, &mut printer),
         Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
         Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
-        Subcommand::Serve(arguments) => serve::run(&arguments, &mut printer),
-        Subcommand::Bench(arguments) => crate::bench::run(&arguments, &mut printer),
+        Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),
-        Subcommand::Sandbox(arguments) => crate::sandbox::run(&arguments, &mut printer),
-        Subcommand::SpConformance(arguments) => crate::conformance::run(&arguments, &mut printer),
         Subcommand::PortalPassword => portal_password::run(&mut printer),
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::put_back(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
         Subcommand::Recon(arguments) => recon::run(&arguments, &mut printer),
         Subcommand::VerifyClose(arguments) => verify_close::run(&arguments, &mut printer),
-        Subcommand::Simulate(arguments) => simulate::run(&arguments, &mut printer),
     };
+    exit_code(done, &mut printer)
+}
+
+/// Converts the result of a subcommand to an exit code, and prints a failure to standard error.
+#[must_use]
+pub fn exit_code(done: Result<(), Failure>, printer: &mut Printer) -> ExitCode {
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -78,7 +89,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
 }
 
 /// A runtime for a subcommand that is no node: a client, a simulator, the demo's own part.
-pub(crate) fn client_runtime() -> Result<tokio::runtime::Runtime, Failure> {
+pub fn client_runtime() -> Result<tokio::runtime::Runtime, Failure> {
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .thread_name("mpss-client")

@@ -10,12 +10,12 @@ use super::exit::Failure;
 ///
 /// # Errors
 /// Names the flag and the path.
-pub(crate) fn write(path: &Path, content: &serde_json::Value) -> Result<(), Failure> {
+pub fn write(path: &Path, content: &serde_json::Value) -> Result<(), Failure> {
     write_with_mode(path, content, 0o666)
 }
 
 /// The same for content with secrets, which its owner alone may read.
-pub(crate) fn write_private(path: &Path, content: &serde_json::Value) -> Result<(), Failure> {
+pub fn write_private(path: &Path, content: &serde_json::Value) -> Result<(), Failure> {
     write_with_mode(path, content, 0o600)
 }
 

@@ -11,8 +11,8 @@ use mpss_domain::accounting::reconciliation::Class;
 use serde_json::Value;
 
 use super::arguments::ReconArguments;
+use super::caller::{Caller, yuan};
 use super::{Align, Failure, Printer, Table};
-use crate::demo::{Caller, yuan};
 
 /// Time for the node to take the file.
 const SEND_DEADLINE: Duration = Duration::from_secs(3_600);

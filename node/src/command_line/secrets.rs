@@ -11,10 +11,10 @@ use mpss_config::Settings;
 use mpss_secrets::fingerprints;
 use serde_json::Value;
 
+use super::caller::Caller;
 use super::exit::Failure;
 use super::known_secrets;
 use super::waiting::others;
-use crate::demo::Caller;
 
 /// Between two comparisons with the group, and until there was one.
 const PAUSE: Duration = Duration::from_secs(15);

@@ -1,6 +1,7 @@
 //! `mpss serve`: one node, one process.
 
 use std::net::TcpListener;
+use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_config::{Callers, Settings};
@@ -9,16 +10,16 @@ use mpss_core::seams::real_seams;
 use mpss_core::staff::Staff;
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::notes::Note;
-use mpss_runtime::{MovableClock, Seams};
+use mpss_runtime::{Clock, Seams};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::arguments::ServeArguments;
-use super::exit::Failure;
+use super::caller::Caller;
+use super::exit::{Failure, told};
 use super::printer::Printer;
 use super::ready_file;
 use super::stop_signal::StopSignal;
-use super::test_clock::with_test_offset;
 use super::{backup, known_secrets, secrets, waiting};
 use crate::node::{Listeners, Node, NodeError, NodeTls};
 use crate::telemetry::{LogTarget, NodeMetrics, start_logs};
@@ -28,15 +29,30 @@ const SHUTDOWN_MAX: Duration = Duration::from_secs(15);
 /// Time between two tries to write an audit line, and the time that a stop waits for its own.
 const NOTE_PAUSE: Duration = Duration::from_secs(1);
 
+/// Hooks into the start of a node, for the development tools. The server itself passes `()`, which changes nothing.
+pub trait Extension {
+    /// Returns the clock that the node uses instead of `system`.
+    fn wrap_clock(&mut self, system: Arc<dyn Clock>) -> Arc<dyn Clock> {
+        system
+    }
+
+    /// Called once the node runs. Returns additional fields for the ready file.
+    fn on_start(&mut self, _context: &Context) -> Result<Vec<(&'static str, String)>, Failure> {
+        Ok(Vec::new())
+    }
+}
+
+impl Extension for () {}
+
 /// Runs the node until it is told to stop, or must.
-pub(super) fn run(arguments: &ServeArguments, printer: &mut Printer) -> Result<(), Failure> {
+pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &mut Printer) -> Result<(), Failure> {
     if arguments.print_defaults {
         printer.text(Settings::default_toml());
         printer.flush();
         return Ok(());
     }
-    let settings = Settings::load(arguments.config.as_deref(), std::env::vars())
-        .map_err(|error| Failure::usage(crate::demo::told(&error)))?;
+    let settings =
+        Settings::load(arguments.config.as_deref(), std::env::vars()).map_err(|error| Failure::usage(told(&error)))?;
     start_logs(&settings.telemetry.log, &settings.telemetry.format, LogTarget::Stderr).map_err(Failure::usage)?;
     NodeMetrics::of(&settings.node.province, settings.node.number).adopt_process();
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -44,13 +60,18 @@ pub(super) fn run(arguments: &ServeArguments, printer: &mut Printer) -> Result<(
         .enable_all()
         .build()
         .map_err(|error| Failure::start(format!("no threads: {error}")))?;
-    let ended = runtime.block_on(serve(arguments, settings, printer));
+    let ended = runtime.block_on(serve(arguments, settings, extension, printer));
     // Whatever still runs (a question to another province, say) is not waited for.
     runtime.shutdown_background();
     ended
 }
 
-async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Printer) -> Result<(), Failure> {
+async fn serve(
+    arguments: &ServeArguments,
+    settings: Settings,
+    extension: &mut dyn Extension,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
     let listeners = Listeners::bind(&settings).map_err(failure)?;
     let Listeners { public, peer, portal, proved, tls } = &listeners;
@@ -66,13 +87,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     doors.extend(portal.as_ref().map(address).transpose()?.map(|address| ("portal", format!("{scheme}://{address}"))));
     let (public_address, peer_address) = (address(public)?, address(peer)?);
     let seams = real_seams(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
-    let seams = Seams { clock: with_test_offset(seams.clock.clone()), ..seams };
-    // Only the bench has midnight come early; any other node keeps the machine's clock.
-    let movable = arguments.bench_proposer.map(|_| MovableClock::new(seams.clock.clone(), 0));
-    let seams = match &movable {
-        Some(clock) => Seams { clock: clock.clone(), ..seams },
-        None => seams,
-    };
+    let seams = Seams { clock: extension.wrap_clock(seams.clock.clone()), ..seams };
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = settings.listen.raft;
     if portal.is_some() && !tls.is_for_callers() && settings.portal.cookie_secure {
@@ -81,7 +96,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
              sign in. Where only this machine reaches them, set portal.cookie_secure = false"
         );
     }
-    let others = crate::demo::Caller::over("node", tls.link())?;
+    let others = Caller::over("node", tls.link())?;
     secrets::check_at_start(&others, &settings).await?;
     known_secrets::check(&settings.node.data_dir, &settings)?;
     let shared = settings.clone();
@@ -91,10 +106,7 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
     let _explains = tokio::spawn(waiting::explain(others.clone(), node.context().replica.clone(), shared.clone()));
     let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, folders);
     let _notes = tokio::spawn(note_event(node.context().clone(), "start"));
-    let bench = match arguments.bench_proposer.zip(movable) {
-        Some((address, clock)) => Some(crate::bench::proposer::listen(address, node.context().clone(), clock)?),
-        None => None,
-    };
+    let extra_fields = extension.on_start(node.context())?;
     if let Some(path) = &arguments.ready_file {
         let mut ready = json!({
             "pid": std::process::id(), "province": province, "node": number,
@@ -104,8 +116,8 @@ async fn serve(arguments: &ServeArguments, settings: Settings, printer: &mut Pri
         for (name, url) in &doors {
             ready[format!("{name}_url")] = url.as_str().into();
         }
-        if let Some(address) = bench {
-            ready["bench_url"] = format!("http://{address}").into();
+        for (name, value) in extra_fields {
+            ready[name] = value.into();
         }
         ready_file::write(path, &ready)?;
     }
@@ -163,7 +175,7 @@ fn address(listener: &TcpListener) -> Result<std::net::SocketAddr, Failure> {
 }
 
 fn failure(error: NodeError) -> Failure {
-    let what = crate::demo::told(&error);
+    let what = told(&error);
     match error {
         NodeError::Plan(_)
         | NodeError::Portability(_)

@@ -10,9 +10,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::arguments::staff::{DoorArguments, GrantArguments, PersonSubcommand, StaffSubcommand, TokenSubcommand};
+use super::caller::Caller;
 use super::group::body_of;
-use super::{Align, Failure, Printer, Table, client_runtime, staff_link};
-use crate::demo::{Caller, told};
+use super::{Align, Failure, Printer, Table, client_runtime, staff_link, told};
 use crate::node::NodeTls;
 
 pub(super) fn run(command: &StaffSubcommand, printer: &mut Printer) -> Result<(), Failure> {

@@ -10,8 +10,9 @@ use mpss_runtime::BoxFuture;
 use mpss_secrets::staff_keys::issuer_of;
 use parking_lot::Mutex;
 
-use super::exit::Failure;
-use crate::demo::{Caller, place, told};
+use super::caller::Caller;
+use super::exit::{Failure, told};
+use super::secret_files::pepper;
 
 struct StaffLink {
     province: ProvinceId,
@@ -47,7 +48,7 @@ pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>)
         .transpose()?;
     drop(mpss_tls::client_of(url, province, &ca, own.as_deref())?);
     let link = StaffLink { province, ca, own, token: Mutex::new(token), last_failure: Arc::default() };
-    Caller::over(&place::pepper()[..32], Arc::new(link))
+    Caller::over(&pepper()[..32], Arc::new(link))
 }
 
 impl NodeLink for StaffLink {

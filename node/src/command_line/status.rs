@@ -7,11 +7,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::arguments::StatusArguments;
+use super::caller::Caller;
 use super::client_runtime;
 use super::exit::Failure;
 use super::printer::{Align, Paint, Printer, Table};
 use super::stop_signal::StopSignal;
-use crate::demo::Caller;
 
 /// Asks, prints, and fails when something is wrong.
 pub(super) fn run(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {

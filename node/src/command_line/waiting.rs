@@ -6,7 +6,7 @@ use std::time::Duration;
 use mpss_cluster::Replica;
 use mpss_config::Settings;
 
-use crate::demo::Caller;
+use super::caller::Caller;
 
 /// Without a leader for so long: an election takes less.
 const PATIENCE: Duration = Duration::from_secs(3);

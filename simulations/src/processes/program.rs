@@ -18,7 +18,9 @@ pub fn find(named: Option<&Path>, option: &str) -> Result<PathBuf, String> {
     let on_path = std::env::var_os("PATH").unwrap_or_default();
     let on_path: Vec<PathBuf> = std::env::split_paths(&on_path).map(|folder| folder.join(NAME)).collect();
     beside.into_iter().chain(on_path).find(|path| path.is_file()).ok_or_else(|| {
-        format!("there is no {NAME} beside this program and none on PATH; build it (cargo build -p mpss-node) or name it with {option}")
+        format!(
+            "there is no {NAME} beside this program and none on PATH; build it (cargo build) or name it with {option}"
+        )
     })
 }
 

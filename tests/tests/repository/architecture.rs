@@ -85,13 +85,30 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "mpss-secrets",
             "mpss-gateways",
             "mpss-formats",
-            "mpss-simulators",
             "mpss-core",
             "mpss-channels",
             "mpss-portal",
             "mpss-tls",
         ],
     ),
+    (
+        "mpss-devtools",
+        &[
+            "mpss-domain",
+            "mpss-runtime",
+            "mpss-config",
+            "mpss-routing",
+            "mpss-cluster",
+            "mpss-secrets",
+            "mpss-gateways",
+            "mpss-simulators",
+            "mpss-core",
+            "mpss-channels",
+            "mpss-tls",
+            "mpss-node",
+        ],
+    ),
+    ("mpss", &["mpss-node", "mpss-devtools"]),
     // Above everything.
     (
         "mpss-simulations",
@@ -149,6 +166,7 @@ const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
     ("mpss-core", &["openraft", "sled", "bincode", "axum"], "logs are the cluster's, sockets are the channels'"),
     ("mpss-channels", &["openraft", "sled", "bincode", "ractor"], "they bring requests and keep nothing"),
     ("mpss-node", &["openraft", "sled", "bincode"], "only through the cluster's types"),
+    ("mpss-devtools", &["openraft", "sled", "bincode"], "only through the cluster's types"),
     ("mpss-formats", &["tokio", "rand", "tracing"], "the same bytes must give the same lines on every replica"),
     ("mpss-config", &["tokio", "openraft", "ractor", "axum"], "settings are plain data"),
 ];
@@ -176,12 +194,8 @@ const SEAMS: &[&str] = &[
     "cluster/src/raft_runtime.rs",
     "node/simulators",
     "node/test-province",
-    "node/src/main.rs",
+    "node/devtools",
     "node/src/command_line",
-    "node/src/demo",
-    "node/src/bench",
-    "node/src/conformance",
-    "node/src/sandbox",
     "node/src/telemetry.rs",
 ];
 
@@ -200,6 +214,7 @@ const SOURCES: &[&str] = &[
     "node/channels/src",
     "node/portal/src",
     "node/src",
+    "node/devtools/src",
 ];
 
 fn root() -> PathBuf {

@@ -9,12 +9,12 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use mpss_domain::ProvinceId;
+use mpss_node::telemetry::ProcessUsage;
 use serde_json::Value;
 
 use crate::command_line::Failure;
 use crate::demo::Caller;
 use crate::demo::place::{Map, Place};
-use crate::telemetry::ProcessUsage;
 
 /// Timeout for a process to become ready.
 const READY_MAX: Duration = Duration::from_secs(120);
@@ -208,7 +208,7 @@ impl Province {
         let _ = std::fs::remove_file(&ready);
         let (settings, ready) = (place.settings_file(&self.folder), ready);
         let [settings, ready] = [settings, ready].map(|path| path.display().to_string());
-        let arguments = ["serve", "--config", &settings, "--ready-file", &ready, "--bench-proposer", "127.0.0.1:0"];
+        let arguments = ["bench-node", "--config", &settings, "--ready-file", &ready];
         Process::start(&place.name(), under, &arguments, &self.folder)
     }
 

@@ -46,13 +46,10 @@ const TRIES_MAX: u32 = 2_000;
 /// Opens the endpoint and returns its address.
 ///
 /// # Errors
-/// When `address` is not loopback or can not be listened on.
-pub(crate) fn listen(address: SocketAddr, context: Context, clock: Arc<MovableClock>) -> Result<SocketAddr, Failure> {
-    if !address.ip().is_loopback() {
-        return Err(Failure::usage(format!("--bench-proposer {address}: only a loopback address will do")));
-    }
-    let failed = |error: std::io::Error| Failure::start(format!("--bench-proposer {address}: {error}"));
-    let listener = TcpListener::bind(address).map_err(failed)?;
+/// When no loopback port is free.
+pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<SocketAddr, Failure> {
+    let failed = |error: std::io::Error| Failure::start(format!("cannot open the benchmark endpoint: {error}"));
+    let listener = TcpListener::bind("127.0.0.1:0").map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?;
     let router = Router::new()
         .route("/bench/load", post(load))

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_node::telemetry::ProcessUsage;
 use serde::Serialize;
 
 use super::processes::Province;
 use super::proposer::millis;
-use crate::telemetry::ProcessUsage;
 
 /// A moment before a measurement.
 pub(super) struct Usage {

@@ -16,11 +16,9 @@ use serde_json::json;
 use tokio::sync::watch;
 
 use super::arguments::{BankArguments, SimulateArguments, Simulator, SmsArguments, UppArguments};
-use super::exit::Failure;
-use super::printer::Printer;
 use super::stop_signal::StopSignal;
 use super::test_clock::with_test_offset;
-use super::{client_runtime, ready_file};
+use super::{Failure, Printer, client_runtime, ready_file, told};
 
 /// Runs until told to stop.
 pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Result<(), Failure> {
@@ -50,7 +48,7 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
 fn sms_of(arguments: &SmsArguments) -> Result<SmsSimulator, Failure> {
     let Some(config) = &arguments.config else { return Ok(SmsSimulator::new()) };
     let settings = mpss_config::Settings::load(Some(config), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(crate::demo::told(&error)))?;
+    let settings = settings.map_err(|error| Failure::usage(told(&error)))?;
     let key = settings.outbox.sms_door_key_bytes();
     let key = key.ok_or_else(|| {
         Failure::usage("--config: outbox.sms_door_key is empty, and the SMS centre signs with it".to_owned())
@@ -62,7 +60,7 @@ fn sms_of(arguments: &SmsArguments) -> Result<SmsSimulator, Failure> {
 /// A UPP that signs as the node's settings say.
 fn upp_of(arguments: &UppArguments) -> Result<UppSimulator, Failure> {
     let settings = mpss_config::Settings::load(Some(&arguments.config), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(crate::demo::told(&error)))?;
+    let settings = settings.map_err(|error| Failure::usage(told(&error)))?;
     let key = settings.upp.door_key_bytes();
     let key =
         key.ok_or_else(|| Failure::usage("--config: upp.door_key is empty, and the UPP signs with it".to_owned()))?;
@@ -103,7 +101,7 @@ async fn serve(
 /// A desk for wishes that signs as the node's settings say.
 fn desk_of(node: &str, arguments: &BankArguments) -> Result<BindingRequestDesk, Failure> {
     let settings = mpss_config::Settings::load(arguments.config.as_deref(), std::env::vars());
-    let rails = settings.map_err(|error| Failure::usage(crate::demo::told(&error)))?.rails;
+    let rails = settings.map_err(|error| Failure::usage(told(&error)))?.rails;
     if rails.bank_door_key.is_empty() {
         return Err(Failure::usage("--config: rails.bank_door_key is empty, and the bank signs with it".to_owned()));
     }
@@ -117,7 +115,7 @@ async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<
     let rails = match &arguments.config {
         Some(path) => {
             let settings = mpss_config::Settings::load(Some(path), std::env::vars());
-            settings.map_err(|error| Failure::usage(crate::demo::told(&error)))?.rails
+            settings.map_err(|error| Failure::usage(told(&error)))?.rails
         }
         None => mpss_config::RailSettings::defaults(),
     };

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use mpss_domain::ProvinceId;
-use serde_json::Value;
+pub(super) use mpss_node::command_line::Books;
 
 use super::caller::{fen, yuan};
 use super::nation::{LOOK_MAX, LOOK_PAUSE, provinces};
@@ -14,66 +14,6 @@ use crate::command_line::{Align, Failure, Paint, Table};
 
 /// Timeout for everything to settle: stored and forwarded reversals, texts, notices.
 const REST_MAX: Duration = Duration::from_secs(20);
-
-/// One province's books as one replica told them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Books {
-    /// Debit and credit turnover in fen, by account.
-    lines: BTreeMap<String, (i128, i128)>,
-    /// Sum of debits as told.
-    debits: i128,
-    /// Sum of credits as told.
-    credits: i128,
-    /// Log position.
-    pub(crate) index: u64,
-    /// Digest there.
-    digest: String,
-}
-
-impl Books {
-    /// Reads `/v1/trial-balance`.
-    pub(crate) fn read(body: &Value) -> Option<Self> {
-        let amount = |value: &Value| fen(value.as_str()?);
-        let mut lines = BTreeMap::new();
-        for line in body["accounts"].as_array()? {
-            let sides = (amount(&line["debit"])?, amount(&line["credit"])?);
-            lines.insert(line["name"].as_str()?.to_owned(), sides);
-        }
-        Some(Self {
-            lines,
-            debits: amount(&body["debits"])?,
-            credits: amount(&body["credits"])?,
-            index: body["log_index"].as_u64()?,
-            digest: body["digest"].as_str()?.to_owned(),
-        })
-    }
-
-    /// Debit less credit of the accounts whose name `is` one of those meant.
-    pub(super) fn balance(&self, is: impl Fn(&str) -> bool) -> i128 {
-        self.lines.iter().filter(|(name, _)| is(name)).map(|(_, (debit, credit))| debit - credit).sum()
-    }
-
-    /// Claim on another province by this province's books, negative for a debt.
-    pub(crate) fn claims_on(&self, other: ProvinceId) -> i128 {
-        let (to, from) = (format!("due_to:{other}"), format!("due_from:{other}"));
-        self.balance(|name| name == to || name == from)
-    }
-
-    pub(super) fn unbalanced(&self, province: ProvinceId) -> Vec<String> {
-        let mut wrong = Vec::new();
-        let of = format!("{} {province}", province.name_zh());
-        if self.debits != self.credits {
-            let (debits, credits) = (yuan(self.debits), yuan(self.credits));
-            wrong.push(format!("{of}: debits {debits} and credits {credits} do not balance"));
-        }
-        let sums = self.lines.values().fold((0, 0), |sum, line| (sum.0 + line.0, sum.1 + line.1));
-        if sums != (self.debits, self.credits) {
-            let what = "the accounts sum to another total than the books say";
-            wrong.push(format!("{of}: {what}: {} / {}", yuan(sums.0), yuan(sums.1)));
-        }
-        wrong
-    }
-}
 
 /// Clearing balances of two provinces that do not net to zero.
 pub(crate) fn clearing_differs(books: &BTreeMap<ProvinceId, Books>) -> Vec<String> {

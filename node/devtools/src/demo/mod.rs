@@ -3,9 +3,8 @@
 //! ```text
 //!  place   ports, folders, settings files        stage   one line for each step, compared with what must be
 //!  nation  nodes on threads of their own         day     the scenes, in their order
-//!  caller  the public interface, like any client books   the books of all provinces, and the proof
-//!  fleet   the nodes that run, and their clocks  control testers move the clock, stop and start nodes
-//!  live    what stays up after the day: a page, people who go on buying
+//!  fleet   the nodes that run, and their clocks  books   the books of all provinces, and the proof
+//!  live    what stays up after the day           control testers move the clock, stop and start nodes
 //! ```
 //!
 //! Everything the day does goes through the public HTTP interface. A node is killed by dropping its
@@ -20,10 +19,8 @@ use mpss_simulators::sms::SmsSimulator;
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Breakage, DemoArguments, Failure, Paint, Printer, client_runtime, ready_file};
-use crate::telemetry::{LogTarget, start_logs};
 
 mod books;
-mod caller;
 mod cast;
 pub(crate) mod certificates;
 pub(crate) mod clocks;
@@ -39,10 +36,10 @@ mod secure;
 mod sp_events;
 mod stage;
 
-pub(crate) use books::Books;
-pub(crate) use caller::{Answer, Caller, fen, yuan};
+use mpss_node::command_line::caller;
+pub(crate) use mpss_node::command_line::caller::{Answer, Caller, fen, yuan};
+use mpss_node::telemetry::{LogTarget, start_logs};
 use nation::{Nation, Progress};
-pub(crate) use node_threads::told;
 use place::{Folder, Map};
 use stage::Stage;
 

@@ -8,14 +8,14 @@ use std::time::{Duration, Instant};
 
 use mpss_config::Settings;
 use mpss_core::seams::real_seams_over;
+use mpss_node::node::{Listeners, Node, NodeError};
+use mpss_node::telemetry::NodeMetrics;
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
 use mpss_runtime::{MovableClock, Seams};
 use tokio::sync::{oneshot, watch};
 
 use super::place::Place;
-use crate::command_line::Failure;
-use crate::node::{Listeners, Node};
-use crate::telemetry::NodeMetrics;
+use crate::command_line::{Failure, told};
 
 /// Threads of one node. Two, so that a task that holds one for long does not stop heartbeats.
 const THREADS: usize = 2;
@@ -124,7 +124,7 @@ fn is_taken(refused: &Refused) -> bool {
 }
 
 async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), Refused> {
-    let refused = |error: crate::node::NodeError| {
+    let refused = |error: NodeError| {
         let passing = chain(&error).any(is_passing);
         (Failure::start(told(&error)), passing)
     };
@@ -147,21 +147,7 @@ fn is_passing(error: &std::io::Error) -> bool {
     matches!(error.kind(), AddrInUse | ResourceBusy | WouldBlock)
 }
 
-fn chain(error: &crate::node::NodeError) -> impl Iterator<Item = &std::io::Error> {
+fn chain(error: &NodeError) -> impl Iterator<Item = &std::io::Error> {
     std::iter::successors(std::error::Error::source(error), |error| error.source())
         .filter_map(|error| error.downcast_ref::<std::io::Error>())
-}
-
-/// An error with everything it came from.
-pub(crate) fn told(error: &dyn std::error::Error) -> String {
-    let causes = std::iter::successors(error.source(), |error| error.source());
-    let mut text = error.to_string();
-    for cause in causes.map(ToString::to_string) {
-        // Some errors repeat their cause in their own words.
-        if !text.contains(&cause) {
-            text.push_str(": ");
-            text.push_str(&cause);
-        }
-    }
-    text
 }

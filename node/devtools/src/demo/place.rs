@@ -3,12 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::io::Write as _;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use mpss_domain::ProvinceId;
+pub(crate) use mpss_node::command_line::secret_files::{pepper, write_private};
 use mpss_runtime::Random;
 use mpss_runtime::real::OsRandom;
 use serde::{Deserialize, Serialize};
@@ -441,24 +440,6 @@ impl Ports {
         }
         Err(Failure::start(format!("no free loopback port from {} to {}", Self::FIRST, self.end - 1)))
     }
-}
-
-/// 32 random bytes as hex digits.
-pub(crate) fn pepper() -> String {
-    let mut bytes = [0_u8; 32];
-    OsRandom.fill(&mut bytes);
-    bytes.iter().fold(String::new(), |mut digits, byte| {
-        let _ = write!(digits, "{byte:02x}");
-        digits
-    })
-}
-
-/// Writes a file that its owner alone can read.
-pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
-    let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", path.display()));
-    let mut file = std::fs::OpenOptions::new();
-    let mut file = file.create(true).truncate(true).write(true).mode(0o600).open(path).map_err(failed)?;
-    file.write_all(text.as_bytes()).map_err(failed)
 }
 
 /// A folder that is removed at the end, unless it is to be looked at.

@@ -12,7 +12,7 @@ use mpss_runtime::BoxFuture;
 use mpss_simulators::sp::{EventFeed, EventPage, MoneyEvent, MoneyEventKind};
 
 use super::fleet::Fleet;
-use super::told;
+use crate::command_line::told;
 
 /// Events read at once.
 const PAGE_EVENTS_MAX: usize = 1_000;

@@ -28,7 +28,6 @@ use crate::command_line::{Failure, Printer, SandboxArguments, client_runtime, re
 use crate::demo::Caller;
 use crate::demo::nation::Nation;
 use crate::demo::place::{Folder, Map};
-use crate::telemetry::{LogTarget, start_logs};
 
 mod cast;
 mod front;
@@ -38,6 +37,7 @@ mod subscribers;
 mod teller;
 
 use cast::Cast;
+use mpss_node::telemetry::{LogTarget, start_logs};
 use seen::Seen;
 pub(crate) use seen::{Direction, Exchange};
 use settings::Secrets;

@@ -20,7 +20,7 @@ use sha2::{Digest, Sha256};
 
 use super::Sandbox;
 use super::seen::{Direction, Exchange, Seen, answer_of};
-use crate::command_line::Failure;
+use crate::command_line::{Failure, told};
 
 /// Orders whose last notice is remembered.
 const NOTICES_MAX: usize = 10_000;
@@ -190,7 +190,7 @@ impl Teller {
 }
 
 fn silent(error: &reqwest::Error) -> Told {
-    let why = json!({ "no_answer": crate::demo::told(error) });
+    let why = json!({ "no_answer": told(error) });
     Told { status: 0, body: Bytes::from(why.to_string()) }
 }
 

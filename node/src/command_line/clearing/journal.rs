@@ -8,8 +8,8 @@ use mpss_domain::{OrderId, ProvinceId};
 use serde_json::Value;
 
 use super::items::Posting;
-use crate::command_line::Failure;
-use crate::demo::{Books, Caller, fen};
+use crate::command_line::caller::{Caller, fen};
+use crate::command_line::{Books, Failure};
 
 /// Pause while a node's journal is behind its books, and how long it may stand still.
 const PAUSE: Duration = Duration::from_millis(100);

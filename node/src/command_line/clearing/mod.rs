@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::arguments::ClearingArguments;
 use super::{Align, Failure, Printer, Table};
-use crate::demo::yuan;
+use crate::command_line::caller::yuan;
 use items::{Items, Side};
 use journal::Journal;
 

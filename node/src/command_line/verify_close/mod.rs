@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::arguments::VerifyCloseArguments;
 use super::{Failure, Printer};
-use crate::demo::yuan;
+use crate::command_line::caller::yuan;
 use closed_day::ClosedDay;
 
 /// Prints one line for each file, and fails when any is not as it must be.
@@ -41,7 +41,7 @@ pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Re
 }
 
 /// For each file one sentence on a good certificate, or its first fault.
-pub(crate) fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, String>> {
+pub fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, String>> {
     let days: Vec<_> = files.iter().map(|bytes| ClosedDay::read(bytes, trusted)).collect();
     let sound: Vec<_> = days.iter().flatten().collect();
     let verdict = |day: &Result<ClosedDay, String>| {
@@ -58,7 +58,7 @@ pub(crate) fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<Str
 }
 
 /// The accounting keys in one or more JSON documents, wherever they stand.
-pub(crate) fn keys_in(bytes: &[u8]) -> Vec<PublicKey> {
+pub fn keys_in(bytes: &[u8]) -> Vec<PublicKey> {
     let mut open: Vec<Value> = serde_json::Deserializer::from_slice(bytes).into_iter().map_while(Result::ok).collect();
     let mut keys = Vec::new();
     while let Some(value) = open.pop() {

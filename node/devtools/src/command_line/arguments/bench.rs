@@ -13,7 +13,7 @@ Examples:
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
   mpss bench --count                              instructions and bytes of a purchase
   mpss bench --json bench.json                    figures for a program")]
-pub struct BenchArguments {
+pub(crate) struct BenchArguments {
     /// Number of buying accounts
     #[arg(long, value_name = "N", default_value_t = 400_000, value_parser = clap::value_parser!(u32).range(1..=20_000_000))]
     pub accounts: u32,
@@ -86,7 +86,7 @@ pub struct BenchArguments {
 
 /// Nodes that the benchmark's connections go to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum BenchTarget {
+pub(crate) enum BenchTarget {
     /// All to the leader
     Leader,
     /// Spread over the three nodes; followers forward purchases

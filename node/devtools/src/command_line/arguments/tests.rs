@@ -1,8 +1,8 @@
 //! The command line: what is understood, what is refused, and what help says.
 
-use clap::{CommandFactory, Parser};
+use clap::Parser;
 
-use super::{Arguments, Subcommand};
+use super::{Arguments, command};
 
 fn parse(line: &str) -> Result<Arguments, clap::Error> {
     Arguments::try_parse_from(line.split_whitespace())
@@ -10,7 +10,7 @@ fn parse(line: &str) -> Result<Arguments, clap::Error> {
 
 #[test]
 fn the_definition_contradicts_itself_nowhere() {
-    Arguments::command().debug_assert();
+    command().debug_assert();
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn what_can_not_be_used_is_exit_code_two_and_names_the_flag() {
 
 #[test]
 fn help_tells_units_examples_and_exit_codes() {
-    let mut command = Arguments::command();
+    let mut command = command();
     assert!(command.render_long_help().to_string().contains("a check failed"));
     for name in ["demo", "serve", "bench", "status", "sandbox", "sp-conformance"] {
         let sub = command.find_subcommand_mut(name).expect("exists");
@@ -85,14 +85,17 @@ fn help_tells_units_examples_and_exit_codes() {
 #[test]
 fn help_is_what_it_was() {
     let mut text = String::new();
-    let mut command = Arguments::command().term_width(100);
+    let mut command = command().term_width(100);
     command.build();
     let mut told = |command: &mut clap::Command| {
         let name = command.get_bin_name().unwrap_or("mpss").to_owned();
         text.push_str(&format!("$ {name} --help\n{}\n\n", command.render_long_help()));
     };
     told(&mut command.clone());
-    for sub in command.get_subcommands_mut().filter(|sub| sub.get_name() != "help") {
+    let mut listed: Vec<_> =
+        command.get_subcommands_mut().filter(|sub| sub.get_name() != "help" && !sub.is_hide_set()).collect();
+    listed.sort_by_key(|sub| sub.get_display_order());
+    for sub in listed {
         told(&mut sub.clone());
         for inner in sub.get_subcommands_mut().filter(|inner| inner.get_name() != "help") {
             told(&mut inner.clone());
@@ -104,14 +107,7 @@ fn help_is_what_it_was() {
 }
 
 #[test]
-fn serve_hides_what_only_the_bench_uses() {
-    let mut command = Arguments::command();
-    let help = command.find_subcommand_mut("serve").expect("exists").render_long_help().to_string();
-    assert!(!help.contains("bench-proposer"));
-    let Ok(Arguments { subcommand: Subcommand::Serve(serve) }) =
-        parse("mpss serve --config c --bench-proposer 127.0.0.1:0")
-    else {
-        panic!("understood all the same")
-    };
-    assert!(serve.bench_proposer.is_some());
+fn bench_node_is_accepted_but_not_listed() {
+    assert!(!command().render_long_help().to_string().contains("bench-node"));
+    assert!(parse("mpss bench-node --config c --ready-file r").is_ok());
 }

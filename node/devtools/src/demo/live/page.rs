@@ -20,7 +20,7 @@ use super::super::cast::{Cast, PASSWORD};
 use super::super::nation::provinces;
 use super::super::place::{Map, SP_PROVINCE};
 use super::{News, Shared, life, watch};
-use crate::command_line::Failure;
+use crate::command_line::{Failure, told};
 
 /// The page's server.
 #[derive(Clone)]
@@ -174,7 +174,7 @@ impl Site {
     }
 
     async fn signs_in_at(&self, portal: &str, path: &str, fields: &[(&str, &str)]) -> Result<Response, Unable> {
-        let told = |error: reqwest::Error| super::super::told(&error);
+        let told = |error: reqwest::Error| told(&error);
         let url = format!("{portal}{path}");
         let page = self.http.get(&url).send().await.map_err(told)?;
         let mut cookies: Vec<HeaderValue> = page.headers().get_all(SET_COOKIE).iter().cloned().collect();

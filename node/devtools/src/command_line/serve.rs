@@ -1,0 +1,39 @@
+//! Extensions of `mpss serve` for tests and for the benchmark.
+
+use std::sync::Arc;
+
+use mpss_core::context::Context;
+use mpss_node::command_line::serve::Extension;
+use mpss_runtime::{Clock, MovableClock};
+
+use super::Failure;
+use super::test_clock::with_test_offset;
+
+/// Applies the clock offset of the system tests.
+pub(super) struct TestClock;
+
+impl Extension for TestClock {
+    fn wrap_clock(&mut self, system: Arc<dyn Clock>) -> Arc<dyn Clock> {
+        with_test_offset(system)
+    }
+}
+
+/// Opens the benchmark endpoint, which can also advance the node's clock.
+#[derive(Default)]
+pub(super) struct BenchNode {
+    clock: Option<Arc<MovableClock>>,
+}
+
+impl Extension for BenchNode {
+    fn wrap_clock(&mut self, system: Arc<dyn Clock>) -> Arc<dyn Clock> {
+        let clock = MovableClock::new(with_test_offset(system), 0);
+        self.clock = Some(clock.clone());
+        clock
+    }
+
+    fn on_start(&mut self, context: &Context) -> Result<Vec<(&'static str, String)>, Failure> {
+        let clock = self.clock.take().expect("the clock is wrapped before the node starts");
+        let address = crate::bench::proposer::listen(context.clone(), clock)?;
+        Ok(vec![("bench_url", format!("http://{address}"))])
+    }
+}

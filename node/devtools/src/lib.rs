@@ -1,0 +1,11 @@
+//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance` and `simulate`.
+//!
+//! This crate depends on the server, never the reverse. The deployed binary is built without it (`docs/BUILDING.md`).
+
+mod bench;
+mod command_line;
+mod conformance;
+mod demo;
+mod sandbox;
+
+pub use command_line::run;

@@ -1,0 +1,69 @@
+//! A province's trial balance, as read from the API.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::ProvinceId;
+use serde_json::Value;
+
+use super::caller::{fen, yuan};
+
+/// One province's books as one replica told them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Books {
+    /// Debit and credit turnover in fen, by account.
+    pub lines: BTreeMap<String, (i128, i128)>,
+    /// Sum of debits as told.
+    pub debits: i128,
+    /// Sum of credits as told.
+    pub credits: i128,
+    /// Log position.
+    pub index: u64,
+    /// Digest there.
+    pub digest: String,
+}
+
+impl Books {
+    /// Reads `/v1/trial-balance`.
+    pub fn read(body: &Value) -> Option<Self> {
+        let amount = |value: &Value| fen(value.as_str()?);
+        let mut lines = BTreeMap::new();
+        for line in body["accounts"].as_array()? {
+            let sides = (amount(&line["debit"])?, amount(&line["credit"])?);
+            lines.insert(line["name"].as_str()?.to_owned(), sides);
+        }
+        Some(Self {
+            lines,
+            debits: amount(&body["debits"])?,
+            credits: amount(&body["credits"])?,
+            index: body["log_index"].as_u64()?,
+            digest: body["digest"].as_str()?.to_owned(),
+        })
+    }
+
+    /// Debit less credit of the accounts whose name `is` one of those meant.
+    pub fn balance(&self, is: impl Fn(&str) -> bool) -> i128 {
+        self.lines.iter().filter(|(name, _)| is(name)).map(|(_, (debit, credit))| debit - credit).sum()
+    }
+
+    /// Claim on another province by this province's books, negative for a debt.
+    pub fn claims_on(&self, other: ProvinceId) -> i128 {
+        let (to, from) = (format!("due_to:{other}"), format!("due_from:{other}"));
+        self.balance(|name| name == to || name == from)
+    }
+
+    /// Returns one message for each total that does not balance.
+    pub fn unbalanced(&self, province: ProvinceId) -> Vec<String> {
+        let mut wrong = Vec::new();
+        let of = format!("{} {province}", province.name_zh());
+        if self.debits != self.credits {
+            let (debits, credits) = (yuan(self.debits), yuan(self.credits));
+            wrong.push(format!("{of}: debits {debits} and credits {credits} do not balance"));
+        }
+        let sums = self.lines.values().fold((0, 0), |sum, line| (sum.0 + line.0, sum.1 + line.1));
+        if sums != (self.debits, self.credits) {
+            let what = "the accounts sum to another total than the books say";
+            wrong.push(format!("{of}: {what}: {} / {}", yuan(sums.0), yuan(sums.1)));
+        }
+        wrong
+    }
+}
