@@ -11,7 +11,7 @@ fn main() {
     if is_shipped && env::var_os("CARGO_FEATURE_MUTANTS").is_some() {
         println!(
             "cargo::error=the `ship` profile must not contain the feature `mutants`, which a build of the whole \
-             workspace enables. Run `cargo build --profile ship -p mpss-node`"
+             workspace enables. Run `cargo build --profile ship -p mpss --no-default-features`"
         );
     }
 }

@@ -3,4 +3,5 @@
 
 mod architecture;
 mod decoders;
+mod server_dependencies;
 mod ship_profile;
