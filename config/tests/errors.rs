@@ -445,7 +445,7 @@ fn provinces_are_called_as_the_tls_settings_allow() {
     let mixed = "[provinces.51]\npublic_urls = [\"http://h:1\"]\npeer_urls = [\"http://h:1\", \"https://h:2\"]\n";
     for (environment, why) in [
         (&[][..], "can have no https with tls.dir = \"\" (default)"),
-        (&[("MPSS__TLS__DIR", "tls")], "must be https with tls.provinces = \"required\" (default)"),
+        (&[("MPSS__TLS__DIR", "tls")], "must be https with tls.dir = \"tls\" (environment variable MPSS__TLS__DIR)"),
     ] {
         let told = told(mixed, environment);
         assert!(told.len() == 1 && told[0].starts_with("provinces.51.peer_urls") && told[0].ends_with(why), "{told:?}");

@@ -106,9 +106,8 @@ fn the_environment_comes_last_and_says_numbers_lists_and_names() {
             ("MPSS__REPLICATION__HEARTBEAT_MS", "50"),
             ("MPSS__TELEMETRY__FORMAT", "text"),
             ("MPSS__NODE__PROVINCE", "44"),
-            ("MPSS__TLS__PROVINCES", "optional"),
-            ("MPSS__PROVINCES__51__PEER_URLS", "http://127.0.0.1:1, http://127.0.0.1:2"),
-            ("MPSS__PROVINCES__31__PEER_URLS", "http://127.0.0.1:3"),
+            ("MPSS__PROVINCES__51__PEER_URLS", "https://127.0.0.1:1, https://127.0.0.1:2"),
+            ("MPSS__PROVINCES__31__PEER_URLS", "https://127.0.0.1:3"),
             ("MPSS__PROVINCES__31__PUBLIC_URLS", "http://127.0.0.1:4"),
             ("MPSS_TOOLS", "not ours"),
             ("PATH", "not ours"),
@@ -117,7 +116,7 @@ fn the_environment_comes_last_and_says_numbers_lists_and_names() {
     .unwrap();
     assert_eq!(settings.replication.heartbeat_ms, 50);
     assert_eq!(settings.telemetry.format, "text");
-    assert_eq!(settings.provinces["51"].peer_urls, ["http://127.0.0.1:1", "http://127.0.0.1:2"]);
+    assert_eq!(settings.provinces["51"].peer_urls, ["https://127.0.0.1:1", "https://127.0.0.1:2"]);
     assert_eq!(settings.provinces["51"].public_urls.len(), 3, "the file's value stays");
     assert_eq!(settings.provinces["31"].public_urls, ["http://127.0.0.1:4"]);
     let keys = settings.password.pepper_keys();

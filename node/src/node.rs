@@ -84,16 +84,14 @@ pub enum NodeError {
     /// A key or an answer of the root can not be used.
     #[error("setting tls.dir: {0}")]
     Tls(#[from] mpss_tls::TlsError),
-    /// Anybody on the network could speak as a replica or as a province.
+    /// A listener is reachable from other machines and TLS is not configured.
     #[error(
-        "listen.{door} is open to other machines and tls.dir is empty: name a folder that `mpss ca request` has filled, or \
-         set tls.{mode} = \"optional\" to stay in the clear (docs/TLS.md, Moving over)"
+        "{setting} is not on loopback and tls.dir is empty: set tls.dir to a directory that `mpss init` or `mpss ca request` \
+         has filled (docs/TLS.md)"
     )]
-    OpenDoor {
-        /// Its key in `[listen]`.
-        door: &'static str,
-        /// Its key in `[tls]`.
-        mode: &'static str,
+    TlsRequired {
+        /// Configuration key of the listener.
+        setting: &'static str,
     },
     /// The bank can not be spoken with as the settings say.
     #[error(transparent)]

@@ -141,7 +141,8 @@ class Trial:
         before = count()
         with connect(self.node, door, presented) as connection:
             answer = answer_to(connection, request or self.attack[door])
-        expect(f"{reason} at {door}", answer[:12], b"HTTP/1.1 403" if reason == "not_your_province" else b"")
+        statuses = {"not_your_province": b"HTTP/1.1 403", "bad_signature": b"HTTP/1.1 401"}
+        expect(f"{reason} at {door}", answer[:12], statuses.get(reason, b""))
         until(f"{reason} is counted at {door}", TIMEOUT, lambda: count() > before)
 
     def balance(self, code):
@@ -262,7 +263,7 @@ def test_invalid_certificates_are_refused_and_counted_by_reason(trial, bad_cas):
     cases = [(door, *case) for door in trial.node.ports for case in at_both] + [
         ("raft", certificate("n2.44", CA_44), "other_replica", frame(1, to_disk=7)),
         ("raft", sichuan, "other_province"),
-        ("peer", sichuan, "not_your_province"),
+        ("peer", sichuan, "bad_signature"),
         ("peer", sichuan, "not_your_province", post("/peer/v1/payment-codes", code)),
     ]
     for case in cases:

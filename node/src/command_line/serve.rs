@@ -182,7 +182,7 @@ fn failure(error: NodeError) -> Failure {
         | NodeError::Unreadable { .. }
         | NodeError::Tls(_)
         | NodeError::Callers { .. }
-        | NodeError::OpenDoor { .. } => Failure::usage(what),
+        | NodeError::TlsRequired { .. } => Failure::usage(what),
         _ => Failure::start(what),
     }
 }

@@ -8,7 +8,7 @@ use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{BoxFuture, Clock};
-use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered, FROM};
+use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
 use mpss_tls::{Credentials, ProvinceLink};
 
 pub(super) struct SigningLink {
@@ -21,9 +21,8 @@ impl SigningLink {
         let (covered, key) = (Covered::of(&call.method, &call.path, to, &call.body)?, self.credentials.payment_key()?);
         let created_s = TokioClock::new().wall_ms() / 1_000;
         let signature = key.sign(&covered.base(created_s, key.public)).ok()?;
-        let headers = covered
-            .headers(created_s, key.public, &signature)
-            .chain([(CERTIFICATES, key.certificates.clone()), (FROM, key.province.to_string())]);
+        let headers =
+            covered.headers(created_s, key.public, &signature).chain([(CERTIFICATES, key.certificates.clone())]);
         let mut signed = call.clone();
         signed.headers.extend(headers.map(|(name, value)| (name.to_owned(), value)));
         Some(signed)

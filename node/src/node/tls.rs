@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_channels::http::Door;
-use mpss_config::{Callers, ClientCertificate, Settings, TlsMode};
+use mpss_config::{Callers, ClientCertificate, Settings};
 use mpss_core::outside::Certificates;
 use mpss_domain::ProvinceId;
 use mpss_domain::directory::Revoked;
@@ -37,17 +37,17 @@ impl NodeTls {
     /// Reads `tls.dir`.
     ///
     /// # Errors
-    /// When a file cannot be used, or a door that other machines reach would be open without the settings saying so.
+    /// Fails if a file is unusable, or if `tls.dir` is empty and a listener is not on loopback.
     pub fn open(settings: &Settings) -> Result<Self, NodeError> {
         let (tls, listen) = (&settings.tls, &settings.listen);
         let Some(dir) = tls.dir() else {
-            let doors =
-                [("raft", listen.raft, "replicas", tls.replicas), ("peer", listen.peer, "provinces", tls.provinces)];
-            let open = doors
-                .into_iter()
-                .find(|(_, address, _, mode)| !address.ip().is_loopback() && *mode != TlsMode::Optional);
-            return open
-                .map_or_else(|| Ok(Self::default()), |(door, _, mode, _)| Err(NodeError::OpenDoor { door, mode }));
+            let listeners =
+                [("listen.raft", listen.raft), ("listen.peer", listen.peer), ("listen.public", listen.public)];
+            let mut listeners = listeners.into_iter().chain(settings.portal.address().map(|at| ("portal.listen", at)));
+            return match listeners.find(|(_, address)| !address.ip().is_loopback()) {
+                Some((setting, _)) => Err(NodeError::TlsRequired { setting }),
+                None => Ok(Self::default()),
+            };
         };
         let folder = Folder::new(dir, settings.node.province_id());
         let credentials = Credentials::open(folder, settings.node.number, Arc::new(TokioClock::new()))?;
@@ -65,14 +65,14 @@ impl NodeTls {
     #[must_use]
     pub fn with_replicas(&self, settings: &Settings) -> Arc<dyn Handshake> {
         match self.credentials.clone() {
-            Some(credentials) => Arc::new(TlsDoor::for_replicas(credentials, settings.tls.replicas, bounds(settings))),
+            Some(credentials) => Arc::new(TlsDoor::for_replicas(credentials, bounds(settings))),
             None => Arc::new(Clear),
         }
     }
 
     /// The handshake of the door for provinces.
     pub(super) fn with_provinces(&self, settings: &Settings) -> Option<Arc<dyn Handshake>> {
-        Some(Arc::new(TlsDoor::for_provinces(self.credentials.clone()?, settings.tls.provinces, bounds(settings))))
+        Some(Arc::new(TlsDoor::for_provinces(self.credentials.clone()?, bounds(settings))))
     }
 
     /// The handshake of a door for callers.
@@ -222,16 +222,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_door_is_open_to_the_network_only_where_the_settings_say_so() {
+    fn listener_off_loopback_requires_tls_dir() {
         let mut settings = mpss_test_province::settings("unused".as_ref(), ([127, 0, 0, 1], 1).into());
-        let refusal =
-            |settings: &Settings| NodeTls::open(settings).err().map(|error| error.to_string()[..11].to_owned());
-        assert_eq!(refusal(&settings), None);
-        (settings.listen.raft, settings.listen.peer) = (([0, 0, 0, 0], 1).into(), ([10, 44, 0, 1], 2).into());
-        assert_eq!(refusal(&settings).as_deref(), Some("listen.raft"));
-        settings.tls.replicas = TlsMode::Optional;
-        assert_eq!(refusal(&settings).as_deref(), Some("listen.peer"));
-        settings.tls.provinces = TlsMode::Optional;
-        assert_eq!(refusal(&settings), None);
+        let rejected = |settings: &Settings| match NodeTls::open(settings) {
+            Err(NodeError::TlsRequired { setting }) => Some(setting),
+            _ => None,
+        };
+        assert!(NodeTls::open(&settings).is_ok());
+        settings.listen.public = ([0, 0, 0, 0], 1).into();
+        assert_eq!(rejected(&settings), Some("listen.public"));
+        settings.listen.peer = ([10, 44, 0, 1], 2).into();
+        assert_eq!(rejected(&settings), Some("listen.peer"));
+        settings.listen.raft = ([10, 44, 0, 1], 3).into();
+        assert_eq!(rejected(&settings), Some("listen.raft"));
     }
 }

@@ -3,8 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use mpss_config::TlsMode;
-use mpss_runtime::real::handshake::{Certified, Clear, Greeted, Handshake, HandshakeBounds, Stream};
+use mpss_runtime::real::handshake::{Certified, Greeted, Handshake, HandshakeBounds, Stream};
 use mpss_runtime::{BoxFuture, NodeName};
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
@@ -25,7 +24,6 @@ enum Door {
 pub struct TlsDoor {
     door: Door,
     credentials: Arc<Credentials>,
-    mode: TlsMode,
     bounds: HandshakeBounds,
     refusals: Refusals,
 }
@@ -33,14 +31,14 @@ pub struct TlsDoor {
 impl TlsDoor {
     /// `listen.raft`: admits nodes of the own province.
     #[must_use]
-    pub fn for_replicas(credentials: Arc<Credentials>, mode: TlsMode, bounds: HandshakeBounds) -> Self {
-        Self { door: Door::Raft, refusals: Refusals::new(credentials.clock.clone()), credentials, mode, bounds }
+    pub fn for_replicas(credentials: Arc<Credentials>, bounds: HandshakeBounds) -> Self {
+        Self { door: Door::Raft, refusals: Refusals::new(credentials.clock.clone()), credentials, bounds }
     }
 
     /// `listen.peer`: admits nodes of all provinces of the nation.
     #[must_use]
-    pub fn for_provinces(credentials: Arc<Credentials>, mode: TlsMode, bounds: HandshakeBounds) -> Self {
-        Self { door: Door::Peer, ..Self::for_replicas(credentials, mode, bounds) }
+    pub fn for_provinces(credentials: Arc<Credentials>, bounds: HandshakeBounds) -> Self {
+        Self { door: Door::Peer, ..Self::for_replicas(credentials, bounds) }
     }
 
     const fn label(&self) -> &'static str {
@@ -54,10 +52,6 @@ impl TlsDoor {
 impl Handshake for TlsDoor {
     fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<Greeted>> {
         Box::pin(async move {
-            if self.mode != TlsMode::Required && !begins_with_tls(&socket).await? {
-                metrics::counter!("mpss_tls_clear_connections_total", "door" => self.label()).increment(1);
-                return Clear.accept(socket).await;
-            }
             let (credentials, address) = (&self.credentials, socket.peer_addr()?);
             let rechecked = Rechecked::after_handshake(credentials.clone());
             let acceptor = TlsAcceptor::from(match self.door {
@@ -74,9 +68,6 @@ impl Handshake for TlsDoor {
 
     fn connect(&self, socket: TcpStream, replica: u64) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
-            if self.mode == TlsMode::Optional {
-                return Clear.connect(socket, replica).await;
-            }
             let (credentials, address) = (&self.credentials, socket.peer_addr()?);
             let name = NodeName { number: replica, ..credentials.name }.to_string();
             let name = ServerName::try_from(name).map_err(io::Error::other)?;

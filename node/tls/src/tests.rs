@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_config::TlsMode::{self, Optional, Preferred, Required};
 use mpss_domain::ProvinceId;
 use mpss_routing::PeerCall;
 use mpss_routing::http::{NoReply, NodeLink};
@@ -83,8 +82,8 @@ impl Nation {
     }
 }
 
-fn door(node: &Arc<Credentials>, mode: TlsMode) -> Arc<dyn Handshake> {
-    Arc::new(TlsDoor::for_replicas(node.clone(), mode, BOUNDS))
+fn door(node: &Arc<Credentials>) -> Arc<dyn Handshake> {
+    Arc::new(TlsDoor::for_replicas(node.clone(), BOUNDS))
 }
 
 /// Answers with the name of the caller, then the request.
@@ -129,7 +128,7 @@ type Connection = Box<dyn mpss_runtime::real::handshake::Stream>;
 async fn meet(client: &Arc<Credentials>, server: &Arc<Credentials>) -> Result<(Connection, Connection), &'static str> {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-    let (client, server) = (door(client, Required), door(server, Required));
+    let (client, server) = (door(client), door(server));
     match tokio::join!(client.connect(socket, 1), server.accept(listener.accept().await.unwrap().0)) {
         (Ok(out), Ok((accepted, _))) => Ok((out, accepted)),
         (Err(error), _) | (_, Err(error)) => Err(refusal::reason(refusal::cause(&error).unwrap())),
@@ -145,8 +144,8 @@ async fn replicas_know_each_other_before_the_root_has_answered() {
     let nation = Nation::new();
     let folder = nation.province(44);
     std::fs::remove_file(&folder.answer).unwrap();
-    let one = Replica::start(door(&nation.node(&folder, 1), Required)).await;
-    let two = Replica::start(door(&nation.node(&folder, 2), Required)).await;
+    let one = Replica::start(door(&nation.node(&folder, 1))).await;
+    let two = Replica::start(door(&nation.node(&folder, 2))).await;
     // More than a socket takes at once.
     let answer = two.ask(&one, vec![7; 8 << 20].into()).await.unwrap();
     assert_eq!((&answer[..19], answer.len()), (&b"n2.44.mpss.internal"[..], 19 + (8 << 20)));
@@ -163,31 +162,24 @@ async fn nothing_is_sent_to_another_than_the_replica_that_was_meant() {
 }
 
 #[tokio::test]
-async fn a_group_moves_to_tls_one_node_at_a_time() {
+async fn replica_listener_closes_plaintext_connection() {
     let nation = Nation::new();
     let node = nation.node(&nation.province(44), 1);
-    let mut steps = vec![(Replica::start(Arc::new(Clear)).await, "nobody")];
-    for (mode, name) in [(Optional, "nobody"), (Preferred, "n1.44.mpss.internal"), (Required, "n1.44.mpss.internal")] {
-        steps.push((Replica::start(door(&node, mode)).await, name));
-    }
-    for pair in steps.windows(2) {
-        for ((from, name), (to, _)) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
-            assert_eq!(from.ask(to, Bytes::new()).await.unwrap(), name);
-        }
-    }
-    assert!(steps[0].0.ask(&steps[3].0, Bytes::new()).await.is_err(), "the last step takes nothing in the clear");
+    let (plaintext, server) = (Replica::start(Arc::new(Clear)).await, Replica::start(door(&node)).await);
+    assert!(plaintext.ask(&server, Bytes::new()).await.is_err());
+    assert_eq!(Replica::start(door(&node)).await.ask(&server, Bytes::new()).await.unwrap(), "n1.44.mpss.internal");
 }
 
 #[tokio::test]
 async fn silent_strangers_make_room_for_a_replica() {
     let nation = Nation::new();
     let folder = nation.province(44);
-    let one = Replica::start(door(&nation.node(&folder, 1), Required)).await;
+    let one = Replica::start(door(&nation.node(&folder, 1))).await;
     let mut strangers = Vec::new();
     for _ in 0..3 * BOUNDS.pending_max {
         strangers.push(TcpStream::connect(one.transport.local_addr()).await.unwrap());
     }
-    let two = Replica::start(door(&nation.node(&folder, 2), Required)).await;
+    let two = Replica::start(door(&nation.node(&folder, 2))).await;
     assert_eq!(two.ask(&one, Bytes::new()).await.unwrap(), "n2.44.mpss.internal");
     tokio::time::timeout(PATIENCE, strangers[0].read_u8()).await.expect("the oldest was closed").unwrap_err();
 }
@@ -246,7 +238,7 @@ async fn a_province_outlives_its_answer_and_a_clock_that_was_wrong() {
 async fn peer_door(node: Arc<Credentials>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
-    let mut greeter = Greeter::new(listener, Arc::new(TlsDoor::for_provinces(node, Required, BOUNDS)));
+    let mut greeter = Greeter::new(listener, Arc::new(TlsDoor::for_provinces(node, BOUNDS)));
     tokio::spawn(async move {
         while let Ok((stream, from)) = greeter.accept().await {
             let Some(mpss_runtime::real::handshake::Certified::Node(from)) = from else { panic!("no node") };

@@ -184,7 +184,7 @@ impl FromRequest<PeerDoor> for Message {
         let bytes_max = if parts.uri.path() == certify::PATH { certify::BYTES_MAX } else { MESSAGE_BYTES_MAX };
         let bounds = BodyBounds { bytes_max, deadline: door.body_deadline };
         let body = whole_body(&parts.headers, body, &bounds, &*door.context.seams.clock).await?;
-        let mut caller = match parts.extensions.get::<NodeName>() {
+        let caller = match parts.extensions.get::<NodeName>() {
             Some(node) => {
                 let province = ProvinceId::new(node.province).ok_or(EdgeCode::NotYourProvince)?;
                 Caller::new(Who::Province(Some(province)), Proof::Certificate)
@@ -197,8 +197,6 @@ impl FromRequest<PeerDoor> for Message {
                 rates.admit(!u64::from(province.code()), door.context.seams.clock.monotonic())?;
             }
             signature = signature::verified(&door.context, province, &parts, &body)?;
-        } else if let Some((province, signed)) = signature::in_the_clear(&door.context, &parts, &body) {
-            (caller, signature) = (Caller::new(Who::Province(Some(province)), Proof::Signature), Some(signed));
         }
         caller.record();
         Ok(Self { body, id, headers: parts.headers, caller, signature })

@@ -1,7 +1,6 @@
 //! The signature on each message that moves money.
 
 use axum::http::request::Parts;
-use mpss_config::Callers;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::context::Context;
 use mpss_domain::ProvinceId;
@@ -9,7 +8,7 @@ use mpss_domain::audit::signatures::DebitEvidence;
 use mpss_domain::audit::{PeerSignature, SignedDebit};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_routing::wire::PaymentMessage;
-use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered, FROM};
+use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
 use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
 
 use super::Message;
@@ -18,16 +17,16 @@ use crate::intake::{EdgeCode, Problem};
 /// The difference between two clocks that certificates tolerate, in seconds.
 const CLOCKS_APART_S: u64 = 2 * 86_400;
 
-/// The signature of a message from `province`, and the certificates of its key. It may be missing until callers are proved,
-/// because older programs send none.
+/// Verifies the signature of a message from `province`, and returns it with the certificates of its key.
+///
+/// Returns `None` if the message moves no money or this node runs without TLS.
 pub(super) fn verified(
     context: &Context,
     province: ProvinceId,
     parts: &Parts,
     body: &[u8],
 ) -> Result<Option<(PeerSignature, String)>, Problem> {
-    let is_due = parts.headers.contains_key(SIGNATURE) || context.settings.door.callers == Callers::Proved;
-    let Some(trust) = context.certificates.as_ref().filter(|_| is_due) else { return Ok(None) };
+    let Some(trust) = &context.certificates else { return Ok(None) };
     let Some(covered) = Covered::of(parts.method.as_str(), parts.uri.path(), context.province, body) else {
         return Ok(None);
     };
@@ -47,17 +46,6 @@ pub(super) fn verified(
         ));
     };
     Ok(Some((signature, header(CERTIFICATES).to_owned())))
-}
-
-/// The same for a message without TLS, while provinces move over. Unsigned ones are taken then, so a signature that cannot be
-/// verified here counts as none.
-pub(super) fn in_the_clear(
-    context: &Context,
-    parts: &Parts,
-    body: &[u8],
-) -> Option<(ProvinceId, (PeerSignature, String))> {
-    let province = parts.headers.get(FROM)?.to_str().ok()?.parse().ok()?;
-    Some((province, verified(context, province, parts, body).ok()??))
 }
 
 impl Message {

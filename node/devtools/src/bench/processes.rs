@@ -183,7 +183,7 @@ impl Province {
         let seal = format!("seal.keys.1 = \"{}\"", crate::demo::place::pepper());
         let mut settings = [&SETTINGS[..], &[&seal], settings].concat();
         if links == Links::Clear {
-            settings.extend(["tls.replicas = \"optional\"", crate::demo::place::CLEAR_BETWEEN_PROVINCES]);
+            settings.push(crate::demo::place::NO_TLS);
         }
         let places = started.map.places.clone();
         let mut starting = Vec::new();

@@ -1,5 +1,5 @@
 //! The cost of TLS between replicas and provinces: two pairs of provinces, one with it and one without,
-//! measured in turn at the HTTP door. Both sign their debits.
+//! measured in turn at the HTTP door. The pair without TLS has no keys, so it does not sign its debits either.
 
 use std::path::Path;
 

@@ -107,8 +107,8 @@ pub(crate) struct Map {
 }
 
 const MAP_FILE: &str = "nation.json";
-/// With this setting other provinces are called without TLS.
-pub(crate) const CLEAR_BETWEEN_PROVINCES: &str = "tls.provinces = \"optional\"";
+/// Setting that turns TLS off, which is allowed because every listener is on loopback.
+pub(crate) const NO_TLS: &str = "tls.dir = \"\"";
 /// The secret that the bank signs with.
 const BANK_DOOR: &str = "bank-door";
 /// Portal name of each province's reviewer.
@@ -365,7 +365,10 @@ impl Map {
         } else {
             line("door.callers = \"loopback\"".to_owned());
         }
-        line(format!("tls.dir = {:?}", super::certificates::dir(folder).display().to_string()));
+        let has_tls = !more.contains(&NO_TLS);
+        if has_tls {
+            line(format!("tls.dir = {:?}", super::certificates::dir(folder).display().to_string()));
+        }
         line(format!("outbox.sms_url = \"{}/messages\"", self.sms_url()));
         line(format!("password.peppers.1 = \"{}\"", self.peppers[&place.province]));
         if !more.iter().any(|set| set.starts_with("accounting.sign_key")) {
@@ -379,7 +382,7 @@ impl Map {
         }
         let others: std::collections::BTreeSet<u8> =
             self.places.iter().map(|other| other.province).filter(|code| *code != place.province).collect();
-        let scheme = if more.contains(&CLEAR_BETWEEN_PROVINCES) { "http" } else { "https" };
+        let scheme = if has_tls { "https" } else { "http" };
         for code in others {
             let province = ProvinceId::new(code).expect("checked when the map was opened");
             let list = |scheme: &str, door: fn(&Place) -> SocketAddr| {

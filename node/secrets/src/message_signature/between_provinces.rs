@@ -12,8 +12,6 @@ use super::{CONTENT_DIGEST, SIGNATURE, SIGNATURE_INPUT};
 
 /// The header with the certificates of the key and of its CA, as base64 of DER, with a comma between.
 pub const CERTIFICATES: &str = "mpss-certificates";
-/// The header with the signer's province, for a link whose other end no certificate names.
-pub const FROM: &str = "mpss-from";
 const PAYMENTS: &str = "/peer/v1/payments";
 
 /// The covered parts of a `POST`.
