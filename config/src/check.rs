@@ -13,8 +13,6 @@ use crate::relation;
 
 /// The longest value repeated in a problem, in characters.
 const SHOWN_CHARS_MAX: usize = 80;
-/// Keys of named sections that may be left out.
-const OPTIONAL: [&str; 1] = ["provinces.*.public_urls"];
 
 /// Values that were checked one by one.
 pub(crate) struct Checked {
@@ -205,7 +203,6 @@ impl Check<'_> {
     fn missing(&mut self, root: &Map<String, Value>) {
         for key in self.keys.clone() {
             let paths = match key.path.split_once(".*.") {
-                _ if OPTIONAL.contains(&key.path) => Vec::new(),
                 None if key.path.ends_with('*') => Vec::new(),
                 None => vec![key.path.to_owned()],
                 Some((section, setting)) => match root.get(section).map(|value| &value.kind) {

@@ -49,9 +49,7 @@ pub(crate) enum Kind {
     HostPort,
     /// `http://host:port`.
     BaseUrl,
-    /// One or more of them.
-    BaseUrls,
-    /// The same, or with `https`.
+    /// A list of `http://host:port` or `https://host:port`.
     PeerUrls,
     /// `http://host:port/path`, or empty.
     UrlOrEmpty,
@@ -155,8 +153,9 @@ impl Kind {
             Self::PasswordHash => "must be a hash as `mpss portal-password` prints it (\"$argon2id$…\")".into(),
             Self::HostPort => "must be a host and a port such as \"10.44.0.1:8082\"".into(),
             Self::BaseUrl => "must be a URL of the form \"http://host:port\"".into(),
-            Self::BaseUrls => format!("must be a list of 1 to {URLS_MAX} URLs of the form \"http://host:port\""),
-            Self::PeerUrls => format!("{} or \"https://host:port\"", Self::BaseUrls.expected()),
+            Self::PeerUrls => format!(
+                "must be a list of 1 to {URLS_MAX} URLs of the form \"http://host:port\" or \"https://host:port\""
+            ),
             Self::UrlOrEmpty => "must be a URL of the form \"http://host:port/path\", or empty".into(),
             Self::HostPortOrEmpty => "must be a host and a port such as \"10.44.0.9:7001\", or empty".into(),
             Self::Digits { min, max } if min == max => format!("must be {min} digits"),
@@ -195,13 +194,13 @@ impl Kind {
                 ValueKind::String(text) if lenient => text.parse().ok().map(ValueKind::Boolean),
                 _ => None,
             },
-            Self::BaseUrls | Self::PeerUrls => {
+            Self::PeerUrls => {
                 let urls: Vec<&str> = match &value.kind {
                     ValueKind::Array(urls) => urls.iter().map(text_of).collect::<Option<_>>()?,
                     ValueKind::String(text) if lenient => text.split(',').map(str::trim).collect(),
                     _ => return None,
                 };
-                let is_secure = |url| matches!(self, Self::PeerUrls) && has_origin_only(url, "https://");
+                let is_secure = |url| has_origin_only(url, "https://");
                 let good =
                     (1..=URLS_MAX).contains(&urls.len()) && urls.iter().all(|url| is_base_url(url) || is_secure(url));
                 let origin = value.origin().map(str::to_owned);
@@ -217,7 +216,7 @@ impl Kind {
 
     fn accepts(&self, text: &str) -> bool {
         match self {
-            Self::Number { .. } | Self::BaseUrls | Self::PeerUrls | Self::YesOrNo => false,
+            Self::Number { .. } | Self::PeerUrls | Self::YesOrNo => false,
             Self::Province => text.parse::<ProvinceId>().is_ok(),
             Self::Folder => !text.is_empty() && !text.contains('\0'),
             Self::FolderOrEmpty => !text.contains('\0'),

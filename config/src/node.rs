@@ -21,7 +21,6 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "listen.metrics", kind: Kind::SocketAddress },
     Key { path: "founders.*.raft_address", kind: Kind::HostPort },
     Key { path: "founders.*.public_url", kind: Kind::BaseUrl },
-    Key { path: "provinces.*.public_urls", kind: Kind::BaseUrls },
     Key { path: "provinces.*.peer_urls", kind: Kind::PeerUrls },
 ];
 
@@ -69,9 +68,6 @@ pub struct MemberSettings {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProvinceSettings {
-    /// Base URLs of the public API, one for each node.
-    #[serde(default)]
-    pub public_urls: Vec<String>,
     /// Base URLs of the inter-province API, one for each node.
     pub peer_urls: Vec<String>,
 }

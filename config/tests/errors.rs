@@ -231,22 +231,21 @@ fn who_founds_the_group() {
 
 #[test]
 fn where_other_provinces_are() {
-    let urls = "must be a list of 1 to 16 URLs of the form \"http://host:port\"";
-    let with = |public: &str| format!("[provinces.51]\npublic_urls = {public}\npeer_urls = [\"http://h:1\"]\n");
+    let urls = "must be a list of 1 to 16 URLs of the form \"http://host:port\" or \"https://host:port\"";
+    let with = |urls: &str| format!("[provinces.51]\npeer_urls = {urls}\n");
     for value in ["[]", "[\"http://h\"]", "[\"http://h:1\", \"h:2\"]", "\"http://h:1\"", "[1]"] {
         assert_eq!(
             told(&with(value), &[]),
-            [format!("provinces.51.public_urls = {value} (file x.toml, line 9): {urls}")]
+            [format!("provinces.51.peer_urls = {value} (file x.toml, line 9): {urls}")]
         );
     }
     let many = format!("[{}]", vec!["\"http://h:1\""; 17].join(", "));
     assert_eq!(
         told(&with(&many), &[]),
-        [format!("provinces.51.public_urls = {}… (file x.toml, line 9): {urls}", &many[..80])]
+        [format!("provinces.51.peer_urls = {}… (file x.toml, line 9): {urls}", &many[..80])]
     );
-    let urls = format!("{urls} or \"https://host:port\"");
     assert_eq!(
-        told("[provinces.51]\npublic_urls = [\"http://h:1\"]\n", &[]),
+        told("[provinces.51]\n", &[]),
         [format!(
             "provinces.51.peer_urls is not set: {urls}; set it in the settings file or as MPSS__PROVINCES__51__PEER_URLS"
         )]
@@ -399,8 +398,8 @@ fn settings_that_do_not_exist() {
             "replication.heartbeat_ms (file x.toml, line 8): must be a whole number from 5 to 10000 ms, not a section",
         ),
         (
-            "[provinces.51]\npublic_urls = [\"http://h:1\"]\npeer_urls = [\"http://h:1\"]\nweight = 1\n",
-            "provinces.51.weight (file x.toml, line 11): there is no such setting",
+            "[provinces.51]\npeer_urls = [\"http://h:1\"]\nweight = 1\n",
+            "provinces.51.weight (file x.toml, line 10): there is no such setting",
         ),
     ] {
         assert_eq!(told(text, &[]), [expected]);
@@ -442,7 +441,7 @@ fn everything_is_told_at_once() {
 
 #[test]
 fn provinces_are_called_as_the_tls_settings_allow() {
-    let mixed = "[provinces.51]\npublic_urls = [\"http://h:1\"]\npeer_urls = [\"http://h:1\", \"https://h:2\"]\n";
+    let mixed = "[provinces.51]\npeer_urls = [\"http://h:1\", \"https://h:2\"]\n";
     for (environment, why) in [
         (&[][..], "can have no https with tls.dir = \"\" (default)"),
         (&[("MPSS__TLS__DIR", "tls")], "must be https with tls.dir = \"tls\" (environment variable MPSS__TLS__DIR)"),

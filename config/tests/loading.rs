@@ -108,7 +108,6 @@ fn the_environment_comes_last_and_says_numbers_lists_and_names() {
             ("MPSS__NODE__PROVINCE", "44"),
             ("MPSS__PROVINCES__51__PEER_URLS", "https://127.0.0.1:1, https://127.0.0.1:2"),
             ("MPSS__PROVINCES__31__PEER_URLS", "https://127.0.0.1:3"),
-            ("MPSS__PROVINCES__31__PUBLIC_URLS", "http://127.0.0.1:4"),
             ("MPSS_TOOLS", "not ours"),
             ("PATH", "not ours"),
         ]),
@@ -117,8 +116,8 @@ fn the_environment_comes_last_and_says_numbers_lists_and_names() {
     assert_eq!(settings.replication.heartbeat_ms, 50);
     assert_eq!(settings.telemetry.format, "text");
     assert_eq!(settings.provinces["51"].peer_urls, ["https://127.0.0.1:1", "https://127.0.0.1:2"]);
-    assert_eq!(settings.provinces["51"].public_urls.len(), 3, "the file's value stays");
-    assert_eq!(settings.provinces["31"].public_urls, ["http://127.0.0.1:4"]);
+    assert_eq!(settings.provinces["11"].peer_urls.len(), 3, "the file's value stays");
+    assert_eq!(settings.provinces["31"].peer_urls, ["https://127.0.0.1:3"]);
     let keys = settings.password.pepper_keys();
     assert_eq!(keys.iter().map(|(version, _)| *version).collect::<Vec<_>>(), [1, 10]);
     assert_eq!(keys[1].1.as_slice(), [0xab; 32]);

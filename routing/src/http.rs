@@ -30,14 +30,8 @@ const IDLE_MAX: Duration = Duration::from_secs(3);
 /// Unused connections kept to one node at most.
 const IDLE_CONNECTIONS_MAX: usize = 64;
 
-/// Base URLs of the nodes of one province.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ProvinceUrls {
-    /// The public API of each node: `http://host:port`.
-    pub public: Vec<String>,
-    /// The inter-province API of each node.
-    pub peer: Vec<String>,
-}
+/// Base URLs of the inter-province API of each node of one province.
+pub type ProvinceUrls = Vec<String>;
 
 /// One HTTP request to one node. Real in production, a network in memory in the simulator.
 pub trait NodeLink: Send + Sync + 'static {
@@ -72,12 +66,6 @@ pub struct HttpPeers {
 /// The nodes of a province, and which of them answered last.
 #[derive(Debug)]
 struct Nodes {
-    public: Door,
-    peer: Door,
-}
-
-#[derive(Debug)]
-struct Door {
     urls: Vec<String>,
     /// Index of the node that the next call tries first.
     first: AtomicUsize,
@@ -117,8 +105,7 @@ impl HttpPeers {
     #[must_use]
     pub fn provinces(&self) -> BTreeMap<ProvinceId, ProvinceUrls> {
         let provinces = self.provinces.load();
-        let urls = |nodes: &Nodes| ProvinceUrls { public: nodes.public.urls.clone(), peer: nodes.peer.urls.clone() };
-        provinces.iter().map(|(province, nodes)| (*province, urls(nodes))).collect()
+        provinces.iter().map(|(province, nodes)| (*province, nodes.urls.clone())).collect()
     }
 
     async fn ask_in_turn(
@@ -131,37 +118,32 @@ impl HttpPeers {
         let deadline = self.clock.monotonic() + deadline;
         let provinces = self.provinces.load_full();
         let nodes = provinces.get(&province).ok_or(PeerError::NotConnected(province))?;
-        let door = match door {
-            PeerDoor::Public if nodes.public.urls.is_empty() => {
-                call.headers.push((FORWARDED_REQUEST_HEADER.to_owned(), format!("{} {}", call.method, call.path)));
-                (call.method, call.path) = ("POST".to_owned(), FORWARDED_PATH.to_owned());
-                &nodes.peer
-            }
-            PeerDoor::Public => &nodes.public,
-            PeerDoor::Peer => &nodes.peer,
-        };
-        if door.urls.is_empty() {
+        if door == PeerDoor::Public {
+            call.headers.push((FORWARDED_REQUEST_HEADER.to_owned(), format!("{} {}", call.method, call.path)));
+            (call.method, call.path) = ("POST".to_owned(), FORWARDED_PATH.to_owned());
+        }
+        if nodes.urls.is_empty() {
             return Err(PeerError::NotConnected(province));
         }
-        let first = door.first.load(Ordering::Relaxed);
+        let first = nodes.first.load(Ordering::Relaxed);
         let mut not_done = None;
-        for turn in 0..door.urls.len() {
-            let node = (first + turn) % door.urls.len();
+        for turn in 0..nodes.urls.len() {
+            let node = (first + turn) % nodes.urls.len();
             let left = deadline.saturating_sub(self.clock.monotonic());
             if left.is_zero() {
                 break;
             }
-            match self.link.ask_province(province, &door.urls[node], &call, left).await {
+            match self.link.ask_province(province, &nodes.urls[node], &call, left).await {
                 // Without a leader, shutting down, too busy: another node may be better off.
                 Ok(reply) if reply.status == 503 && is_not_done(&reply) => not_done = Some(reply),
                 Ok(reply) => {
-                    door.first.store(node, Ordering::Relaxed);
+                    nodes.first.store(node, Ordering::Relaxed);
                     return Ok(reply);
                 }
                 Err(NoReply::NotSent) => {}
                 Err(NoReply::Unknown) => {
                     // A node that hangs must not get the next call too.
-                    door.first.store((node + 1) % door.urls.len(), Ordering::Relaxed);
+                    nodes.first.store((node + 1) % nodes.urls.len(), Ordering::Relaxed);
                     return Err(PeerError::Unknown(province));
                 }
             }
@@ -277,8 +259,7 @@ async fn read_body(response: &mut reqwest::Response) -> Result<Bytes, String> {
 }
 
 fn nodes(provinces: BTreeMap<ProvinceId, ProvinceUrls>) -> BTreeMap<ProvinceId, Nodes> {
-    let door = |urls| Door { urls, first: AtomicUsize::new(0) };
-    let nodes = |urls: ProvinceUrls| Nodes { public: door(urls.public), peer: door(urls.peer) };
+    let nodes = |urls| Nodes { urls, first: AtomicUsize::new(0) };
     provinces.into_iter().map(|(province, urls)| (province, nodes(urls))).collect()
 }
 

@@ -89,7 +89,7 @@ impl PeerError {
 /// The interface of the other province that is called.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PeerDoor {
-    /// The public API (`/v1/…`), for requests passed on.
+    /// The public API (`/v1/…`), for forwarded requests. They travel inside `POST /peer/v1/forwarded`.
     Public,
     /// The inter-province API (`/peer/v1/…`).
     Peer,

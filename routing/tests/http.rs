@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_domain::ProvinceId;
-use mpss_routing::http::{HttpPeers, ProvinceUrls, REPLY_BYTES_MAX};
+use mpss_routing::http::{HttpPeers, REPLY_BYTES_MAX};
 use mpss_routing::peer::{PeerDoor, PeerTransport};
 use mpss_routing::{PeerCall, PeerError, PeerReply};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -146,8 +146,7 @@ fn province() -> ProvinceId {
 }
 
 fn peers(peer: &[String]) -> HttpPeers {
-    let urls = ProvinceUrls { public: vec![], peer: peer.to_vec() };
-    HttpPeers::new(BTreeMap::from([(province(), urls)]))
+    HttpPeers::new(BTreeMap::from([(province(), peer.to_vec())]))
 }
 
 fn call() -> PeerCall {
@@ -183,6 +182,15 @@ async fn a_call_arrives_as_it_is_and_so_does_the_reply() {
 }
 
 #[tokio::test]
+async fn public_api_call_is_wrapped_in_a_forwarded_request() {
+    let node = Node::start(good("a")).await;
+    peers(&[node.url()]).call(province(), PeerDoor::Public, call_to("/v1/orders?x=1"), DEADLINE).await.unwrap();
+    let request = node.requests().remove(0);
+    assert!(request.starts_with("POST /peer/v1/forwarded HTTP/1.1\r\n"), "{request}");
+    assert!(request.contains("\r\nmpss-forwarded-request: GET /v1/orders?x=1\r\n"), "{request}");
+}
+
+#[tokio::test]
 async fn connections_are_kept_and_one_that_was_closed_in_the_meantime_is_no_failure() {
     let node = Node::start(good("a")).await;
     let peers = peers(&[node.url()]);
@@ -205,8 +213,6 @@ async fn where_nobody_listens_nothing_was_sent() {
     assert_eq!(ask(&peers, DEADLINE).await, Err(PeerError::Unreachable(province())));
     let without = HttpPeers::new(BTreeMap::new());
     assert_eq!(ask(&without, DEADLINE).await, Err(PeerError::NotConnected(province())));
-    let other_door = peers.call(province(), PeerDoor::Public, call(), DEADLINE).await;
-    assert_eq!(other_door, Err(PeerError::Unreachable(province())), "without public URLs it goes to the peer door");
     let unspeakable = self::peers(&["http://[nonsense".into()]);
     assert_eq!(ask(&unspeakable, DEADLINE).await, Err(PeerError::Unreachable(province())));
 }
@@ -305,13 +311,10 @@ async fn addresses_change_while_running() {
     let peers = peers(&[old.url()]);
     let clone = peers.clone();
     assert_eq!(body(&peers).await, "old");
-    let urls = ProvinceUrls { public: vec![old.url()], peer: vec![new.url()] };
-    let all = BTreeMap::from([(province(), urls)]);
+    let all = BTreeMap::from([(province(), vec![new.url()])]);
     clone.set_provinces(all.clone());
     assert_eq!(body(&peers).await, "new");
     assert_eq!(peers.provinces(), all);
-    let public = peers.call(province(), PeerDoor::Public, call(), DEADLINE).await.unwrap();
-    assert_eq!(public.body.as_ref(), b"old");
     peers.set_provinces(BTreeMap::new());
     assert_eq!(ask(&clone, DEADLINE).await, Err(PeerError::NotConnected(province())));
 }

@@ -163,16 +163,11 @@ pub struct ServeArguments {
 #[command(after_help = "\
 Examples:
   mpss status --url http://127.0.0.1:8080              the whole group of that node
-  mpss status --url http://127.0.0.1:8080 --country    the provinces it is connected to, too
   mpss status --url http://127.0.0.1:8080 --json | jq .")]
 pub struct StatusArguments {
     /// Public API of a node, http://host:port; the others of its group are found. Can be repeated
     #[arg(long, value_name = "URL", required = true)]
     pub url: Vec<String>,
-
-    /// Follow the provinces that the nodes are connected to, too
-    #[arg(long)]
-    pub country: bool,
 
     /// Print JSON instead of a table
     #[arg(long)]

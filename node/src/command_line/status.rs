@@ -80,12 +80,9 @@ struct Seen {
     /// The group's replicas: number and URL.
     #[serde(skip)]
     group: Vec<(u64, String)>,
-    /// URLs of the provinces that the node is connected to.
-    #[serde(skip)]
-    provinces: Vec<String>,
 }
 
-/// The nodes that were named, the others of their groups, and with --country those of the provinces they are connected to.
+/// Polls the nodes that were named and the other nodes of their groups.
 async fn look_once(arguments: &StatusArguments, caller: &Caller) -> Vec<Seen> {
     let deadline = Duration::from_millis(arguments.deadline_ms);
     let named = arguments.url.iter().map(|url| (url.trim_end_matches('/').to_owned(), None));
@@ -109,12 +106,10 @@ async fn look_once(arguments: &StatusArguments, caller: &Caller) -> Vec<Seen> {
         let of_groups = found
             .values()
             .flat_map(|seen| seen.group.iter().map(|(node, url)| (url.clone(), Some((seen.province.clone(), *node)))));
-        let of_others = found.values().filter(|_| arguments.country).flat_map(|seen| &seen.provinces);
-        let of_others = of_others.map(|url| (url.clone(), None));
         let known = |(_, expected): &(String, Option<(String, u64)>)| {
             expected.as_ref().is_some_and(|(province, node)| found.contains_key(&format!("{province}-{node}")))
         };
-        open = of_groups.filter(|next| !known(next)).chain(of_others).filter(|(url, _)| !asked.contains(url)).collect();
+        open = of_groups.filter(|next| !known(next)).filter(|(url, _)| !asked.contains(url)).collect();
     }
     found.into_values().collect()
 }
@@ -155,8 +150,6 @@ fn read_cluster(body: &Value) -> Seen {
     let own = number(&body["told_by"]);
     let replicas = body["replicas"].as_array().map(Vec::as_slice).unwrap_or_default();
     let itself = replicas.iter().find(|replica| replica["node"].as_u64() == Some(own));
-    let provinces = body["provinces"].as_array().into_iter().flatten();
-    let provinces = provinces.filter_map(|province| province["http_urls"].as_array());
     let role = itself.and_then(|replica| replica["role"].as_str()).unwrap_or("no member");
     Seen {
         province: body["province"].as_str().unwrap_or_default().to_owned(),
@@ -176,7 +169,6 @@ fn read_cluster(body: &Value) -> Seen {
             .iter()
             .filter_map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
             .collect(),
-        provinces: provinces.flatten().filter_map(Value::as_str).map(str::to_owned).collect(),
         ..Seen::default()
     }
 }

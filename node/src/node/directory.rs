@@ -27,9 +27,7 @@ pub(super) fn keep(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Ta
 async fn put_in_force(context: &Context, peers: &HttpPeers, tls: &NodeTls) {
     loop {
         let mut provinces = peers.provinces();
-        for (province, urls) in context.peer_urls() {
-            provinces.entry(province).or_default().peer = urls;
-        }
+        provinces.extend(context.peer_urls());
         if provinces != peers.provinces() {
             tracing::info!(provinces = provinces.len(), "a new directory is in force");
             peers.set_provinces(provinces);

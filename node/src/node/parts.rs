@@ -22,7 +22,6 @@ use mpss_gateways::sp::HttpSpGateway;
 use mpss_gateways::upp::HttpUppNotices;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
 use mpss_routing::HttpPeers;
-use mpss_routing::http::ProvinceUrls;
 use mpss_runtime::Seams;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::card_cipher::CardCipher;
@@ -88,11 +87,7 @@ pub(super) fn outside(
     seams: &Seams,
     tls: &NodeTls,
 ) -> Result<(Outside, Arc<HttpPeers>), NodeError> {
-    let provinces = settings.other_provinces().into_iter().map(|(province, urls)| {
-        let public =
-            if settings.door.callers == mpss_config::Callers::Proved { Vec::new() } else { urls.public_urls.clone() };
-        (province, ProvinceUrls { public, peer: urls.peer_urls.clone() })
-    });
+    let provinces = settings.other_provinces().into_iter().map(|(province, urls)| (province, urls.peer_urls.clone()));
     let outbox = &settings.outbox;
     let deadline = ms(outbox.request_deadline_ms);
     let mut sms: Option<Arc<dyn SmsGateway>> = None;

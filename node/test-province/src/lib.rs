@@ -331,7 +331,6 @@ pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
         raft_address = "{}"
         public_url = "http://127.0.0.1:1"
         [provinces.51]
-        public_urls = ["http://127.0.0.1:1"]
         peer_urls = ["http://127.0.0.1:1"]
         [door]
         callers = "loopback"

@@ -11,9 +11,7 @@ use crate::outside::{UPP_KEY, VAULT_KEY};
 
 /// Base URLs of the nodes of a province.
 pub(super) fn urls(country: &Country, province: ProvinceId) -> ProvinceUrls {
-    let names = country.names_of(province);
-    let urls = |port: u16| names.iter().map(|name| format!("http://{name}:{port}")).collect();
-    ProvinceUrls { public: urls(80), peer: urls(81) }
+    country.names_of(province).iter().map(|name| format!("http://{name}:81")).collect()
 }
 
 /// The settings of the node on a machine.
@@ -53,9 +51,7 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
         }
     }
     for province in country.plan().provinces.iter().filter(|other| **other != machine.province) {
-        let urls = urls(country, *province);
-        line(format!("provinces.{province}.public_urls = {:?}", urls.public));
-        line(format!("provinces.{province}.peer_urls = {:?}", urls.peer));
+        line(format!("provinces.{province}.peer_urls = {:?}", urls(country, *province)));
     }
     Settings::parse(&text, "simulation", []).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }

@@ -242,9 +242,7 @@ impl Machine {
         line("founders.1.raft_address = \"127.0.0.1:82\"".to_owned());
         line(format!("founders.1.public_url = \"http://{}:{PUBLIC_PORT}\"", self.name));
         for province in others {
-            let urls = urls(*province);
-            line(format!("provinces.{province}.public_urls = {:?}", urls.public));
-            line(format!("provinces.{province}.peer_urls = {:?}", urls.peer));
+            line(format!("provinces.{province}.peer_urls = {:?}", urls(*province)));
         }
         Settings::parse(&text, "simulation", []).unwrap_or_else(|error| panic!("{error}\n{text}"))
     }
@@ -257,8 +255,7 @@ impl std::fmt::Debug for Machine {
 }
 
 fn urls(province: ProvinceId) -> ProvinceUrls {
-    let urls = |port| vec![format!("http://{}:{port}", name_of(province))];
-    ProvinceUrls { public: urls(PUBLIC_PORT), peer: urls(PEER_PORT) }
+    vec![format!("http://{}:{PEER_PORT}", name_of(province))]
 }
 
 /// A replica without others.

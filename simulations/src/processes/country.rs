@@ -476,14 +476,8 @@ impl Country {
                     );
                 }
             } else {
-                let seen: Vec<SeenAt> = nodes.iter().map(|other| finds(node, other)).collect();
-                let list = |urls: Vec<String>| format!("[{}]", urls.join(", "));
-                let public = list(seen.iter().map(|seen| format!("\"http://{}\"", seen.public)).collect());
-                let peer = list(seen.iter().map(|seen| format!("\"http://{}\"", seen.peer)).collect());
-                add(
-                    format!("provinces.{province}"),
-                    vec![format!("public_urls = {public}"), format!("peer_urls = {peer}")],
-                );
+                let urls: Vec<_> = nodes.iter().map(|other| format!("http://{}", finds(node, other).peer)).collect();
+                add(format!("provinces.{province}"), vec![format!("peer_urls = {urls:?}")]);
             }
         }
         add("door".into(), vec!["callers = \"loopback\"".to_owned()]);

@@ -175,8 +175,7 @@ async fn country(directory: &Path, wire: &Wire) -> Country {
     let mut doors = std::collections::BTreeMap::new();
     for callee in country.nodes() {
         let peer = recording_door(callee.peer, Arc::clone(wire)).await;
-        let public = recording_door(callee.public, Arc::clone(wire)).await;
-        doors.insert(callee.name().to_owned(), SeenAt { public, peer, raft: callee.raft });
+        doors.insert(callee.name().to_owned(), SeenAt { peer, ..callee.listens() });
     }
     country
         .found(&|caller, callee| {

@@ -78,9 +78,6 @@ pub(crate) struct ConnectedProvince {
     /// The province.
     #[schema(value_type = String, example = "51")]
     province: Shown<ProvinceId>,
-    /// Base URLs of its public API.
-    #[schema(example = json!(["http://10.51.0.1:8080"]))]
-    http_urls: Vec<String>,
 }
 
 /// A replica of the group.
@@ -136,13 +133,8 @@ impl ClusterBody {
     /// The group as this node's replica sees it.
     pub(crate) fn new(api: &ApiState) -> Self {
         let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
-        let provinces = api.context.peer_urls().into_keys().map(|province| {
-            let settings = api.context.settings.provinces.get(&province.to_string());
-            ConnectedProvince {
-                province: Shown(province),
-                http_urls: settings.map(|known| known.public_urls.clone()).unwrap_or_default(),
-            }
-        });
+        let provinces =
+            api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: Shown(province) });
         let status = &replica.watch().borrow().clone();
         let (versions, contact) = (replica.versions(), replica.contact());
         let replica = |node: &u64, member: &Member, votes: bool| ReplicaBody {

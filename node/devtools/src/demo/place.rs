@@ -385,16 +385,8 @@ impl Map {
         let scheme = if has_tls { "https" } else { "http" };
         for code in others {
             let province = ProvinceId::new(code).expect("checked when the map was opened");
-            let list = |scheme: &str, door: fn(&Place) -> SocketAddr| {
-                let mut list = String::new();
-                for other in self.of(province) {
-                    let comma = if list.is_empty() { "" } else { ", " };
-                    let _ = write!(list, "{comma}\"{scheme}://{}\"", door(other));
-                }
-                list
-            };
-            line(format!("provinces.{province}.public_urls = [{}]", list("http", |other| other.public)));
-            line(format!("provinces.{province}.peer_urls = [{}]", list(scheme, |other| other.peer)));
+            let urls: Vec<_> = self.of(province).map(|other| format!("{scheme}://{}", other.peer)).collect();
+            line(format!("provinces.{province}.peer_urls = {urls:?}"));
         }
         more.iter().for_each(|more| line((*more).to_owned()));
         text

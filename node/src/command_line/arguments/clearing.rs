@@ -7,15 +7,15 @@ use jiff::Timestamp;
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss clearing --url http://10.44.0.1:8080
-  mpss clearing --url http://10.44.0.1:8080 --since 2026-12-01T10:00:00+08:00")]
+  mpss clearing --url https://10.44.0.1:8085 --other 51=https://10.51.0.1:8085
+  mpss clearing --url … --other … --since 2026-12-01T10:00:00+08:00")]
 pub struct ClearingArguments {
     /// Public API of a node of the province, http://host:port
     #[arg(long, value_name = "URL")]
     pub url: String,
 
-    /// Operator's door of another province that proves its callers; may be repeated. MPSS_TOKEN has a token of each province
-    /// then, the own first, with commas between
+    /// A node of another province; repeat it for each. With https, MPSS_TOKEN holds a token for each province, separated by
+    /// commas, the own first
     #[arg(long, value_name = "CODE=URL")]
     pub other: Vec<String>,
 

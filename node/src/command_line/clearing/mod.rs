@@ -59,14 +59,11 @@ async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Resul
     let from = since.checked_sub(LOOK_BACK).unwrap_or_default().max(Timestamp::UNIX_EPOCH);
 
     let mut ours = Journal::open(&caller, urls, from).await?;
-    let open = async |(there, known): (ProvinceId, Vec<String>)| {
-        let named = arguments.other.iter().find_map(|other| other.strip_prefix(&format!("{there}=")));
-        let urls = named.map_or(known, |url| vec![url.to_owned()]);
+    let open = async |there: ProvinceId| {
+        let url = arguments.other.iter().find_map(|other| other.strip_prefix(&format!("{there}=")));
         let opened = async {
-            let url = urls
-                .first()
-                .ok_or_else(|| Failure::usage(format!("name its operator's door as --other {there}=URL")))?;
-            Journal::open(&super::staff_link::caller(url, Some(there))?, urls, from).await
+            let url = url.ok_or_else(|| Failure::usage(format!("name one of its nodes with --other {there}=URL")))?;
+            Journal::open(&super::staff_link::caller(url, Some(there))?, vec![url.to_owned()], from).await
         };
         let opened = opened.await.map(|theirs| {
             let difference = ours.books.claims_on(there) + theirs.books.claims_on(here);
@@ -118,11 +115,10 @@ async fn read_on(
     Ok(())
 }
 
-/// The province of a node, and the URLs of those it is connected to.
-fn provinces(cluster: &Value) -> Option<(ProvinceId, BTreeMap<ProvinceId, Vec<String>>)> {
+/// Returns the province of a node and the provinces it is connected to.
+fn provinces(cluster: &Value) -> Option<(ProvinceId, Vec<ProvinceId>)> {
     let code = |of: &Value| of["province"].as_str()?.parse().ok();
-    let connected = |other: &Value| Some((code(other)?, serde_json::from_value(other["http_urls"].clone()).ok()?));
-    let others = cluster["provinces"].as_array().into_iter().flatten().map(connected);
+    let others = cluster["provinces"].as_array().into_iter().flatten().map(code);
     Some((code(cluster)?, others.collect::<Option<_>>()?))
 }
 
