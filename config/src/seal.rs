@@ -11,7 +11,6 @@ use crate::key::{Key, Kind};
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "seal.keys.*", kind: Kind::Pepper },
     Key { path: "seal.give_out", kind: Kind::Number { min: 0, max: 65_535, unit: "" } },
-    Key { path: "seal.clear", kind: Kind::OneOf(&["allowed", "refused"]) },
 ];
 
 /// Sealing of payment passwords.
@@ -23,27 +22,15 @@ pub struct SealSettings {
     pub keys: BTreeMap<String, String>,
     /// The version that other provinces are given; 0 for the highest.
     pub give_out: u16,
-    /// `allowed` or `refused`: passwords in the clear, to and from provinces that do not seal yet.
-    pub clear: String,
 }
 
 impl std::fmt::Debug for SealSettings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SealSettings")
-            .field("keys", &self.keys.len())
-            .field("give_out", &self.give_out)
-            .field("clear", &self.clear)
-            .finish()
+        f.debug_struct("SealSettings").field("keys", &self.keys.len()).field("give_out", &self.give_out).finish()
     }
 }
 
 impl SealSettings {
-    /// May a password travel in the clear to or from a province that does not seal yet?
-    #[must_use]
-    pub fn is_clear_allowed(&self) -> bool {
-        self.clear == "allowed"
-    }
-
     /// The secrets as bytes, by version.
     ///
     /// # Panics
@@ -59,8 +46,16 @@ impl SealSettings {
     }
 }
 
-/// Checks that the current key is among the keys given.
+/// Checks that a node connected to other provinces has a key, and that `seal.give_out` names one of the keys.
 pub(crate) fn check(checked: &mut Checked) {
+    if checked.names("seal.keys").is_empty()
+        && !checked.names("provinces").is_empty()
+        && !checked.has_problem_in("seal")
+    {
+        let expected = "other provinces encrypt payment passwords to this key, 32 bytes as 64 hex digits; set it as \
+                        MPSS__SEAL__KEYS__1 or in a settings file that its owner alone can read";
+        checked.add("seal.keys", expected.to_owned());
+    }
     let Some(version) = checked.number("seal.give_out").filter(|version| *version > 0) else { return };
     if !checked.names("seal.keys").contains(&version.to_string().as_str()) && !checked.has_problem_in("seal") {
         checked.add("seal.give_out", "must be 0 or the version of one of seal.keys".to_owned());

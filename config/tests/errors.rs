@@ -8,6 +8,8 @@ use crate::good::{GOOD, told};
 
 const PEPPER: &str = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff";
 
+const SEAL_KEY: (&str, &str) = ("MPSS__SEAL__KEYS__1", PEPPER);
+
 /// What is told about one value, given once in the file and once in the environment.
 #[track_caller]
 fn wrong(section: &str, key: &str, value: &str, expected: &str) {
@@ -402,7 +404,7 @@ fn settings_that_do_not_exist() {
             "provinces.51.weight (file x.toml, line 10): there is no such setting",
         ),
     ] {
-        assert_eq!(told(text, &[]), [expected]);
+        assert_eq!(told(text, &[SEAL_KEY]), [expected]);
     }
     wrong_variable(
         "MPSS__NODE__PROVINZ",
@@ -443,10 +445,39 @@ fn everything_is_told_at_once() {
 fn provinces_are_called_as_the_tls_settings_allow() {
     let mixed = "[provinces.51]\npeer_urls = [\"http://h:1\", \"https://h:2\"]\n";
     for (environment, why) in [
-        (&[][..], "can have no https with tls.dir = \"\" (default)"),
-        (&[("MPSS__TLS__DIR", "tls")], "must be https with tls.dir = \"tls\" (environment variable MPSS__TLS__DIR)"),
+        (&[SEAL_KEY][..], "can have no https with tls.dir = \"\" (default)"),
+        (
+            &[SEAL_KEY, ("MPSS__TLS__DIR", "tls")],
+            "must be https with tls.dir = \"tls\" (environment variable MPSS__TLS__DIR)",
+        ),
     ] {
         let told = told(mixed, environment);
         assert!(told.len() == 1 && told[0].starts_with("provinces.51.peer_urls") && told[0].ends_with(why), "{told:?}");
+    }
+}
+
+#[test]
+fn node_with_other_provinces_requires_a_seal_key() {
+    assert_eq!(
+        told("[provinces.51]\npeer_urls = [\"http://h:1\"]\n", &[]),
+        [
+            "seal.keys is not set: other provinces encrypt payment passwords to this key, 32 bytes as 64 hex digits; set it as \
+          MPSS__SEAL__KEYS__1 or in a settings file that its owner alone can read"
+        ]
+    );
+}
+
+#[test]
+fn keys_that_would_allow_plaintext_are_unknown() {
+    for (key, value) in [
+        ("tls.replicas", "optional"),
+        ("tls.provinces", "optional"),
+        ("seal.clear", "allowed"),
+        ("provinces.51.public_urls", "http://h:1"),
+    ] {
+        let (section, name) = key.rsplit_once('.').unwrap();
+        let errors = told(&format!("[{section}]\n{name} = \"{value}\"\n"), &[]);
+        let expected = format!("{key} (file x.toml, line 9): there is no such setting");
+        assert!(errors.iter().any(|error| error.starts_with(&expected)), "{errors:?}");
     }
 }

@@ -9,6 +9,8 @@ use mpss_domain::ProvinceId;
 const PEPPER: (&str, &str) =
     ("MPSS__PASSWORD__PEPPERS__1", "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff");
 
+const SEAL_KEY: (&str, &str) = ("MPSS__SEAL__KEYS__1", PEPPER.1);
+
 const SMALLEST: &str = "[node]\nprovince = \"44\"\nnumber = 1\ndata_dir = \"/tmp/x\"\n";
 
 fn environment(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
@@ -21,7 +23,7 @@ fn example() -> PathBuf {
 
 #[test]
 fn the_example_loads() {
-    let settings = Settings::load(Some(&example()), environment(&[PEPPER])).unwrap();
+    let settings = Settings::load(Some(&example()), environment(&[PEPPER, SEAL_KEY])).unwrap();
     assert_eq!(settings.node.province_id(), ProvinceId::new(44).unwrap());
     assert_eq!(settings.node.data_dir, Path::new("/var/lib/mpss"));
     assert_eq!(settings.listen.raft, "10.44.0.1:8082".parse().unwrap());
@@ -102,6 +104,7 @@ fn the_environment_comes_last_and_says_numbers_lists_and_names() {
         Some(&example()),
         environment(&[
             PEPPER,
+            SEAL_KEY,
             ("MPSS__PASSWORD__PEPPERS__10", &"ab".repeat(32)),
             ("MPSS__REPLICATION__HEARTBEAT_MS", "50"),
             ("MPSS__TELEMETRY__FORMAT", "text"),
@@ -135,7 +138,7 @@ fn the_nodes_of_the_national_platform_and_a_later_replica_need_no_founders() {
 
 #[test]
 fn secrets_are_never_printed() {
-    let settings = Settings::load(Some(&example()), environment(&[PEPPER])).unwrap();
+    let settings = Settings::load(Some(&example()), environment(&[PEPPER, SEAL_KEY])).unwrap();
     assert!(!format!("{settings:?}").contains(&PEPPER.1[..8]));
 }
 

@@ -25,7 +25,7 @@ impl Draw {
 fn whole_file() -> String {
     let example = include_str!("../examples/guangdong-1.toml");
     let replication = include_str!("../defaults/replication.toml");
-    format!("{example}\n{replication}\n[password.peppers]\n1 = \"{PEPPER}\"\n")
+    format!("{example}\n{replication}\n[password.peppers]\n1 = \"{PEPPER}\"\n[seal.keys]\n1 = \"{PEPPER}\"\n")
 }
 
 const PIECES: [&str; 24] = [

@@ -11,7 +11,7 @@
 //! | `POST /peer/v1/transfers` | [`TransferMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/awards` | [`AwardMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/payment-codes` | [`CodeMessage`] | `code_of` or `refused` |
-//! | `GET /peer/v1/seal-key` | none | `seal_key`; 404 where passwords are not sealed yet |
+//! | `GET /peer/v1/seal-key` | none | `seal_key` |
 //!
 //! A refusal is an answer like any other: 200 with a [`PeerAnswer`]. Any other status is a problem
 //! document (`application/problem+json`): 429 and 503 say that nothing was done and when to come
@@ -79,13 +79,10 @@ pub struct PaymentMessage {
     pub amount_fen: i64,
     /// Title of the purchase, for the subscriber's texts.
     pub title: String,
-    /// The payment password as typed at the visited province, or
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub payment_password: String,
-    /// sealed to the home province's key, or
+    /// The payment password, encrypted to the home province's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed_password: Option<SealedPasswordMessage>,
-    /// the one-time code that is paid by; of a bill perhaps neither.
+    /// The one-time payment code, instead of a password. A bill may have neither.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payment_code: Option<String>,
     /// It is a bill that is paid.
@@ -113,14 +110,6 @@ pub struct BillMessage {
     /// Whose it is: 32 hexadecimal digits, the same from bill to bill of one customer; nothing when its SP does not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub customer: Option<String>,
-}
-
-impl PaymentMessage {
-    /// Is there a payment password, sealed or not?
-    #[must_use]
-    pub const fn has_password(&self) -> bool {
-        !self.payment_password.is_empty() || self.sealed_password.is_some()
-    }
 }
 
 impl fmt::Debug for PaymentMessage {
@@ -482,35 +471,40 @@ mod tests {
             account_kind: Some("virtual".into()),
             amount_fen: 1_230,
             title: "彩票".into(),
-            payment_password: "123456".into(),
-            sealed_password: None,
+            sealed_password: Some(SealedPasswordMessage {
+                key_version: 2,
+                encapsulated: "ab".into(),
+                ciphertext: "cd".into(),
+            }),
             payment_code: None,
             bill: None,
             confirmation: None,
         };
-        let text = r#"{"payment_id":"P20260101120000000-44-00001","order_id":"O20260101120000000-44-00001","serving":"44","msisdn":"18912345678","epoch":3,"scope":"roaming","location":"44","account_kind":"virtual","amount_fen":1230,"title":"彩票","payment_password":"123456"}"#;
+        let text = r#"{"payment_id":"P20260101120000000-44-00001","order_id":"O20260101120000000-44-00001","serving":"44","msisdn":"18912345678","epoch":3,"scope":"roaming","location":"44","account_kind":"virtual","amount_fen":1230,"title":"彩票","sealed_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}}"#;
         assert_eq!(encode(&payment), text);
         assert_eq!(decode::<PaymentMessage>(text.as_bytes()).as_ref(), Ok(&payment));
         let by_code = PaymentMessage {
             account_id: Some("A20260101120000000-51-00001".into()),
             account_kind: None,
-            payment_password: String::new(),
             sealed_password: None,
             payment_code: Some("5101234567890124".into()),
             ..payment.clone()
         };
         let bill = PaymentMessage {
-            payment_password: String::new(),
             sealed_password: None,
             bill: Some(BillMessage { customer: Some("00112233445566778899aabbccddeeff".into()) }),
             ..payment
         };
         let of_bill = r#""bill":{"customer":"00112233445566778899aabbccddeeff"}"#;
-        let of_bill = text.replace(r#""payment_password":"123456""#, of_bill);
+        let of_bill =
+            text.replace(r#""sealed_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#, of_bill);
         assert_eq!(encode(&bill), of_bill);
         assert_eq!(decode::<PaymentMessage>(of_bill.as_bytes()), Ok(bill));
         let text = text.replace(r#""account_kind":"virtual""#, r#""account_id":"A20260101120000000-51-00001""#);
-        let text = text.replace(r#""payment_password":"123456""#, r#""payment_code":"5101234567890124""#);
+        let text = text.replace(
+            r#""sealed_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#,
+            r#""payment_code":"5101234567890124""#,
+        );
         assert_eq!(encode(&by_code), text);
         assert_eq!(decode::<PaymentMessage>(text.as_bytes()), Ok(by_code));
         let question = CodeMessage { payment_code: "5101234567890124".into(), serving: "44".into() };
@@ -557,8 +551,11 @@ mod tests {
             account_kind: None,
             amount_fen: 1,
             title: "t".into(),
-            payment_password: "908172".into(),
-            sealed_password: None,
+            sealed_password: Some(SealedPasswordMessage {
+                key_version: 2,
+                encapsulated: "ab".into(),
+                ciphertext: "908172".into(),
+            }),
             payment_code: Some("4401234567890128".into()),
             bill: None,
             confirmation: None,

@@ -151,9 +151,6 @@ pub async fn context(
     let province = settings.node.province_id();
     let judge = PasswordJudge::new(settings.password.pepper_keys());
     let seal = SealKeys::new(&settings.seal);
-    if seal.given_out().is_none() {
-        tracing::warn!("without seal.keys other provinces send payment passwords in the clear");
-    }
     let options = replica_options(&settings, province);
     let dispatch = Dispatch::new(
         outside.peers.clone(),

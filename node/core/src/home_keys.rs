@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A key that is known outlives its home province's silence: old versions are opened there for as long as they are
-//! configured. Whoever has given a key is never again taken for a province that does not seal.
+//! configured.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,9 +21,6 @@ use parking_lot::Mutex;
 
 /// How long a key is used without asking again: the longest until a new one is taken up.
 const FRESH_FOR: Duration = Duration::from_secs(600);
-
-/// Cache time of the answer that a province has no seal key yet.
-const UNSEALED_FOR: Duration = Duration::from_secs(30);
 
 /// Keys of other provinces. Cheap to clone.
 #[derive(Clone, Default)]
@@ -39,26 +36,21 @@ struct Place {
     known: Mutex<Known>,
 }
 
-/// The key, `None` for a province that does not seal yet, and until when it is used unasked.
+/// The cached key and the time until which it is used without a new request.
 #[derive(Default)]
 struct Known {
-    key: Option<Option<HomeKey>>,
+    key: Option<HomeKey>,
     fresh_until: Duration,
     /// Time and error of the last failed request.
     failed: Option<(Duration, PeerError)>,
 }
 
 impl HomeKeys {
-    /// The key of `home`, asked for when it is not known; `None` when `home` does not seal yet.
+    /// The key of `home`, asked for when it is not known.
     ///
     /// # Errors
     /// When it is not known and can not be had.
-    pub async fn key_of(
-        &self,
-        home: ProvinceId,
-        dispatch: &Dispatch,
-        clock: &dyn Clock,
-    ) -> Result<Option<HomeKey>, PeerError> {
+    pub async fn key_of(&self, home: ProvinceId, dispatch: &Dispatch, clock: &dyn Clock) -> Result<HomeKey, PeerError> {
         let place = Arc::clone(self.places.lock().entry(home).or_default());
         let began = clock.monotonic();
         if let Some(key) = place.fresh(began) {
@@ -85,7 +77,7 @@ impl HomeKeys {
 }
 
 impl Place {
-    fn fresh(&self, now: Duration) -> Option<Option<HomeKey>> {
+    fn fresh(&self, now: Duration) -> Option<HomeKey> {
         let known = self.known.lock();
         known.key.clone().filter(|_| now < known.fresh_until)
     }
@@ -98,25 +90,19 @@ impl Place {
     fn learn(
         &self,
         home: ProvinceId,
-        answer: Result<Option<mpss_routing::wire::SealKeyMessage>, PeerError>,
+        answer: Result<mpss_routing::wire::SealKeyMessage, PeerError>,
         now: Duration,
-    ) -> Result<Option<HomeKey>, PeerError> {
+    ) -> Result<HomeKey, PeerError> {
         let mut known = self.known.lock();
-        let had_key = matches!(known.key, Some(Some(_)));
-        let read = answer.and_then(|message| match message {
-            None if had_key => {
-                tracing::warn!(%home, "a province that has given a key says that it has none");
-                Err(PeerError::NotUnderstood { province: home, status: 404 })
-            }
-            None => Ok(None),
-            Some(message) => HomeKey::read(&message).map(Some).ok_or_else(|| {
+        let read = answer.and_then(|message| {
+            HomeKey::read(&message).ok_or_else(|| {
                 tracing::error!(%home, version = message.version, "what the province gave is no key");
                 PeerError::Unknown(home)
-            }),
+            })
         });
         match read {
             Ok(key) => {
-                known.fresh_until = now + if key.is_some() { FRESH_FOR } else { UNSEALED_FOR };
+                known.fresh_until = now + FRESH_FOR;
                 known.key = Some(key.clone());
                 Ok(key)
             }

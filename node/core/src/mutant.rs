@@ -10,8 +10,6 @@ pub enum Mutant {
     SmsDroppedOnCrash,
     /// A new leader does not look for reversals that its predecessor had begun to forward.
     ReversalLostOnLeaderChange,
-    /// A payment password travels to the home province in the clear, once in a while, although its key is known.
-    PasswordInTheClear,
     /// The province that a message names is not compared with the certificate.
     ClaimedProvinceBelieved,
     /// The first CDR file that a replica writes after a change of leader lacks a record.
@@ -20,10 +18,9 @@ pub enum Mutant {
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 4] = [
         Self::SmsDroppedOnCrash,
         Self::ReversalLostOnLeaderChange,
-        Self::PasswordInTheClear,
         Self::ClaimedProvinceBelieved,
         Self::CdrLostAtLeaderChange,
     ];
@@ -34,7 +31,6 @@ impl Mutant {
         match self {
             Self::SmsDroppedOnCrash => "sms-dropped-on-crash",
             Self::ReversalLostOnLeaderChange => "reversal-lost-on-leader-change",
-            Self::PasswordInTheClear => "password-in-the-clear",
             Self::ClaimedProvinceBelieved => "claimed-province-believed",
             Self::CdrLostAtLeaderChange => "cdr-lost-at-leader-change",
         }

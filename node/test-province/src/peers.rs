@@ -39,8 +39,8 @@ pub enum Manner {
 pub enum Sealing {
     /// Gives its key of this version.
     Gives(u16),
-    /// Does not seal yet.
-    No,
+    /// Responds with 404.
+    NotFound,
     /// Is not reached.
     Silent,
 }
@@ -48,7 +48,7 @@ pub enum Sealing {
 /// Its keys.
 fn seal_keys(give_out: u16) -> SealKeys {
     let keys = [7, 8].map(|version| (version.to_string(), format!("{version:02x}").repeat(32)));
-    SealKeys::new(&SealSettings { keys: keys.into(), give_out, clear: "refused".into() })
+    SealKeys::new(&SealSettings { keys: keys.into(), give_out })
 }
 
 /// A home province as far as its peers see it: it keeps what was decided under each id.
@@ -108,7 +108,7 @@ impl FakeHome {
         self.books.lock().asked_for_key += 1;
         match *self.sealing.lock() {
             Sealing::Silent => Err(PeerError::Unreachable(province)),
-            Sealing::No => {
+            Sealing::NotFound => {
                 let headers = vec![("content-type".into(), "application/problem+json".into())];
                 Ok(PeerReply { status: 404, headers, body: "{}".into() })
             }
@@ -141,11 +141,8 @@ impl FakeHome {
             ("POST", ["payments"]) => {
                 let message: PaymentMessage = serde_json::from_slice(&call.body).unwrap();
                 let code = message.payment_code.clone();
-                let password = match &message.sealed_password {
-                    Some(sealed) => opened(sealed, here, &message),
-                    None => message.payment_password.clone(),
-                };
-                books.passwords.push(code.unwrap_or(password));
+                let password = message.sealed_password.as_ref().map(|sealed| opened(sealed, here, &message));
+                books.passwords.push(code.or(password).unwrap_or_default());
                 let version = message.sealed_password.as_ref().map(|sealed| sealed.key_version);
                 books.raw.push((call.body.clone(), version));
                 books.bills.extend(message.bill.clone());

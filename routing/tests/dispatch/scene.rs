@@ -78,7 +78,6 @@ pub(crate) fn message(serial: u16) -> PaymentMessage {
         account_kind: Some("virtual".into()),
         amount_fen: 1_230,
         title: "航班预订".into(),
-        payment_password: "135790".into(),
         sealed_password: None,
         payment_code: None,
         bill: None,

@@ -77,7 +77,7 @@ pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
             Some(4)
         }
         "leader-restored" | "timeout-taken-for-refusal" => Some(3),
-        "late-upp-payment-revives" | "password-in-the-clear" => Some(2),
+        "late-upp-payment-revives" => Some(2),
         _ => None,
     }
 }

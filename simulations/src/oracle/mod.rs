@@ -51,7 +51,6 @@ mod recharges;
 mod replay;
 mod reversals;
 pub(crate) mod rights;
-mod sealed_passwords;
 mod sp_work;
 mod stock;
 mod texts;
@@ -102,8 +101,6 @@ pub enum Seen<'a> {
     },
     /// A machine of a province asks one of another over HTTP, or has heard its answer.
     OverHttp {
-        /// Time in milliseconds since the start.
-        at_ms: u64,
         /// The sender.
         from: &'a str,
         /// The receiver.
@@ -234,7 +231,6 @@ fn all(tally: &Tally, twins: &Twins) -> Vec<Box<dyn Property>> {
         Box::<texts::Texts>::default(),
         Box::<after_commit::AfterCommit>::default(),
         Box::new(milestones::Milestones::new(tally.clone())),
-        Box::<sealed_passwords::SealedPasswords>::default(),
         Box::<finality::Finality>::default(),
         Box::<clearing::Clearing>::default(),
         Box::new(rails::Rails::new(tally.clone())),
@@ -455,9 +451,8 @@ impl Eavesdropper for Listener {
     }
 
     fn over_http(&self, from: &str, to: &str, path: &str, body: &Bytes, answered: bool) {
-        let at_ms = self.oracles.clock.elapsed_ms();
         if let Some(to) = crate::country::province_of(to) {
-            self.oracles.see(&Seen::OverHttp { at_ms, from, to, path, body, answered });
+            self.oracles.see(&Seen::OverHttp { from, to, path, body, answered });
         }
     }
 

@@ -38,7 +38,7 @@ impl Property for Rights {
                     .map(|command| format!("{province} has a forged {} in entry {}", command.verb.name(), entry.index))
                     .collect()
             }
-            Seen::OverHttp { from, to, path, body, answered: true, .. }
+            Seen::OverHttp { from, to, path, body, answered: true }
                 if from.starts_with(IMPOSTOR) && decode::<PeerAnswer>(body).is_ok() =>
             {
                 vec![format!("{to} answers {path} to {from}")]

@@ -157,7 +157,7 @@ async fn open(trade: Trade<'_>, msisdn: &str, password: &str) {
 async fn bought(trade: Trade<'_>, serving: &str, ask: Ask) -> Answer {
     let answer = patience::until("the order is taken", TIMEOUT, async || {
         let answer = trade.run(serving, Errand { ask: ask.clone(), kind: Kind::Purchase { sp_accepts: true } }).await?;
-        // Until every replica of the home province takes sealed passwords, its key is not given out.
+        // On a busy machine the request for the home province's key can time out.
         if answer.code() == "seal_key_unavailable" { Err(answer.body.to_string()) } else { Ok(answer) }
     })
     .await;
@@ -169,8 +169,7 @@ async fn country(directory: &Path, wire: &Wire) -> Country {
     let plan = plan(&["44", "51"], 1)
         .folder(directory)
         .setting("telemetry", "log = \"trace\"")
-        .setting("replication", "snapshot_log_bytes = 1048576")
-        .setting("seal", "clear = \"refused\"");
+        .setting("replication", "snapshot_log_bytes = 1048576");
     let country = Country::placed(plan);
     let mut doors = std::collections::BTreeMap::new();
     for callee in country.nodes() {

@@ -53,7 +53,7 @@ use mpss_domain::{
 use mpss_routing::notes;
 use mpss_routing::wire::{
     self, AwardMessage, CaptureMessage, CodeMessage, CodeOwnerMessage, MESSAGE_BYTES_MAX, PaymentFate, PaymentMessage,
-    PeerAnswer, PeerResult, RefundMessage, ReversalMessage, TransferMessage,
+    PeerAnswer, PeerResult, RefundMessage, ReversalMessage, SealedPasswordMessage, TransferMessage,
 };
 use mpss_runtime::NodeName;
 use mpss_secrets::code_digits::CodeDigits;
@@ -302,8 +302,8 @@ async fn pay(State(door): State<PeerDoor>, mut message: Message) -> Answer {
     span.record("order_id", tracing::field::display(pay.order));
     span.record("payment_id", tracing::field::display(pay.payment));
     if let Some(asked) = &ask.confirmation {
-        if ask.has_password() || ask.payment_code.is_some() || ask.bill.is_some() {
-            let what = "neither payment_password, payment_code nor bill goes with it";
+        if ask.sealed_password.is_some() || ask.payment_code.is_some() || ask.bill.is_some() {
+            let what = "neither sealed_password, payment_code nor bill goes with it";
             return Err(Problem::field(EdgeCode::ConflictingFields, "confirmation", what));
         }
         let merchant = text::text("confirmation.merchant", &asked.merchant, text::TITLE_CHARS_MAX)?;
@@ -313,16 +313,23 @@ async fn pay(State(door): State<PeerDoor>, mut message: Message) -> Answer {
     }
     let result = match (&ask.payment_code, &ask.bill) {
         (None, None) => {
-            let password = door.password(&ask, &pay)?;
+            let missing = || {
+                Problem::field(
+                    EdgeCode::MissingField,
+                    "sealed_password",
+                    "required without payment_code, bill or confirmation",
+                )
+            };
+            let password = door.password(ask.sealed_password.as_ref().ok_or_else(missing)?, &pay)?;
             door.home.pay(message.caller, pay, password).await
         }
         (None, Some(bill)) => {
             let customer = bill.customer.as_deref().map(|digits| bill_customer(serving, digits)).transpose()?;
-            let password = ask.has_password().then(|| door.password(&ask, &pay)).transpose()?;
+            let password = ask.sealed_password.as_ref().map(|sealed| door.password(sealed, &pay)).transpose()?;
             door.home.pay_for_bill(message.caller, pay, customer, password).await
         }
-        (Some(_), bill) if ask.has_password() || bill.is_some() => {
-            let what = "neither payment_password nor bill goes with payment_code";
+        (Some(_), bill) if ask.sealed_password.is_some() || bill.is_some() => {
+            let what = "neither sealed_password nor bill goes with payment_code";
             return Err(Problem::field(EdgeCode::ConflictingFields, "payment_code", what));
         }
         (Some(code), _) => {
@@ -450,32 +457,16 @@ async fn award(State(door): State<PeerDoor>, mut message: Message) -> Answer {
     door.dated_answer(About::Credit(AnyId::of(award)), door.home.credit_award(message.caller, prize).await).await
 }
 
-/// What passwords are sealed to.
+/// Returns the public key that other provinces encrypt payment passwords to.
 async fn seal_key(State(door): State<PeerDoor>) -> Answer {
+    let key = door.context.seal.given_out().ok_or_else(|| RequestError::SealKey("seal.keys is not set".to_owned()))?;
     let log_index = door.context.replica.read(mpss_domain::State::index);
-    match door.context.seal.given_out() {
-        Some(key) => Ok(encoded(&PeerAnswer { result: PeerResult::SealKey(key), log_index })),
-        // What a program from before says.
-        None => Err(Problem::edge(EdgeCode::UnknownRoute)),
-    }
+    Ok(encoded(&PeerAnswer { result: PeerResult::SealKey(key), log_index }))
 }
 
 impl PeerDoor {
-    /// The password of a payment, opened when it was sealed.
-    fn password(&self, ask: &PaymentMessage, pay: &PayRequest) -> Result<PaymentPassword, Problem> {
-        let Some(sealed) = &ask.sealed_password else {
-            let password = field::password("payment_password", &ask.payment_password)?;
-            if !self.context.settings.seal.is_clear_allowed() {
-                let what = "must be sealed: sealed_password instead of it";
-                return Err(Problem::field(EdgeCode::InvalidValue, "payment_password", what));
-            }
-            metrics::counter!("mpss_passwords_taken_total", "as" => "clear").increment(1);
-            return Ok(password);
-        };
-        if !ask.payment_password.is_empty() {
-            let what = "either payment_password or sealed_password";
-            return Err(Problem::field(EdgeCode::ConflictingFields, "sealed_password", what));
-        }
+    /// Decrypts the password of a payment.
+    fn password(&self, sealed: &SealedPasswordMessage, pay: &PayRequest) -> Result<PaymentPassword, Problem> {
         let binding = Binding {
             home: self.context.province,
             serving: pay.serving,
@@ -484,13 +475,11 @@ impl PeerDoor {
             msisdn: pay.msisdn,
             amount: pay.amount,
         };
-        let opened = self.context.seal.open(sealed, &binding).map_err(|why| match why {
+        self.context.seal.open(sealed, &binding).map_err(|why| match why {
             // Nothing was done: another node of this province may have the key.
             NotOpened::KeyUnknown(_) => Problem::from(RequestError::SealKey(why.to_string())),
             NotOpened::NotForThis => Problem::field(EdgeCode::InvalidValue, "sealed_password", why.to_string()),
-        })?;
-        metrics::counter!("mpss_passwords_taken_total", "as" => "sealed").increment(1);
-        Ok(opened)
+        })
     }
 
     /// A code of this province.

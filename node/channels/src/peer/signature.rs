@@ -56,8 +56,7 @@ impl Message {
         ask: &PaymentMessage,
         pay: &PayRequest,
     ) -> Result<(), Problem> {
-        // From the digest of a body with a password in the clear, a million tries would find the password.
-        let Some((signature, certificates)) = self.signature.take().filter(|_| ask.payment_password.is_empty()) else {
+        let Some((signature, certificates)) = self.signature.take() else {
             return Ok(());
         };
         let PayRequest { payment, order, msisdn, amount, serving, .. } = *pay;

@@ -57,10 +57,26 @@ impl Border {
     }
 
     fn payment(&self, fen: i64) -> Value {
+        self.payment_with(fen, RIGHT, |_| {})
+    }
+
+    /// Returns a payment with `digits` encrypted to this province's key. `change` may alter what they are bound to.
+    fn payment_with(&self, fen: i64, digits: &str, change: impl FnOnce(&mut Binding)) -> Value {
+        let (context, payment, order) = (&self.trial.context, self.id('P'), self.id('O'));
+        let mut binding = Binding {
+            home: context.province,
+            serving: sichuan(),
+            payment: payment.parse().unwrap(),
+            order: order.parse().unwrap(),
+            msisdn: local(1),
+            amount: Money::fen(fen),
+        };
+        change(&mut binding);
+        let key = mpss_secrets::seal::HomeKey::read(&context.seal.given_out().unwrap()).unwrap();
         json!({
-            "payment_id": self.id('P'), "order_id": self.id('O'), "serving": "51", "msisdn": local(1).to_string(),
+            "payment_id": payment, "order_id": order, "serving": "51", "msisdn": local(1).to_string(),
             "epoch": 1, "scope": "roaming", "location": "51", "account_kind": "virtual", "amount_fen": fen,
-            "title": "a thing", "payment_password": RIGHT,
+            "title": "a thing", "sealed_password": key.seal(&password(digits), &binding, &*context.seams.random).unwrap(),
         })
     }
 
@@ -123,16 +139,14 @@ async fn a_reversal_that_comes_first_forbids_the_payment() {
 #[tokio::test(start_paused = true)]
 async fn a_refusal_is_an_answer_and_keeps_its_data() {
     let border = Border::open().await;
-    let mut payment = border.payment(300);
-    payment["payment_password"] = json!("555555");
+    let payment = border.payment_with(300, "555555", |_| {});
     let (status, answer) = border.post(PAYMENTS, &payment).await;
     assert_eq!((status, &answer["result"]["number"]), (200, &json!(Refusal::WrongPassword.number())));
     let id = payment["payment_id"].as_str().unwrap().to_owned();
     let fate = border.fate(&id).await;
     assert_eq!((&fate["fate"], &fate["refusal"]), (&json!("declined"), &json!(Refusal::WrongPassword.number())));
     for _ in 0..4 {
-        let mut payment = border.payment(300);
-        payment["payment_password"] = json!("555555");
+        let payment = border.payment_with(300, "555555", |_| {});
         border.post(PAYMENTS, &payment).await;
     }
     let (_, locked) = border.post(PAYMENTS, &border.payment(300)).await;
@@ -187,9 +201,8 @@ async fn what_is_not_understood_is_refused_by_field_and_nothing_moves() {
         (PAYMENTS, &pay, "amount_fen", json!(1_000_000_001), "out_of_range"),
         (PAYMENTS, &pay, "amount_fen", json!(1.5), "wrong_type"),
         (PAYMENTS, &pay, "title", json!("\u{0}"), "invalid_text"),
-        (PAYMENTS, &pay, "payment_password", json!("12345"), "invalid_password"),
-        (PAYMENTS, &pay, "payment_password", json!(""), "invalid_password"),
-        (PAYMENTS, &bill, "payment_password", json!("12345"), "invalid_password"),
+        (PAYMENTS, &pay, "sealed_password", Value::Null, "missing_field"),
+        (PAYMENTS, &bill, "sealed_password", pay["sealed_password"].clone(), "invalid_value"),
         (PAYMENTS, &bill, "payment_code", json!("4401234567890128"), "conflicting_fields"),
         (PAYMENTS, &bill, "bill", json!({"customer": "7"}), "invalid_value"),
         (PAYMENTS, &bill, "bill", json!({"customer": "F".repeat(32)}), "invalid_value"),
@@ -268,7 +281,7 @@ impl Border {
         let account = self.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[1].unwrap());
         let mut payment = self.payment(fen);
         let fields = payment.as_object_mut().unwrap();
-        fields.remove("payment_password");
+        fields.remove("sealed_password");
         fields.remove("account_kind");
         fields.insert("account_id".into(), json!(account.to_string()));
         fields.insert("payment_code".into(), json!(code));
@@ -317,7 +330,7 @@ async fn a_code_that_nobody_has_is_refused_and_counted() {
     let (status, answer) = border.post(CODES, &json!({"payment_code": far.reveal(), "serving": "51"})).await;
     assert_eq!((status, &answer["code"]), (400, &json!("invalid_value")), "{answer}");
     let mut both = border.payment_by(guess.reveal(), 100);
-    both["payment_password"] = json!(RIGHT);
+    both["sealed_password"] = border.payment(100)["sealed_password"].take();
     let (status, answer) = border.post(PAYMENTS, &both).await;
     assert_eq!((status, &answer["code"]), (400, &json!("conflicting_fields")), "{answer}");
     assert_eq!(border.balance(), 1_000);
@@ -330,7 +343,7 @@ impl Border {
         let mut body = self.payment(fen);
         body["bill"] = json!({ "customer": customer });
         if !with_password {
-            body.as_object_mut().unwrap().remove("payment_password");
+            body.as_object_mut().unwrap().remove("sealed_password");
         }
         body
     }
@@ -361,7 +374,7 @@ impl Border {
     /// A payment that the subscriber is to be asked about.
     fn to_confirm(&self, fen: i64, reserve: bool) -> Value {
         let mut body = self.payment(fen);
-        body.as_object_mut().unwrap().remove("payment_password");
+        body.as_object_mut().unwrap().remove("sealed_password");
         body["confirmation"] = json!({"merchant": "a shop", "reserve": reserve});
         body
     }
@@ -404,8 +417,9 @@ async fn a_subscriber_of_ours_is_asked_once_however_often_the_other_province_ask
 #[tokio::test(start_paused = true)]
 async fn who_is_asked_gives_no_password() {
     let border = Border::open().await;
+    let sealed = border.payment(300)["sealed_password"].take();
     for (field, value) in
-        [("payment_password", json!(RIGHT)), ("bill", json!({})), ("payment_code", json!("4401234567890128"))]
+        [("sealed_password", sealed), ("bill", json!({})), ("payment_code", json!("4401234567890128"))]
     {
         let mut both = border.to_confirm(300, false);
         both[field] = value;
@@ -417,34 +431,18 @@ async fn who_is_asked_gives_no_password() {
     assert_eq!(border.post(PAYMENTS, &nobody).await.0, 400);
 }
 
-/// A payment whose password is sealed to what the province gives out; `spoiled` may change the binding.
-async fn sealed_payment(border: &Border, fen: i64, spoil: impl FnOnce(&mut Binding)) -> Value {
-    let (status, _, given) = border.send("GET", SEAL_KEY, "").await;
-    assert_eq!((status, &given["result"]["kind"]), (200, &json!("seal_key")), "{given}");
-    let key = mpss_secrets::seal::HomeKey::read(&wire::SealKeyMessage {
-        version: u16::try_from(given["result"]["version"].as_u64().unwrap()).unwrap(),
-        public_key: given["result"]["public_key"].as_str().unwrap().to_owned(),
-    });
-    let mut payment = border.payment(fen);
-    let mut binding = Binding {
-        home: border.trial.context.province,
-        serving: sichuan(),
-        payment: payment["payment_id"].as_str().unwrap().parse().unwrap(),
-        order: payment["order_id"].as_str().unwrap().parse().unwrap(),
-        msisdn: local(1),
-        amount: Money::fen(fen),
-    };
-    spoil(&mut binding);
-    let sealed = key.unwrap().seal(&password(RIGHT), &binding, &*border.trial.context.seams.random).unwrap();
-    payment.as_object_mut().unwrap().remove("payment_password");
-    payment["sealed_password"] = serde_json::to_value(sealed).unwrap();
-    payment
+#[tokio::test(start_paused = true)]
+async fn seal_key_endpoint_returns_the_active_key() {
+    let border = Border::open().await;
+    let (status, _, response) = border.send("GET", SEAL_KEY, "").await;
+    let key = border.trial.context.seal.given_out().unwrap();
+    assert_eq!((status, &response["result"]), (200, &json!(PeerResult::SealKey(key))));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_sealed_password_pays_once_and_for_its_own_payment_only() {
     let border = Border::open().await;
-    let payment = sealed_payment(&border, 300, |_| {}).await;
+    let payment = border.payment(300);
     for _ in 0..2 {
         done(&border.post(PAYMENTS, &payment).await);
     }
@@ -452,12 +450,11 @@ async fn a_sealed_password_pays_once_and_for_its_own_payment_only() {
 
     // Moved to another payment, to another amount, sealed for somebody else, or for another province.
     let mut moved = border.payment(300);
-    moved.as_object_mut().unwrap().remove("payment_password");
     moved["sealed_password"] = payment["sealed_password"].clone();
-    let mut raised = sealed_payment(&border, 300, |_| {}).await;
+    let mut raised = border.payment(300);
     raised["amount_fen"] = json!(301);
-    let stranger = sealed_payment(&border, 300, |binding| binding.msisdn = local(2)).await;
-    let elsewhere = sealed_payment(&border, 300, |binding| binding.home = sichuan()).await;
+    let stranger = border.payment_with(300, RIGHT, |binding| binding.msisdn = local(2));
+    let elsewhere = border.payment_with(300, RIGHT, |binding| binding.home = sichuan());
     for wrong in [moved, raised, stranger, elsewhere] {
         let (status, answer) = border.post(PAYMENTS, &wrong).await;
         assert_eq!((status, &answer["field"]), (400, &json!("sealed_password")), "{answer}");
@@ -468,30 +465,28 @@ async fn a_sealed_password_pays_once_and_for_its_own_payment_only() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unknown_key_is_for_another_node_and_two_passwords_are_for_none() {
+async fn unknown_key_version_returns_503_not_done() {
     let border = Border::open().await;
-    let mut payment = sealed_payment(&border, 300, |_| {}).await;
+    let mut payment = border.payment(300);
     payment["sealed_password"]["key_version"] = json!(9);
     let (status, response, answer) = border.send("POST", PAYMENTS, payment.to_string()).await;
     assert_eq!((status, &answer["code"]), (503, &json!("seal_key_unavailable")), "{answer}");
     assert_eq!(response.headers()[wire::NOT_DONE_HEADER], "1", "so that the next node is tried");
-    payment["payment_password"] = json!(RIGHT);
-    let (status, answer) = border.post(PAYMENTS, &payment).await;
-    assert_eq!((status, &answer["code"]), (400, &json!("conflicting_fields")), "{answer}");
     assert_eq!(border.balance(), 1_000);
 }
 
 #[tokio::test(start_paused = true)]
-async fn where_passwords_must_be_sealed_one_in_the_clear_is_not_judged() {
-    let mut border = Border::open().await;
-    let mut settings = (*border.trial.context.settings).clone();
-    "refused".clone_into(&mut settings.seal.clear);
-    let context = Context { settings: settings.into(), ..border.trial.context.clone() };
-    border.router = router(context, border.trial.home.clone()).0;
-    let (status, answer) = border.post(PAYMENTS, &border.payment(300)).await;
-    assert_eq!((status, &answer["field"]), (400, &json!("payment_password")), "{answer}");
-    done(&border.post(PAYMENTS, &sealed_payment(&border, 300, |_| {}).await).await);
-    assert_eq!(border.balance(), 700);
+async fn plaintext_password_is_rejected() {
+    let border = Border::open().await;
+    let mut payment = border.payment(300);
+    payment.as_object_mut().unwrap().remove("sealed_password");
+    payment["payment_password"] = json!(RIGHT);
+    let (status, response) = border.post(PAYMENTS, &payment).await;
+    assert_eq!(
+        (status, &response["code"], &response["field"]),
+        (400, &json!("unknown_field"), &json!("payment_password"))
+    );
+    assert_eq!(border.balance(), 1_000);
 }
 
 #[tokio::test(start_paused = true)]

@@ -201,13 +201,13 @@ impl Serving {
             return Err(RequestError::not_connected(home));
         }
         // Before anything is recorded: without the key nothing could be sent.
-        let way_home = match typed.without {
+        let home_key = match typed.without {
             true => None,
-            false => Some(self.way_of_password(request, home).await?),
+            false => Some(self.key_for_request(request, home).await?),
         };
         let taken = self.propose(request, verb(None)).await?;
-        let proof = match (typed.password.take(), way_home) {
-            (Some(password), Some(way)) => Proof::Password(password, way, home),
+        let proof = match (typed.password.take(), home_key) {
+            (Some(password), Some(key)) => Proof::Password(password, key, home),
             _ => Proof::Bill,
         };
         match taken.outcome {

@@ -2,7 +2,8 @@
 //! purchase without one is refused while nothing has moved.
 
 use mpss_domain::{Order, ProvinceId, State};
-use mpss_routing::wire::PaymentMessage;
+use mpss_routing::PeerError;
+use mpss_routing::wire::SealedPasswordMessage;
 use mpss_secrets::password::PaymentPassword;
 use mpss_secrets::seal::{Binding, HomeKey};
 
@@ -11,83 +12,52 @@ use crate::caller::CallerRequest;
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-/// How a payment password is sent to the home province.
-#[derive(Debug)]
-pub(super) enum PasswordWay {
-    /// Sealed to this key.
-    Sealed(HomeKey),
-    /// In the clear: the home province does not seal yet, and the settings allow it.
-    Clear,
-    /// Not at all: the request was taken before, and its first answer is all there is to give.
-    Nowhere,
-}
-
 impl Serving {
-    /// Chooses how the password of `request` is sent to `home`.
+    /// Returns the key to encrypt the password of `request` to.
+    ///
+    /// Returns `None` if the key is unavailable but the request is a retry, which gets its first response.
     ///
     /// # Errors
-    /// [`RequestError::SealKey`] when it can not be sealed now and the request was not taken before.
-    pub(super) async fn way_of_password(
+    /// [`RequestError::SealKey`] if the key is unavailable and the request is new.
+    pub(super) async fn key_for_request(
         &self,
         request: &CallerRequest,
         home: ProvinceId,
-    ) -> Result<PasswordWay, RequestError> {
-        let why = match self.way_to(home).await {
-            Ok(way) => return Ok(way),
-            Err(why) => why,
+    ) -> Result<Option<HomeKey>, RequestError> {
+        let error = match self.key_of(home).await {
+            Ok(key) => return Ok(Some(key)),
+            Err(error) => error,
         };
         let taken = |state: &State| request.id.is_some_and(|id| state.first_answer(id).is_some());
         self.context.replica.recall_answer(request.id).await?;
         let taken = self.context.replica.read(taken);
-        if taken { Ok(PasswordWay::Nowhere) } else { Err(RequestError::SealKey(why)) }
+        if taken { Ok(None) } else { Err(RequestError::SealKey(format!("province {home} gives no key: {error}"))) }
     }
 
-    /// How a password can go to the home of an order that was taken before: who pays may have moved since, and what is
-    /// sent there is sealed to the key of there.
-    pub(super) async fn way_of_old_order(&self, home: ProvinceId) -> PasswordWay {
-        self.way_to(home).await.unwrap_or_else(|why| {
-            tracing::info!(why, "the password of an order of before cannot go home");
-            PasswordWay::Nowhere
-        })
+    /// Returns the key of the province that an existing order was placed for. The payer may have moved since.
+    pub(super) async fn key_for_existing_order(&self, home: ProvinceId) -> Option<HomeKey> {
+        let key = self.key_of(home).await;
+        key.inspect_err(|error| tracing::info!(%home, %error, "no key to encrypt the password of a retried order")).ok()
     }
 
-    async fn way_to(&self, home: ProvinceId) -> Result<PasswordWay, String> {
-        let Context { home_keys, dispatch, seams, settings, .. } = &self.context;
-        match home_keys.key_of(home, dispatch, &*seams.clock).await {
-            Ok(Some(key)) => Ok(PasswordWay::Sealed(key)),
-            Ok(None) if settings.seal.is_clear_allowed() => Ok(PasswordWay::Clear),
-            Ok(None) => Err(format!("province {home} does not seal yet")),
-            Err(error) => Err(format!("province {home} gives no key: {error}")),
-        }
+    async fn key_of(&self, home: ProvinceId) -> Result<HomeKey, PeerError> {
+        let Context { home_keys, dispatch, seams, .. } = &self.context;
+        home_keys.key_of(home, dispatch, &*seams.clock).await
     }
 }
 
-/// Puts the password into the message, the way it goes; false when it can not go.
-pub(super) fn put(
+/// Encrypts `password` for the payment of `order`. Returns `None` if `key` is unusable.
+pub(super) fn encrypt(
     context: &Context,
     order: &Order,
-    message: &mut PaymentMessage,
     password: &PaymentPassword,
-    way: &PasswordWay,
-) -> bool {
-    let name = match way {
-        PasswordWay::Sealed(key) if !is_mutant(order) => {
-            let binding = binding(context.province, order);
-            message.sealed_password = key.seal(password, &binding, &*context.seams.random);
-            if message.sealed_password.is_none() {
-                tracing::error!(home = %order.home, version = key.version(), "nothing can be sealed to this key");
-                return false;
-            }
-            "sealed"
-        }
-        PasswordWay::Sealed(_) | PasswordWay::Clear => {
-            password.reveal().clone_into(&mut message.payment_password);
-            "clear"
-        }
-        PasswordWay::Nowhere => return false,
-    };
-    metrics::counter!("mpss_passwords_sent_total", "as" => name).increment(1);
-    true
+    key: &HomeKey,
+) -> Option<SealedPasswordMessage> {
+    let sealed = key.seal(password, &binding(context.province, order), &*context.seams.random);
+    if sealed.is_none() {
+        tracing::error!(home = %order.home, version = key.version(), "nothing can be sealed to this key");
+    }
+    sealed
 }
 
 /// Associated data that binds a sealed password to an order's payment.
@@ -100,16 +70,4 @@ fn binding(serving: ProvinceId, order: &Order) -> Binding {
         msisdn: order.msisdn,
         amount: order.amount,
     }
-}
-
-/// The fault that a password is not sealed, once in a while: in every other millisecond.
-#[cfg(feature = "mutants")]
-fn is_mutant(order: &Order) -> bool {
-    use mpss_domain::base::ids::IssuedId as _;
-    crate::mutant::Mutant::PasswordInTheClear.is_planted() && order.payment.issued_at().0 % 2 == 1
-}
-
-#[cfg(not(feature = "mutants"))]
-const fn is_mutant(_: &Order) -> bool {
-    false
 }

@@ -23,11 +23,11 @@ use mpss_routing::Paid;
 use mpss_routing::wire::{BillMessage, ConfirmationMessage, PaymentMessage};
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
+use mpss_secrets::seal::HomeKey;
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
-use super::password_way::{self, PasswordWay};
-use super::{RAIL_WAIT, Serving};
+use super::{RAIL_WAIT, Serving, password_way};
 use crate::context::Context;
 use crate::request_error::RequestError;
 use crate::wait_for_state::wait_for_state;
@@ -41,8 +41,8 @@ const RECORD_PAUSE: Duration = Duration::from_millis(250);
 /// The payer's authorisation: password, code, or a confirmation to ask for.
 #[derive(Debug)]
 pub(super) enum Proof {
-    /// The payment password, and how it goes to which home.
-    Password(PaymentPassword, PasswordWay, ProvinceId),
+    /// The payment password, the key of the home province if it is available, and that province.
+    Password(PaymentPassword, Option<HomeKey>, ProvinceId),
     /// A one-time code.
     Code(CodeDigits),
     /// None is needed: it is a bill that is paid.
@@ -75,12 +75,12 @@ impl Serving {
             Some(Standing::Open(open, _)) if open.home == self.context.province => return self.paid_here(taken).await,
             Some(Standing::Open(open, mut message)) => {
                 let goes = match &proof {
-                    Proof::Password(password, way, home) if *home == open.home => {
-                        password_way::put(&self.context, &open, &mut message, password, way)
-                    }
-                    Proof::Password(password, ..) => {
-                        let way = self.way_of_old_order(open.home).await;
-                        password_way::put(&self.context, &open, &mut message, password, &way)
+                    Proof::Password(password, key, home) => {
+                        let key =
+                            if *home == open.home { key.clone() } else { self.key_for_existing_order(open.home).await };
+                        message.sealed_password =
+                            key.and_then(|key| password_way::encrypt(&self.context, &open, password, &key));
+                        message.sealed_password.is_some()
                     }
                     Proof::Code(code) => {
                         message.payment_code = Some(code.reveal().to_owned());
@@ -212,7 +212,6 @@ fn message(state: &State, order: &Order) -> Option<PaymentMessage> {
         account_kind,
         amount_fen: order.amount.as_fen(),
         title: state.terms_of(order)?.title.clone(),
-        payment_password: String::new(),
         sealed_password: None,
         payment_code: None,
         bill: state.bill_of(order.id).map(|bill| BillMessage { customer: bill.customer.map(hex) }),

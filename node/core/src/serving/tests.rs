@@ -410,11 +410,9 @@ fn shows_password(raw: &[u8]) -> bool {
     raw.windows(RIGHT.len()).any(|window| window == RIGHT.as_bytes())
 }
 
-/// The serving side of a node that has just started, with these words about passwords in the clear.
-fn started_anew(trial: &Trial, clear: &str) -> Serving {
-    let mut settings = (*trial.context.settings).clone();
-    clear.clone_into(&mut settings.seal.clear);
-    let context = Context { home_keys: HomeKeys::default(), settings: settings.into(), ..trial.context.clone() };
+/// Returns the serving side of a node that has just started, with an empty key cache.
+fn started_anew(trial: &Trial) -> Serving {
+    let context = Context { home_keys: HomeKeys::default(), ..trial.context.clone() };
     Serving::new(context.clone(), Home::new(context))
 }
 
@@ -449,33 +447,29 @@ async fn without_a_key_a_purchase_is_refused_before_anything_is_recorded() {
     trial.peers.seals(Sealing::Gives(7));
     let first = trial.serving.place_order(request.clone(), purchase(visitor(1), product, RIGHT)).await.unwrap();
     trial.peers.seals(Sealing::Silent);
-    let anew = started_anew(&trial, "allowed");
+    let anew = started_anew(&trial);
     let again = anew.place_order(request, purchase(visitor(1), product, RIGHT)).await.unwrap();
     assert_eq!(again, Reply { replayed: true, ..first });
     assert_eq!(trial.peers.books().movements, 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn to_a_province_that_does_not_seal_yet_it_goes_in_the_clear_only_where_that_is_allowed() {
+async fn home_that_returns_404_for_its_key_is_sent_no_payment() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
-    trial.peers.seals(Sealing::No);
-    let strict = started_anew(&trial, "refused");
-    let refused = strict.place_order(trial.request(), purchase(visitor(1), product, RIGHT)).await;
+    trial.peers.seals(Sealing::NotFound);
+    let refused = trial.serving.place_order(trial.request(), purchase(visitor(1), product, RIGHT)).await;
     assert!(matches!(refused, Err(RequestError::SealKey(_))), "{refused:?}");
     assert!(trial.peers.books().raw.is_empty());
-    trial.serving.place_order(trial.request(), purchase(visitor(1), product, RIGHT)).await.unwrap();
-    let books = trial.peers.books();
-    assert_eq!((books.raw.len(), books.raw[0].1, shows_password(&books.raw[0].0)), (1, None, true));
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_has_given_a_key_is_never_sent_a_password_in_the_clear() {
+async fn cached_key_is_used_when_refreshing_it_fails() {
     let trial = Trial::start().await;
     let product = trial.product(Scope::Roaming).await;
     let buy = || trial.serving.place_order(trial.request(), purchase(visitor(1), product, RIGHT));
     buy().await.unwrap();
-    for sealing in [Sealing::No, Sealing::Silent] {
+    for sealing in [Sealing::NotFound, Sealing::Silent] {
         trial.peers.seals(sealing);
         trial.context.home_keys.doubt(sichuan());
         buy().await.unwrap();
@@ -503,10 +497,10 @@ async fn who_has_moved_since_is_asked_for_at_the_home_of_then_by_its_key() {
     let open = buy(trial.serving.clone()).await.unwrap();
     assert_eq!(trial.order(order_of(&open)).status, OrderStatus::Paying);
     let tries = trial.peers.books().raw.len();
-    // Beijing does not seal yet; the order is Sichuan's, which does.
+    // Beijing has another key. The order is Sichuan's, whose key is cached.
     trial.install_plan(2, vec![range(1_890_000, 44), range(1_330_000, 11)]).await;
     trial.peers.behave(Manner::Answers);
-    trial.peers.seals(Sealing::No);
+    trial.peers.seals(Sealing::Gives(8));
     let again = buy(trial.serving.clone()).await.unwrap();
     assert_eq!((order_of(&again), again.replayed), (order_of(&open), true));
     let books = trial.peers.books();
@@ -534,7 +528,7 @@ async fn who_has_moved_since_sends_no_password_to_a_home_of_then_that_gives_no_k
     trial.install_plan(2, vec![range(1_890_000, 44), range(1_330_000, 11)]).await;
     trial.peers.behave(Manner::Answers);
     // Beijing's key is known to this node, Sichuan's can not be had.
-    let anew = started_anew(&trial, "refused");
+    let anew = started_anew(&trial);
     anew.place_order(trial.request(), purchase(visitor(2), product, RIGHT)).await.unwrap();
     trial.peers.seals(Sealing::Silent);
     let again = buy(anew).await.unwrap();

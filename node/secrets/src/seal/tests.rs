@@ -10,7 +10,7 @@ use super::*;
 
 fn keys(versions: &[u16], give_out: u16) -> SealKeys {
     let keys = versions.iter().map(|version| (version.to_string(), format!("{version:02x}").repeat(32)));
-    SealKeys::new(&SealSettings { keys: keys.collect(), give_out, clear: "refused".into() })
+    SealKeys::new(&SealSettings { keys: keys.collect(), give_out })
 }
 
 fn province(code: u8) -> ProvinceId {

@@ -14,6 +14,7 @@ use mpss_core::home::Home;
 use mpss_core::serving::Serving;
 use mpss_domain::{Money, ProvinceId, Scope};
 use mpss_routing::peer::PeerDoor;
+use mpss_routing::wire::{self, PeerAnswer, PeerResult, SealKeyMessage};
 use mpss_routing::{Dispatch, DispatchOptions, PeerCall, PeerError, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
 use mpss_test_province::{RIGHT, Trial, local};
@@ -270,9 +271,9 @@ impl PeerTransport for Elsewhere {
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
         if call.path == "/peer/v1/seal-key" {
-            // It does not seal yet; the tests of sealing have provinces that do.
-            let headers = vec![("content-type".to_owned(), "application/problem+json".to_owned())];
-            return Box::pin(async move { Ok(PeerReply { status: 404, headers, body: "{}".into() }) });
+            let key = SealKeyMessage { version: 1, public_key: "09".repeat(32) };
+            let body = wire::encode(&PeerAnswer { result: PeerResult::SealKey(key), log_index: 1 });
+            return Box::pin(async move { Ok(PeerReply { status: 200, headers: Vec::new(), body }) });
         }
         self.calls.lock().push((province, api, call));
         let reply = self.reply.lock().clone();
