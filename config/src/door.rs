@@ -23,7 +23,6 @@ pub(crate) const KEYS: &[Key] = &[
     number("door.person_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
     number("door.token_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
     number("door.province_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
-    Key { path: "door.short_payment_codes", kind: Kind::YesOrNo },
 ];
 
 /// The public API's listener.
@@ -60,8 +59,6 @@ pub struct DoorSettings {
     pub token_requests_per_second: u32,
     /// Requests a second of another province; 0 for no bound.
     pub province_requests_per_second: u32,
-    /// Issues payment codes of 16 digits, which every province reads.
-    pub short_payment_codes: bool,
 }
 
 /// The proof that callers must give.

@@ -487,7 +487,7 @@ mod tests {
             account_id: Some("A20260101120000000-51-00001".into()),
             account_kind: None,
             sealed_password: None,
-            payment_code: Some("5101234567890124".into()),
+            payment_code: Some("515101234567890124".into()),
             ..payment.clone()
         };
         let bill = PaymentMessage {
@@ -503,12 +503,12 @@ mod tests {
         let text = text.replace(r#""account_kind":"virtual""#, r#""account_id":"A20260101120000000-51-00001""#);
         let text = text.replace(
             r#""sealed_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#,
-            r#""payment_code":"5101234567890124""#,
+            r#""payment_code":"515101234567890124""#,
         );
         assert_eq!(encode(&by_code), text);
         assert_eq!(decode::<PaymentMessage>(text.as_bytes()), Ok(by_code));
-        let question = CodeMessage { payment_code: "5101234567890124".into(), serving: "44".into() };
-        assert_eq!(encode(&question), r#"{"payment_code":"5101234567890124","serving":"44"}"#);
+        let question = CodeMessage { payment_code: "515101234567890124".into(), serving: "44".into() };
+        assert_eq!(encode(&question), r#"{"payment_code":"515101234567890124","serving":"44"}"#);
         for (answer, text) in [
             (PeerResult::Done, r#"{"result":{"kind":"done"},"log_index":9}"#),
             (
@@ -556,14 +556,14 @@ mod tests {
                 encapsulated: "ab".into(),
                 ciphertext: "908172".into(),
             }),
-            payment_code: Some("4401234567890128".into()),
+            payment_code: Some("514401234567890124".into()),
             bill: None,
             confirmation: None,
         };
         let shown = format!("{message:?}");
         assert!(
             !shown.contains("908172")
-                && !shown.contains("4401234567890128")
+                && !shown.contains("514401234567890124")
                 && !shown.contains("18912345678")
                 && shown.contains("189****5678"),
             "{shown}"

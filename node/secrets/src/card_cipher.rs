@@ -533,7 +533,7 @@ mod tests {
         let safe = CardCipher::new(&[1; 32]);
         let account = |serial| AccountId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), serial);
         let random = Counting(AtomicU8::new(0));
-        let digits = CodeDigits::draw(ProvinceId::new(44).expect("Guangdong"), false, &random);
+        let digits = CodeDigits::draw(ProvinceId::new(44).expect("Guangdong"), &random);
         let sealed = safe.seal_code(account(1), &digits, &random);
         assert_eq!(safe.open_code(account(1), &sealed), Ok(digits.clone()));
         assert_eq!(safe.open_code(account(2), &sealed), Err(DoesNotOpen), "another account's");

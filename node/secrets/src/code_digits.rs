@@ -5,8 +5,7 @@
 //!                            checks the others
 //! ```
 //!
-//! Tills tell wallets apart by the first two digits: 10 to 15 is WeChat, 25 to 30 Alipay, 62 UnionPay. Codes without the
-//! first two, as they were issued before, are read as well.
+//! Tills tell wallets apart by the first two digits: 10 to 15 is WeChat, 25 to 30 Alipay, 62 UnionPay.
 //!
 //! The last digit tells a slip of the finger from a guess: what does not check is refused as malformed, and nobody
 //! counts it.
@@ -20,9 +19,8 @@ use zeroize::Zeroizing;
 /// By these digits a till knows whose wallet it is.
 const WALLET: &str = "51";
 
-/// Digits of a code, and of one without [`WALLET`].
+/// Number of digits in a code.
 const LENGTH: usize = 18;
-const SHORT_LENGTH: usize = LENGTH - WALLET.len();
 
 /// Codes that can be drawn.
 const DRAWN: u64 = 10_000_000_000_000;
@@ -32,11 +30,10 @@ const DRAWN: u64 = 10_000_000_000_000;
 pub struct CodeDigits(Zeroizing<String>);
 
 impl CodeDigits {
-    /// Draws a code of a province. A short one is for as long as some province reads no others.
+    /// Draws a code of a province.
     #[must_use]
-    pub fn draw(home: ProvinceId, short: bool, random: &dyn Random) -> Self {
-        let wallet = if short { "" } else { WALLET };
-        let mut digits = format!("{wallet}{home}{:013}", random.below(DRAWN));
+    pub fn draw(home: ProvinceId, random: &dyn Random) -> Self {
+        let mut digits = format!("{WALLET}{home}{:013}", random.below(DRAWN));
         let check = check_digit(&digits);
         digits.push(char::from(b'0' + check));
         Self(Zeroizing::new(digits))
@@ -45,14 +42,12 @@ impl CodeDigits {
     /// A code, or nothing.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        if !text.bytes().all(|byte| byte.is_ascii_digit()) {
+        if text.len() != LENGTH || !text.bytes().all(|byte| byte.is_ascii_digit()) {
             return None;
         }
-        let short = if text.len() == LENGTH { text.strip_prefix(WALLET)? } else { text };
-        let (body, check) = text.split_at_checked(text.len().checked_sub(1)?)?;
+        let (body, check) = text.split_at(LENGTH - 1);
         let checks = check.as_bytes() == [b'0' + check_digit(body)];
-        let is_home =
-            short.len() == SHORT_LENGTH && short[..2].parse().is_ok_and(|home: ProvinceId| !home.is_national());
+        let is_home = text.strip_prefix(WALLET)?[..2].parse().is_ok_and(|home: ProvinceId| !home.is_national());
         (checks && is_home).then(|| Self(Zeroizing::new(text.to_owned())))
     }
 
@@ -62,8 +57,7 @@ impl CodeDigits {
     /// Never: a code holds its province.
     #[must_use]
     pub fn home(&self) -> ProvinceId {
-        let at = self.0.len() - SHORT_LENGTH;
-        self.0[at..at + 2].parse().expect("a code holds its province")
+        self.0[WALLET.len()..][..2].parse().expect("a code holds its province")
     }
 
     /// The digits, for whoever pays by them, and for the home province, only.
@@ -114,27 +108,21 @@ mod tests {
     #[test]
     fn a_code_names_its_province_and_checks_itself() {
         let home = ProvinceId::new(44).expect("Guangdong");
-        for (short, length) in [(false, 18), (true, 16)] {
-            let drawn = CodeDigits::draw(home, short, &Sevens);
-            assert_eq!((drawn.home(), drawn.reveal().len()), (home, length));
-            assert_eq!(CodeDigits::parse(drawn.reveal()), Some(drawn.clone()));
-            assert_eq!(format!("{drawn:?}"), "CodeDigits(******)");
-            for at in 0..length {
-                let mut slip = drawn.reveal().as_bytes().to_vec();
-                slip[at] = b'0' + (slip[at] - b'0' + 1) % 10;
-                assert_eq!(
-                    CodeDigits::parse(std::str::from_utf8(&slip).expect("digits")),
-                    None,
-                    "digit {at} is another"
-                );
-            }
+        let drawn = CodeDigits::draw(home, &Sevens);
+        assert_eq!((drawn.home(), drawn.reveal().len()), (home, 18));
+        assert_eq!(CodeDigits::parse(drawn.reveal()), Some(drawn.clone()));
+        assert_eq!(format!("{drawn:?}"), "CodeDigits(******)");
+        for at in 0..LENGTH {
+            let mut slip = drawn.reveal().as_bytes().to_vec();
+            slip[at] = b'0' + (slip[at] - b'0' + 1) % 10;
+            assert_eq!(CodeDigits::parse(std::str::from_utf8(&slip).expect("digits")), None, "digit {at} is another");
         }
     }
 
     #[test]
     fn no_till_takes_a_code_for_another_wallets() {
         for code in ProvinceId::ALL {
-            let drawn = CodeDigits::draw(ProvinceId::new(code).expect("a province"), false, &Sevens);
+            let drawn = CodeDigits::draw(ProvinceId::new(code).expect("a province"), &Sevens);
             assert_eq!(&drawn.reveal()[..2], "51", "province {code}");
         }
     }
@@ -154,8 +142,8 @@ mod tests {
         ] {
             assert_eq!(CodeDigits::parse(text), None, "{text}");
         }
-        // There is no province 99, and the national platform is nobody's home.
-        for start in ["99", "00", "5199", "5100"] {
+        // The wallet prefix is required, there is no province 99, and the national platform is not a home province.
+        for start in ["44", "51", "6244", "5199", "5100"] {
             let body = format!("{start}0000000000000");
             assert_eq!(CodeDigits::parse(&format!("{body}{}", check_digit(&body))), None, "{start}");
         }

@@ -118,9 +118,9 @@ pub(crate) struct OrderAsk<'a> {
     /// Quantity.
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     quantity: u32,
-    /// The buyer's code: 18 digits, or 16 of an older program, the last of which checks the others.
+    /// The buyer's code: 18 digits, the last of which checks the others.
     #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9]{16}|[0-9]{18})$", example = "514401234567890124")]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{18}$", example = "514401234567890124")]
     payment_code: Secret<'a>,
     /// The province the machine is in; the province of the node that is asked when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -203,7 +203,7 @@ async fn what_is_not_understood_is_refused_by_field_and_nothing_moves() {
         (PAYMENTS, &pay, "title", json!("\u{0}"), "invalid_text"),
         (PAYMENTS, &pay, "sealed_password", Value::Null, "missing_field"),
         (PAYMENTS, &bill, "sealed_password", pay["sealed_password"].clone(), "invalid_value"),
-        (PAYMENTS, &bill, "payment_code", json!("4401234567890128"), "conflicting_fields"),
+        (PAYMENTS, &bill, "payment_code", json!("514401234567890124"), "conflicting_fields"),
         (PAYMENTS, &bill, "bill", json!({"customer": "7"}), "invalid_value"),
         (PAYMENTS, &bill, "bill", json!({"customer": "F".repeat(32)}), "invalid_value"),
         (PAYMENTS, &bill, "bill", json!({"customer": "+".to_owned() + &"1".repeat(31)}), "invalid_value"),
@@ -319,14 +319,14 @@ async fn a_code_that_nobody_has_is_refused_and_counted() {
     let border = Border::open().await;
     border.code(5).await;
     let random = &*border.trial.context.seams.random;
-    let guess = CodeDigits::draw(ProvinceId::new(44).unwrap(), false, random);
+    let guess = CodeDigits::draw(ProvinceId::new(44).unwrap(), random);
     let before = border.trial.commands();
     let unknown = json!({"kind": "refused", "number": Refusal::PaymentCodeUnknown.number()});
     assert_eq!(border.whose(guess.reveal()).await, unknown);
     assert!(border.trial.commands() > before, "it is counted in the log");
     assert_eq!(border.post(PAYMENTS, &border.payment_by(guess.reveal(), 100)).await.1["result"], unknown);
     // What is no code of this province, and what says two things.
-    let far = CodeDigits::draw(sichuan(), false, random);
+    let far = CodeDigits::draw(sichuan(), random);
     let (status, answer) = border.post(CODES, &json!({"payment_code": far.reveal(), "serving": "51"})).await;
     assert_eq!((status, &answer["code"]), (400, &json!("invalid_value")), "{answer}");
     let mut both = border.payment_by(guess.reveal(), 100);
@@ -419,7 +419,7 @@ async fn who_is_asked_gives_no_password() {
     let border = Border::open().await;
     let sealed = border.payment(300)["sealed_password"].take();
     for (field, value) in
-        [("sealed_password", sealed), ("bill", json!({})), ("payment_code", json!("4401234567890128"))]
+        [("sealed_password", sealed), ("bill", json!({})), ("payment_code", json!("514401234567890124"))]
     {
         let mut both = border.to_confirm(300, false);
         both[field] = value;

@@ -38,7 +38,7 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         let IssueCode { account, amount, password } = ask;
         let random = &*self.context.seams.random;
-        let digits = CodeDigits::draw(self.context.province, self.context.settings.door.short_payment_codes, random);
+        let digits = CodeDigits::draw(self.context.province, random);
         let (code, sealed) = (safe.payment_code(&digits), safe.seal_code(account, &digits, random));
         drop(digits);
         let verb = |verdict: PasswordVerdict| {

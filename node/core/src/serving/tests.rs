@@ -239,7 +239,7 @@ async fn a_reversal_of_an_unreachable_home_is_answered_as_on_its_way() {
 
 /// A machine's order by a code of the other province.
 fn by_code(product: ProductId) -> OrderByCode {
-    let code = CodeDigits::draw(sichuan(), false, &mpss_runtime::real::OsRandom);
+    let code = CodeDigits::draw(sichuan(), &mpss_runtime::real::OsRandom);
     OrderByCode { product, quantity: 1, code, location: guangdong() }
 }
 

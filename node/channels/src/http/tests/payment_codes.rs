@@ -98,14 +98,14 @@ async fn what_is_no_code_is_refused_by_name() {
         assert_eq!(told.problem(400, name).as_deref(), Some("payment_code"));
         assert!(!String::from_utf8_lossy(&told.bytes).contains(&good[..12]), "it is not repeated");
     }
-    let guess = CodeDigits::draw(ProvinceId::new(44).unwrap(), false, &*shop.trial.context.seams.random);
+    let guess = CodeDigits::draw(ProvinceId::new(44).unwrap(), &*shop.trial.context.seams.random);
     shop.present("guess", &product, guess.reveal()).await.problem(422, "payment_code_unknown");
     let book = shop.product(Scope::Local).await;
     shop.present("book", &book, &good).await.problem(422, "not_pay_per_use");
     let nothing = "G20260101120000000-44-00001";
     shop.present("nothing", nothing, &good).await.problem(422, "product_not_found");
     // A code of a province that nobody is connected to.
-    let far = CodeDigits::draw(ProvinceId::new(65).unwrap(), false, &*shop.trial.context.seams.random);
+    let far = CodeDigits::draw(ProvinceId::new(65).unwrap(), &*shop.trial.context.seams.random);
     shop.present("far", &product, far.reveal()).await.problem(503, "unavailable");
 
     for (field, value, status, code) in [
