@@ -18,8 +18,8 @@ use tokio::sync::watch;
 
 use crate::Member;
 use crate::group_clock::GroupClock;
-use crate::network::link::{Link, LinkError};
-use crate::network::wire::{DigestAnswer, DigestAsked, Kind, Refusal};
+use crate::network::link::Link;
+use crate::network::wire::{DigestAnswer, DigestAsked, Kind};
 use crate::replica::{ReplicaStatus, Role};
 use crate::types::Raft;
 
@@ -71,7 +71,7 @@ impl DigestVote {
         };
         let mut answers: FuturesUnordered<_> = others
             .iter()
-            .map(|(node, member)| async move { (*node, self.ask_one(*node, member, index, ours).await) })
+            .map(|(node, member)| async move { (*node, self.ask_one(*node, member, index).await) })
             .collect();
         let mut said = BTreeMap::new();
         loop {
@@ -87,14 +87,9 @@ impl DigestVote {
         }
     }
 
-    async fn ask_one(&self, node: u64, member: &Member, index: u64, ours: u128) -> Option<u128> {
+    async fn ask_one(&self, node: u64, member: &Member, index: u64) -> Option<u128> {
         let asked = DigestAsked { index };
-        match self.link.ask::<_, DigestAnswer>(node, member, Kind::Digest, &asked, self.ask_deadline).await {
-            Ok(answer) => answer.digest,
-            // A program that does not know the question stops when it reads another digest than its own in the log.
-            Err(LinkError::Refused(Refusal::Malformed(_))) => Some(ours),
-            Err(_) => None,
-        }
+        self.link.ask::<_, DigestAnswer>(node, member, Kind::Digest, &asked, self.ask_deadline).await.ok()?.digest
     }
 
     /// This replica is wrong and leads: another one goes on, and this one must not.

@@ -22,7 +22,7 @@ use tokio::sync::watch;
 
 use crate::Member;
 use crate::network::link::{Link, LinkError};
-use crate::network::wire::{ClockAnswer, Kind, Refusal};
+use crate::network::wire::{ClockAnswer, Kind};
 use crate::replica::{Replica, ReplicaStatus, Role};
 
 /// Difference up to which a replica goes by its own clock, in ms.
@@ -161,7 +161,7 @@ impl Comparer {
             let mut clocks = self.clock.others.write();
             // The clock of one that is silent goes on: it was right, or it was not.
             clocks.retain(|node, _| others.contains_key(node));
-            clocks.extend(answers.into_iter().filter_map(|(node, answer)| Some((node, answer.ok()??))));
+            clocks.extend(answers.into_iter().filter_map(|(node, answer)| Some((node, answer.ok()?))));
         }
         if (answered + 1) * 2 > voters {
             self.clock.is_compared.store(true, Ordering::Release);
@@ -169,17 +169,12 @@ impl Comparer {
         answered == others.len()
     }
 
-    /// One clock, less the monotonic time here; `None` from a program that does not know the question.
-    async fn ask(&self, node: u64, member: &Member) -> Result<Option<i64>, LinkError> {
+    /// Returns the wall clock of `node` minus the local monotonic time, in milliseconds.
+    async fn ask(&self, node: u64, member: &Member) -> Result<i64, LinkError> {
         let asked_at = self.clock.monotonic();
-        match self.link.ask::<_, ClockAnswer>(node, member, Kind::Clock, &(), self.ask_deadline).await {
-            Ok(answer) => {
-                let between = (asked_at + self.clock.monotonic()) / 2;
-                Ok(Some(i64::try_from(answer.wall_ms).unwrap_or(i64::MAX) - ms(between)))
-            }
-            Err(LinkError::Refused(Refusal::Malformed(_))) => Ok(None),
-            Err(error) => Err(error),
-        }
+        let answer = self.link.ask::<_, ClockAnswer>(node, member, Kind::Clock, &(), self.ask_deadline).await?;
+        let between = (asked_at + self.clock.monotonic()) / 2;
+        Ok(i64::try_from(answer.wall_ms).unwrap_or(i64::MAX) - ms(between))
     }
 }
 

@@ -23,8 +23,8 @@ use tokio::sync::{Notify, watch};
 use crate::Member;
 use crate::errors::StartError;
 use crate::log::store::LogStore;
-use crate::network::link::{Link, LinkError};
-use crate::network::wire::{Kind, Refusal, StartAnswer, StartAsked};
+use crate::network::link::Link;
+use crate::network::wire::{Kind, StartAnswer, StartAsked};
 use crate::replica::{ReplicaStatus, Role};
 use crate::sealed_file;
 use crate::stored::{KnownStart, KnownStarts};
@@ -242,8 +242,7 @@ impl Introducer {
     async fn tell(&self, node: u64, member: &Member, applied: u64) -> bool {
         let asked = self.introduction(node, applied);
         let why = match self.link.ask::<_, StartAnswer>(node, member, Kind::Start, &asked, self.ask_deadline).await {
-            // A program that does not know the question does not mind either.
-            Ok(StartAnswer::Known) | Err(LinkError::Refused(Refusal::Malformed(_))) => {
+            Ok(StartAnswer::Known) => {
                 self.link.starts.was_heard_by(node);
                 return true;
             }

@@ -67,11 +67,24 @@ def certificate(name, ca=None, days=(-1, 1), alias=None):
     return f"{made}.pem"
 
 
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return crc ^ 0xFFFFFFFF
+
+
 def frame(sender, to_disk=0, kind=11):
     """60 bytes for replica 1 of 44. With a disk that is not its own they stop it, if they are believed; without one they name
     another group, and are merely answered."""
     envelope = struct.pack("<BBB5Q", 1, kind, 44, 0 if to_disk else 7, sender, 7, 1, to_disk)
-    return struct.pack("<IBIII", len(envelope), 1, 1, 0, 1_000) + envelope
+
+    def with_checksum(checksum):
+        return struct.pack("<IBIII", len(envelope), 1, 1, checksum, 1_000) + envelope
+
+    return with_checksum(crc32c(with_checksum(0)))
 
 
 def post(path, body):

@@ -29,7 +29,7 @@ impl Papers {
     /// any replica. The remaining replicas, learners too, go on copying afterwards.
     ///
     /// # Errors
-    /// [`PaperError::NoMajority`] when too many are out of reach, have no room, or run a program without papers; otherwise
+    /// [`PaperError::NoMajority`] when too many are out of reach or have no room; otherwise
     /// as [`Self::open`].
     pub async fn replicate(&self, id: PaperId) -> Result<(), PaperError> {
         let bytes = self.obtain(id, Check::Once, None).await?.bytes();

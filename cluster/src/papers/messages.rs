@@ -1,5 +1,4 @@
-//! What replicas say to each other about papers. A program from before there were papers refuses both requests as
-//! malformed, and so is never sent a byte of one.
+//! What replicas say to each other about papers.
 
 use serde::{Deserialize, Serialize};
 

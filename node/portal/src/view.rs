@@ -162,8 +162,6 @@ impl Order {
 #[derive(Debug, Deserialize)]
 pub(crate) struct Ordered {
     pub(crate) title: String,
-    /// Empty when a province with an older program answers.
-    #[serde(default)]
     pub(crate) sp_name: String,
     pub(crate) application: String,
 }

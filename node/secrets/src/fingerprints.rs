@@ -15,7 +15,7 @@ pub fn of(settings: &Settings) -> BTreeMap<String, String> {
     }
     for key in [VersionedKey::Vault, VersionedKey::Tickets] {
         let Some(versions) = settings.key_versions.get(key.name()) else { continue };
-        // Version 1 has the name that older programs know it by.
+        // Errors name version 1 by the key that `mpss init` writes, such as `vault.key`.
         let name = |version: &str| {
             if version == "1" { key.setting().to_owned() } else { format!("{}.keys.{version}", key.name()) }
         };

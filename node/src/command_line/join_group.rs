@@ -29,8 +29,9 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
         if let Some(number) = ask.replace.filter(|number| !group.nodes.contains_key(number)) {
             return Err(Failure::usage(format!("--replace {number}: the members are {:?}", group.nodes.keys())));
         }
-        let number =
-            cluster()?["unused_number"].as_i64().ok_or_else(|| Failure::check("the leader runs an older program"))?;
+        let number = cluster()?["unused_number"]
+            .as_i64()
+            .ok_or_else(|| Failure::check("the leader's response has no unused_number"))?;
         write(&ask.config, &new_settings(ask, &like, number)?)?;
         printer.line(format!("{} is written, for replica {number}", ask.config.display()));
     }

@@ -372,7 +372,7 @@ impl Map {
         line(format!("outbox.sms_url = \"{}/messages\"", self.sms_url()));
         line(format!("password.peppers.1 = \"{}\"", self.peppers[&place.province]));
         if !more.iter().any(|set| set.starts_with("accounting.sign_key")) {
-            // Derived, so that a folder from before there were certificates has one too, and keeps it.
+            // Derived from the pepper, so that it stays the same across restarts.
             let seed = mpss_secrets::staff_keys::digest(&format!("accounting {}", self.peppers[&place.province]));
             line(format!("accounting.sign_key = \"{}\"", hex::encode(seed)));
         }

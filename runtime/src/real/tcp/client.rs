@@ -176,18 +176,11 @@ impl Peer {
     }
 }
 
-/// A call that was written.
-struct Waiting {
-    answer: oneshot::Sender<Bytes>,
-    /// The checksum of its request.
-    sum: u32,
-}
-
 /// Moves frames both ways until either way ends. Calls that were written get `Unknown` when their
 /// sender is dropped here, calls that were not get `Unreachable`. True when any answer came.
 async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> bool {
     let mut was_answered = false;
-    let waiting: Mutex<HashMap<u32, Waiting>> = Mutex::new(HashMap::new());
+    let waiting: Mutex<HashMap<u32, oneshot::Sender<Bytes>>> = Mutex::new(HashMap::new());
     let (reader, writer) = tokio::io::split(stream);
     let admit = |call: Call| {
         if call.place.compare_exchange(QUEUED, SENT, Ordering::AcqRel, Ordering::Acquire).is_err() {
@@ -199,9 +192,9 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
         let mut waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= QUEUE_CALLS_MAX {
             // Callers that gave up leave their place behind until an answer comes; none may come.
-            waiting.retain(|_, call| !call.answer.is_closed());
+            waiting.retain(|_, answer| !answer.is_closed());
         }
-        waiting.insert(call.id, Waiting { answer: call.answer, sum: frame.sum });
+        waiting.insert(call.id, call.answer);
         Some(frame)
     };
     let writing = frame::write_all(writer, calls, admit);
@@ -213,12 +206,11 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
                 was_answered = true;
                 let caller = waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&frame.id);
                 let Some(caller) = caller else { continue };
-                // A program that makes no sums sends back the one of the request.
-                if frame.sum != caller.sum && frame.check().is_err() {
+                if frame.check().is_err() {
                     break;
                 }
                 // A caller that no longer waits has been told already.
-                let _ = caller.answer.send(frame.payload);
+                let _ = caller.send(frame.payload);
             }
         }
     };

@@ -4,9 +4,8 @@
 //! length u32 │ kind u8 │ id u32 │ sum u32 │ deadline u32 ms │ payload …      little endian; length counts the payload
 //! ```
 //!
-//! `sum` is the CRC-32C of all the rest, never 0. TCP sees what changes on the wire, but not what a network card, a proxy or
-//! the memory of either side changes before its checksum is made or after it was checked. Programs from before there was a
-//! sum have an id of 64 bits in its place: they send 0 there, and send back what they were sent.
+//! `sum` is the CRC-32C of all the rest. TCP sees what changes on the wire, but not what a network card, a proxy or
+//! the memory of either side changes before its checksum is made or after it was checked.
 
 use std::io;
 
@@ -42,7 +41,7 @@ pub(super) enum Kind {
 pub(super) struct Frame {
     pub(super) kind: Kind,
     pub(super) id: u32,
-    /// Checksum of the rest; 0 from and for a program that makes none.
+    /// Checksum of the rest.
     pub(super) sum: u32,
     /// Deadline of the request, in milliseconds; zero in a response.
     pub(super) deadline_ms: u32,
@@ -66,7 +65,7 @@ impl Frame {
     pub(super) fn right_sum(&self) -> u32 {
         let mut header = [0; HEADER_BYTES];
         self.put_header(0, &mut header.as_mut_slice());
-        crc32c::crc32c_append(crc32c::crc32c(&header), &self.payload).max(1)
+        crc32c::crc32c_append(crc32c::crc32c(&header), &self.payload)
     }
 
     /// # Errors

@@ -57,10 +57,7 @@ async fn answer((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Resul
             if frame.kind != Kind::Request {
                 continue;
             }
-            let has_sums = frame.sum != 0;
-            if has_sums {
-                frame.check()?;
-            }
+            frame.check()?;
             let permit = in_flight.clone().acquire_owned().await.map_err(io::Error::other)?;
             // The order of arrival is kept by calling `handle` here and only waiting elsewhere.
             let work = handler.handle(from, frame.payload).ok_or(io::ErrorKind::PermissionDenied)?;
@@ -69,9 +66,7 @@ async fn answer((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Resul
             tasks.spawn(async move {
                 let payload = work.await;
                 let mut response = Frame { kind: Kind::Response, id: frame.id, sum: 0, deadline_ms: 0, payload };
-                if has_sums {
-                    response.sum = response.right_sum();
-                }
+                response.sum = response.right_sum();
                 // The connection may be gone.
                 let _ = answers.send(response).await;
                 drop(permit);

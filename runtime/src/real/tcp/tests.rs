@@ -128,6 +128,8 @@ async fn a_silent_peer_is_unknown_at_the_deadline() {
     assert!(matches!(first.await, Err(CallError::Unknown(_))));
     // An answer nobody waits for is dropped without harm.
     request[4] = 2;
+    let response = frame::take(&mut request[..].into()).expect("a frame").expect("a whole frame");
+    request[9..13].copy_from_slice(&response.right_sum().to_le_bytes());
     stream.write_all(&request).await.expect("the late answer goes out");
     let second = client.call(1, &address, Bytes::from_static(b"2"), Duration::from_millis(100));
     assert!(matches!(second.await, Err(CallError::Unknown(_))));
@@ -185,32 +187,15 @@ async fn serving_ends_with_its_guard_and_can_begin_again() {
     assert!(count.load(Ordering::SeqCst) >= 2);
 }
 
-/// A frame as a program writes it that knows no checksums.
-fn without_sum(kind: u8, id: u64, payload: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(payload.len()).expect("small");
-    [&length.to_le_bytes()[..], &[kind], &id.to_le_bytes(), &[0; 4], payload].concat()
-}
-
 #[tokio::test]
-async fn a_program_that_knows_no_checksums_is_answered_and_understood() {
+async fn request_with_zero_checksum_closes_the_connection() {
     let (server, address) = transport().await;
     let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
+    let mut request = frame::framed(&Bytes::from_static(b"balance"));
+    request[9..13].fill(0);
     let mut stream = TcpStream::connect(&address).await.expect("connects");
-    stream.write_all(&without_sum(1, 7, b"balance")).await.expect("sent");
-    let mut answer = [0_u8; frame::HEADER_BYTES + 7];
-    stream.read_exact(&mut answer).await.expect("answered");
-    assert_eq!(answer[..], without_sum(2, 7, b"balance"));
-
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
-    let address = listener.local_addr().expect("bound").to_string();
-    let (client, _) = transport().await;
-    let call = client.call(1, &address, Bytes::from_static(b"debit"), LONG);
-    let (mut stream, _) = listener.accept().await.expect("connects");
-    let mut request = [0_u8; frame::HEADER_BYTES + 5];
-    stream.read_exact(&mut request).await.expect("the request arrives");
-    let id = u64::from_le_bytes(request[5..13].try_into().expect("eight bytes"));
-    stream.write_all(&without_sum(2, id, b"done")).await.expect("the answer goes out");
-    assert_eq!(call.await.expect("understood"), "done");
+    stream.write_all(&request).await.expect("sent");
+    stream.read_u8().await.expect_err("no response");
 }
 
 /// Carries one connection and turns one bit behind the header of the first frame that comes back, or goes there.
