@@ -1,12 +1,12 @@
-//! The codec as a filter, so that another codec can be held against it.
+//! The ISO 8583 codec as a line filter, for differential testing against another codec.
 //!
 //! ```text
 //!  encode host 0200 3=303030303030 11=303030313233     →  the message
 //!  decode host 30323030…                               →  0200 3=303030303030 …
-//!  frame  message                                      →  the message, behind a length of two bytes
+//!  frame  message                                      →  the message with a two-byte length prefix
 //! ```
 //!
-//! One line in, one line out; bytes are in hexadecimal, and a refusal begins with `error `.
+//! Each input line produces one output line. Bytes are in hexadecimal, and an error line starts with `error `.
 
 use std::io::{BufRead, Write};
 
@@ -17,7 +17,7 @@ use mpss_gateways::bank::iso8583::{
 fn main() -> std::io::Result<()> {
     let mut out = std::io::stdout().lock();
     for line in std::io::stdin().lock().lines() {
-        match answer(&line?) {
+        match evaluate(&line?) {
             Ok(text) => writeln!(out, "{text}")?,
             Err(text) => writeln!(out, "error {text}")?,
         }
@@ -26,9 +26,9 @@ fn main() -> std::io::Result<()> {
     Ok(())
 }
 
-fn answer(line: &str) -> Result<String, String> {
-    let words: Vec<&str> = line.split_whitespace().collect();
-    match words[..] {
+fn evaluate(line: &str) -> Result<String, String> {
+    let args: Vec<&str> = line.split_whitespace().collect();
+    match args[..] {
         ["encode", coding, kind, ref fields @ ..] => {
             let kind = MessageType::from_digits(kind.as_bytes()).ok_or("no such type")?;
             let mut message = Message::new(kind);

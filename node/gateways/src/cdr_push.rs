@@ -1,5 +1,5 @@
-//! CDR files to the billing system (accounting 1.5): `PUT {url}/{name}`, signed as notices to the bank are. Any answer of 2xx
-//! is its word that it has the file.
+//! Upload of CDR files to the billing system (accounting 1.5): `PUT {url}/{name}`, signed like webhooks to the bank.
+//! Any 2xx response acknowledges the file.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use reqwest::header::CONTENT_TYPE;
 
 use crate::NoAnswer;
 
-/// A billing system that takes files over HTTP.
+/// HTTP client that uploads CDR files to the billing system.
 pub struct CdrPush {
     client: reqwest::Client,
     url: String,
@@ -15,18 +15,18 @@ pub struct CdrPush {
 }
 
 impl CdrPush {
-    /// The one at `url`; requests are signed with `key`.
+    /// Creates a client for the billing system at `url` that signs requests with `key`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
-    pub fn new(url: &str, key: Vec<u8>, deadline: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: crate::client(deadline)?, url: url.trim_end_matches('/').to_owned(), key })
+    /// Fails if the HTTP client cannot be built.
+    pub fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: crate::client(timeout)?, url: url.trim_end_matches('/').to_owned(), key })
     }
 
-    /// Sends a file once; `at_ms` is the time of the signature, in ms since 1970.
+    /// Uploads a file, without retrying. `at_ms` is the signature's timestamp, in ms since the Unix epoch.
     ///
     /// # Errors
-    /// Anything but an answer of 2xx.
+    /// Returns [`NoAnswer`] unless the response is 2xx.
     pub async fn put(&self, name: &str, bytes: Vec<u8>, at_ms: u64) -> Result<(), NoAnswer> {
         let url = format!("{}/{name}", self.url);
         let signature =

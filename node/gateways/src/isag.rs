@@ -1,9 +1,9 @@
-//! Service providers that are connected through the ISAG: the same notices as any SP gets, as messages of SOAP 1.1.
+//! Delivery notifications over SOAP 1.1, for service providers that are connected through the ISAG.
 //!
-//! `notifyDelivery`, with China Telecom's `NotifySOAPHeader` in front, takes notices; `notifyDeliveryResponse` has an
-//! answer for each order, `accepted` or `refused`. Neither Parlay X nor the ISAG has an operation for this, so its
-//! namespace is ours; the description is served at `/isag/services/DeliveryNotification?wsdl`. The header's
-//! `spRevpassword` is the upper-case hex MD5 of number, secret and `transactionId`, so that an SP can tell us from others.
+//! `notifyDelivery`, with China Telecom's `NotifySOAPHeader`, carries the same notifications as the JSON webhook;
+//! `notifyDeliveryResponse` has `accepted` or `refused` for each order. Neither Parlay X nor the ISAG defines such an
+//! operation, so the namespace is ours; its WSDL is served at `/isag/services/DeliveryNotification?wsdl`. The SP
+//! authenticates us by `spRevpassword`: the uppercase hex MD5 of its number, its secret and `transactionId`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,12 +18,12 @@ use crate::isag_sps::{IsagSp, IsagSps};
 use crate::parlay_x::{NOTIFY_HEADER, names::CTCC_COMMON, sp_password};
 use crate::soap::{Element, Envelope, Written, in_envelope};
 
-/// The namespace of notices and their answers.
+/// XML namespace of delivery notifications and their responses.
 pub const NOTICES: &str = "urn:mpss:isag:delivery_notification:v1";
-/// The element that takes notices.
+/// Name of the request element.
 pub const NOTIFY: &str = "notifyDelivery";
 
-/// SPs that are connected through the ISAG, and all others by another gateway.
+/// An SP gateway that uses SOAP for SPs connected through the ISAG and delegates for all others.
 pub struct IsagSpGateway {
     client: reqwest::Client,
     sps: Arc<dyn IsagSps>,
@@ -31,17 +31,17 @@ pub struct IsagSpGateway {
 }
 
 impl IsagSpGateway {
-    /// A gateway to `sps` where they have an address of their own, and to all others by `others`; each request may
-    /// take `deadline`.
+    /// Creates a gateway that notifies those of `sps` that have a notification URL, and delegates the rest to `others`.
+    /// `timeout` applies to each request.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
-    pub fn new(sps: Arc<dyn IsagSps>, others: Arc<dyn SpGateway>, deadline: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::client(deadline)?, sps, others })
+    /// Fails if the HTTP client cannot be built.
+    pub fn new(sps: Arc<dyn IsagSps>, others: Arc<dyn SpGateway>, timeout: Duration) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: super::client(timeout)?, sps, others })
     }
 
-    /// Who is told through the ISAG; all notices of one request are one SP's.
-    fn told_here(&self, sp: &str) -> Option<IsagSp> {
+    /// Returns the SP if it is notified through the ISAG. All notifications in one request are for the same SP.
+    fn isag_recipient(&self, sp: &str) -> Option<IsagSp> {
         let sp: SpId = sp.parse().ok()?;
         self.sps.of(sp).filter(|sp| !sp.notice_url.is_empty())
     }
@@ -49,27 +49,27 @@ impl IsagSpGateway {
 
 impl SpGateway for IsagSpGateway {
     fn notify<'a>(&'a self, url: &'a str, notices: Vec<Notice>) -> BoxFuture<'a, Result<Vec<Answer>, NoAnswer>> {
-        let here = notices.first().and_then(|notice| self.told_here(&notice.sp_id));
-        let Some(sp) = here else { return self.others.notify(url, notices) };
+        let recipient = notices.first().and_then(|notice| self.isag_recipient(&notice.sp_id));
+        let Some(sp) = recipient else { return self.others.notify(url, notices) };
         Box::pin(async move {
             let request = self.client.post(&sp.notice_url).header(CONTENT_TYPE, "text/xml; charset=utf-8");
             let request = request.header("soapaction", "\"\"").body(message(&sp, &notices));
-            let bytes = super::answered(request).await?;
-            answers(&bytes)
+            let bytes = super::read_body(request).await?;
+            parse_response(&bytes)
         })
     }
 
-    /// The ISAG carries no questions about bills.
+    /// Always delegates, because the ISAG has no bill queries.
     fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>> {
         self.others.bill(url, query)
     }
 }
 
-/// The message that tells an SP these notices.
+/// Builds the SOAP request for `notices`.
 fn message(sp: &IsagSp, notices: &[Notice]) -> String {
-    // The same on every retry of the same notices.
+    // Stable across retries of the same batch.
     let transaction = notices.first().map(|notice| notice.notice_id.as_str()).unwrap_or_default();
-    // Without a secret there is nothing to prove with; the SP sees that it is missing.
+    // Without a secret, the password element is omitted.
     let password = sp.secrets.first().map(|secret| sp_password(&sp.number, secret, transaction));
     let header = |header: &mut Written| {
         let element = format!("ctcc:{NOTIFY_HEADER}");
@@ -81,53 +81,53 @@ fn message(sp: &IsagSp, notices: &[Notice]) -> String {
         });
     };
     in_envelope(Some(&header), |body| {
-        body.element(&format!("n:{NOTIFY}"), &[("xmlns:n", NOTICES)], |inside| {
+        body.element(&format!("n:{NOTIFY}"), &[("xmlns:n", NOTICES)], |xml| {
             for notice in notices {
-                inside.element("n:notice", &[], |inside| write_notice(inside, notice));
+                xml.element("n:notice", &[], |xml| write_notice(xml, notice));
             }
         });
     })
 }
 
-fn write_notice(inside: &mut Written, notice: &Notice) {
-    inside.leaf("n:noticeIdentifier", &notice.notice_id);
-    inside.leaf_of("n:eventNumber", notice.event_number.map(|number| number.to_string()).as_deref());
-    inside.leaf(
+fn write_notice(xml: &mut Written, notice: &Notice) {
+    xml.leaf("n:noticeIdentifier", &notice.notice_id);
+    xml.leaf_of("n:eventNumber", notice.event_number.map(|number| number.to_string()).as_deref());
+    xml.leaf(
         "n:kind",
         match notice.kind {
             NoticeKind::Deliver => "deliver",
             NoticeKind::Cancel => "cancel",
         },
     );
-    inside.leaf("n:orderIdentifier", &notice.order_id);
-    inside.leaf("n:productIdentifier", &notice.product_id);
-    inside.leaf("n:title", &notice.title);
-    inside.leaf("n:application", notice.application);
-    inside.leaf("n:quantity", &notice.quantity.to_string());
-    inside.leaf("n:amount", &notice.amount);
-    inside.leaf_of("n:billNumber", notice.bill_number.as_deref());
-    inside.leaf_of("n:drawIdentifier", notice.draw_id.as_deref());
+    xml.leaf("n:orderIdentifier", &notice.order_id);
+    xml.leaf("n:productIdentifier", &notice.product_id);
+    xml.leaf("n:title", &notice.title);
+    xml.leaf("n:application", notice.application);
+    xml.leaf("n:quantity", &notice.quantity.to_string());
+    xml.leaf("n:amount", &notice.amount);
+    xml.leaf_of("n:billNumber", notice.bill_number.as_deref());
+    xml.leaf_of("n:drawIdentifier", notice.draw_id.as_deref());
     if let Some(RecipientPart { name, phone, address }) = &notice.recipient {
-        inside.element("n:recipient", &[], |to| {
+        xml.element("n:recipient", &[], |to| {
             to.leaf("n:name", name);
             to.leaf("n:phone", phone);
             to.leaf("n:address", address);
         });
     }
-    inside.leaf("n:servingProvince", &notice.serving_province);
-    inside.leaf("n:endUserMasked", &notice.msisdn_masked);
-    inside.leaf("n:deliverBy", &notice.deliver_by);
+    xml.leaf("n:servingProvince", &notice.serving_province);
+    xml.leaf("n:endUserMasked", &notice.msisdn_masked);
+    xml.leaf("n:deliverBy", &notice.deliver_by);
 }
 
-/// What an SP answers. What is no answer about an order is passed over, as with any SP.
-fn answers(bytes: &[u8]) -> Result<Vec<Answer>, NoAnswer> {
+/// Parses the SP's response. Entries without an order id or a result are skipped.
+fn parse_response(bytes: &[u8]) -> Result<Vec<Answer>, NoAnswer> {
     let body = Envelope::read(bytes).map_err(NoAnswer::NotSoap)?.body;
     if body.name != format!("{NOTIFY}Response") {
         return Err(NoAnswer::NotSoap(crate::soap::NotSoap::Shape("the answer is none to notices")));
     }
-    let word = |answer: &Element, name| answer.child(name).and_then(Element::word).map(str::to_owned);
+    let text_of = |answer: &Element, name| answer.child(name).and_then(Element::word).map(str::to_owned);
     let answers = body.named("answer").filter_map(|answer| {
-        Some(Answer { order_id: word(answer, "orderIdentifier")?, result: word(answer, "result")? })
+        Some(Answer { order_id: text_of(answer, "orderIdentifier")?, result: text_of(answer, "result")? })
     });
     Ok(answers.collect())
 }
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_notice_is_written_byte_for_byte() {
+    fn notification_matches_golden_xml() {
         let golden = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
             <soapenv:Envelope xmlns:soapenv=\"http://schemas.xmlsoap.org/soap/envelope/\"><soapenv:Header>\
             <ctcc:NotifySOAPHeader xmlns:ctcc=\"http://www.chinatelecom.com.cn/schema/ctcc/common/v2_1\">\
@@ -191,17 +191,17 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_is_read_by_its_names_and_what_is_none_is_no_answer() {
+    fn response_is_parsed_by_local_names_and_other_bodies_fail() {
         let envelope =
             |body: &str| format!("<e:Envelope xmlns:e='{ENVELOPE}'><e:Body>{body}</e:Body></e:Envelope>").into_bytes();
-        let answered = "<x:notifyDeliveryResponse xmlns:x='urn:other'><answer><result>accepted</result>\
+        let response = "<x:notifyDeliveryResponse xmlns:x='urn:other'><answer><result>accepted</result>\
                         <x:orderIdentifier> O1 </x:orderIdentifier></answer><answer><result>refused</result></answer>\
                         </x:notifyDeliveryResponse>";
-        let wanted = [Answer { order_id: "O1".into(), result: "accepted".into() }];
-        assert_eq!(answers(&envelope(answered)).expect("an answer"), wanted);
-        assert!(answers(&envelope("<notifyDeliveryResponse/>")).expect("an answer").is_empty());
+        let expected = [Answer { order_id: "O1".into(), result: "accepted".into() }];
+        assert_eq!(parse_response(&envelope(response)).expect("an answer"), expected);
+        assert!(parse_response(&envelope("<notifyDeliveryResponse/>")).expect("an answer").is_empty());
         for bytes in [envelope("<e:Fault/>"), b"{}".to_vec(), envelope("<notifyDelivery/>")] {
-            assert!(matches!(answers(&bytes), Err(NoAnswer::NotSoap(_))));
+            assert!(matches!(parse_response(&bytes), Err(NoAnswer::NotSoap(_))));
         }
     }
 }

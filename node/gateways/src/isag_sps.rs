@@ -1,5 +1,5 @@
-//! Service providers that are connected through the ISAG: the number that each has there, what it proves itself with,
-//! and where its notices go. Both doors to them ask here: what comes from an SP, and what an SP is told.
+//! Directory of the service providers connected through the ISAG: their numbers, secrets and notification URLs. It is
+//! used both to authenticate their requests and to notify them.
 
 use mpss_domain::SpId;
 use zeroize::Zeroizing;
@@ -7,18 +7,18 @@ use zeroize::Zeroizing;
 /// An SP that is connected through the ISAG.
 #[derive(Clone)]
 pub struct IsagSp {
-    /// Its number, such as `35100123`.
+    /// The SP's number at the ISAG, such as `35100123`.
     pub number: String,
-    /// Id of the SP, as admitted here.
+    /// The SP's id on this platform.
     pub sp: SpId,
     /// Valid secrets, newest first; several during a key rotation.
     pub secrets: Vec<Zeroizing<String>>,
-    /// URL for its notices; empty when they go as those of any other SP.
+    /// URL for SOAP notifications; empty if the SP uses the ordinary JSON webhook.
     pub notice_url: String,
 }
 
 impl std::fmt::Debug for IsagSp {
-    /// Without the secrets: debug output ends in logs.
+    /// Omits the secrets, because debug output ends up in logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("IsagSp").field("number", &self.number).field("sp", &self.sp).finish_non_exhaustive()
     }
@@ -26,9 +26,9 @@ impl std::fmt::Debug for IsagSp {
 
 /// Directory of SPs that are connected through the ISAG.
 pub trait IsagSps: Send + Sync + 'static {
-    /// The SP with this number.
+    /// Looks up an SP by its ISAG number.
     fn numbered(&self, number: &str) -> Option<IsagSp>;
 
-    /// Identity of this SP at the ISAG; `None` when it is connected directly.
+    /// Returns the ISAG identity of `sp`, or `None` if it is connected directly.
     fn of(&self, sp: SpId) -> Option<IsagSp>;
 }

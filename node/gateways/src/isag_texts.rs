@@ -1,10 +1,10 @@
-//! SMS to subscribers through the ISAG (Parlay X SMS; product §5.4): `sendSms` with a delivery receipt, and
-//! `getSmsDeliveryStatus` where none came. What it tells by itself comes in by the ISAG's door
-//! (`channel/isag/notified.rs`).
+//! Outbound SMS through the ISAG (Parlay X SMS; product §5.4): `sendSms` with a delivery receipt, and
+//! `getSmsDeliveryStatus` if no receipt arrives. Receipts and inbound SMS arrive at the ISAG endpoint
+//! (`node/channels/src/isag/notified.rs`).
 //!
-//! A text's name is the correlator of its receipt. Parlay X refuses one that it has (`SVC0005`), which is how a text whose
-//! answer was lost may be handed over again. What a fault says about the text is told from what it says about us: the
-//! first is the end of that text, the second is no reason to lose any.
+//! The message name serves as the receipt's correlator. Parlay X rejects a duplicate correlator (`SVC0005`), which
+//! makes it safe to resubmit an SMS whose response was lost. A fault about the message fails that SMS permanently; a
+//! fault about the sender is retried, so that a misconfiguration loses no messages.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,32 +26,32 @@ use crate::parlay_x::{
 };
 use crate::soap::{Element, Envelope, Written, in_envelope};
 
-/// A correlator that it has had.
-const KNOWN: &str = "SVC0005";
+/// Fault code for a duplicate correlator.
+const DUPLICATE_CORRELATOR: &str = "SVC0005";
 
-/// Configuration of SMS through the ISAG: its address, and our identity there.
+/// Configuration of SMS through the ISAG.
 #[derive(Clone)]
 pub struct IsagTextOptions {
-    /// Its interface `SendSms`.
+    /// URL of the ISAG's `SendSms` interface.
     pub url: String,
-    /// Our number there.
+    /// Our SP number at the ISAG.
     pub sp_number: String,
     /// Shared secret of the password digest.
     pub secret: Zeroizing<String>,
-    /// The product that texts are counted under.
+    /// Id of the product that messages are accounted to.
     pub product_id: String,
-    /// Sender number of texts.
+    /// Sender number.
     pub source: String,
-    /// In China Telecom's names, or else in ETSI's.
+    /// Whether to use China Telecom's namespaces instead of ETSI's.
     pub ctcc: bool,
     /// Callback URL for delivery receipts.
     pub notify_url: String,
-    /// A correlator that it has had is refused by it.
+    /// Whether the ISAG rejects duplicate correlators.
     pub refuses_known_correlators: bool,
 }
 
 impl IsagTextOptions {
-    /// As the settings have it.
+    /// Reads the options from the settings.
     #[must_use]
     pub fn of(settings: &IsagTextSettings) -> Self {
         Self {
@@ -72,13 +72,13 @@ impl IsagTextOptions {
 }
 
 impl std::fmt::Debug for IsagTextOptions {
-    /// Without the secret.
+    /// Omits the secret.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("IsagTextOptions").field("url", &self.url).finish_non_exhaustive()
     }
 }
 
-/// The way to the ISAG.
+/// Parlay X SMS client of the ISAG.
 pub struct IsagTexts {
     client: reqwest::Client,
     options: IsagTextOptions,
@@ -93,35 +93,35 @@ impl std::fmt::Debug for IsagTexts {
 }
 
 /// The ISAG's response.
-enum Said {
-    Done(Element),
+enum SoapResponse {
+    Success(Element),
     Fault { code: String, variables: Vec<String>, text: String },
 }
 
-/// A client of the ISAG; each request may take `deadline`.
+/// Builds an HTTP client for the ISAG with a per-request `timeout`.
 ///
 /// # Errors
-/// When the machine can not make an HTTP client.
-pub fn client(deadline: Duration) -> Result<reqwest::Client, reqwest::Error> {
-    super::client(deadline)
+/// Fails if the HTTP client cannot be built.
+pub fn client(timeout: Duration) -> Result<reqwest::Client, reqwest::Error> {
+    super::client(timeout)
 }
 
 impl IsagTexts {
-    /// A way by `client`.
+    /// Creates an SMS client that sends through `client`.
     #[must_use]
     pub fn new(client: reqwest::Client, options: IsagTextOptions, clock: Arc<dyn Clock>) -> Self {
-        // There is no line that could be down: each request finds out for itself.
+        // There is no persistent connection, so the link always counts as open.
         let open = watch::Sender::new(Some(clock.monotonic()));
         Self { client, options, clock, open }
     }
 
-    /// Sends `operation` and reads what is answered to it.
-    async fn ask(
+    /// Calls `operation` and parses the response.
+    async fn call(
         &self,
         operation: &str,
         transaction: Option<&str>,
-        inside: impl Fn(&mut Written),
-    ) -> Result<Said, Lost> {
+        xml: impl Fn(&mut Written),
+    ) -> Result<SoapResponse, Lost> {
         let stamp = time_stamp(LogTime(self.clock.real_ms()));
         let options = &self.options;
         let header = |header: &mut Written| {
@@ -137,11 +137,11 @@ impl IsagTexts {
         };
         let local = options.names().local(Interface::SendSms);
         let message = in_envelope(Some(&header), |body| {
-            body.element(&format!("sms:{operation}"), &[("xmlns:sms", &local)], &inside);
+            body.element(&format!("sms:{operation}"), &[("xmlns:sms", &local)], &xml);
         });
         let request = self.client.post(&options.url).header(CONTENT_TYPE, "text/xml; charset=utf-8");
-        let (status, bytes) = super::whole_answer_of_any(request.header("soapaction", "\"\"").body(message)).await?;
-        // Whatever is no message does not come from the ISAG itself: it may have got the request.
+        let (status, bytes) = super::exchange_any_status(request.header("soapaction", "\"\"").body(message)).await?;
+        // A non-SOAP response comes from an intermediary; the ISAG may still have received the request.
         let body = Envelope::read(&bytes).map_err(|_| Lost::Unknown)?.body;
         if body.name == "Fault" {
             return Ok(fault(&body));
@@ -149,96 +149,96 @@ impl IsagTexts {
         if !status.is_success() || body.name != format!("{operation}Response") {
             return Err(Lost::Unknown);
         }
-        Ok(Said::Done(body))
+        Ok(SoapResponse::Success(body))
     }
 
     async fn send(&self, text: WholeText) -> Result<Submitted, Lost> {
         let options = &self.options;
-        let said = self.ask("sendSms", Some(&text.name), |inside| {
-            inside.leaf("sms:addresses", &format!("tel:86{}", text.to));
-            inside.leaf("sms:senderName", &options.source);
-            inside.leaf("sms:message", &text.words);
-            inside.element("sms:receiptRequest", &[], |reference| {
+        let response = self.call("sendSms", Some(&text.name), |xml| {
+            xml.leaf("sms:addresses", &format!("tel:86{}", text.to));
+            xml.leaf("sms:senderName", &options.source);
+            xml.leaf("sms:message", &text.words);
+            xml.element("sms:receiptRequest", &[], |reference| {
                 reference.leaf("endpoint", &options.notify_url);
                 reference.leaf("interfaceName", Interface::SmsNotification.name());
                 reference.leaf("correlator", &text.name);
             });
         });
-        match said.await? {
-            Said::Done(done) => {
-                let request = done.child("result").and_then(Element::word);
-                // Without an identifier it can be found by its correlator alone.
+        match response.await? {
+            SoapResponse::Success(body) => {
+                let request = body.child("result").and_then(Element::word);
+                // Without a request identifier, the SMS can be matched only by its correlator.
                 Ok(Submitted::Taken(request.map_or(text.name, str::to_owned)))
             }
-            Said::Fault { code, .. } if code == KNOWN => Ok(Submitted::Taken(text.name)),
-            Said::Fault { code, variables, text } => {
+            SoapResponse::Fault { code, .. } if code == DUPLICATE_CORRELATOR => Ok(Submitted::Taken(text.name)),
+            SoapResponse::Fault { code, variables, text } => {
                 let variable = variables.first().map_or("", String::as_str);
-                match about(&code, variable) {
-                    About::TheText => Ok(Submitted::Refused(format!("{code} {variable}").trim_end().to_owned())),
-                    About::Us => {
+                match fault_scope(&code, variable) {
+                    FaultScope::Message => Ok(Submitted::Refused(format!("{code} {variable}").trim_end().to_owned())),
+                    FaultScope::Sender => {
                         tracing::warn!(code, text, "the ISAG takes no texts of ours; they are tried again");
                         Ok(Submitted::Busy)
                     }
-                    About::Nothing => Err(Lost::Unknown),
+                    FaultScope::Unknown => Err(Lost::Unknown),
                 }
             }
         }
     }
 
     async fn status(&self, request: &str) -> Result<ReceiptFate, Lost> {
-        let said = self.ask("getSmsDeliveryStatus", None, |inside| inside.leaf("sms:requestIdentifier", request));
-        match said.await? {
-            Said::Done(done) => {
-                let told = done.child("result").and_then(|result| result.child("deliveryStatus"));
-                let status = told.and_then(Element::word).and_then(DeliveryStatus::named);
+        let response = self.call("getSmsDeliveryStatus", None, |xml| xml.leaf("sms:requestIdentifier", request));
+        match response.await? {
+            SoapResponse::Success(body) => {
+                let element = body.child("result").and_then(|result| result.child("deliveryStatus"));
+                let status = element.and_then(Element::word).and_then(DeliveryStatus::named);
                 Ok(status.map_or(ReceiptFate::Unknown, DeliveryStatus::fate))
             }
-            // It does not know it, or not any more.
-            Said::Fault { code, .. } if matches!(code.as_str(), "SVC0002" | "SVC0003" | "SVC0004" | "POL0010") => {
+            // The ISAG does not know the message, or no longer does.
+            SoapResponse::Fault { code, .. } if matches!(code.as_str(), "SVC0002" | "SVC0003" | "SVC0004" | "POL0010") => {
                 Ok(ReceiptFate::Unknown)
             }
-            Said::Fault { .. } => Err(Lost::Unknown),
+            SoapResponse::Fault { .. } => Err(Lost::Unknown),
         }
     }
 }
 
 /// Scope of a fault: this message, or every message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum About {
-    /// This text, to this number: others may go.
-    TheText,
-    /// How we are known there, or that it has too much to do: nothing of ours was taken.
-    Us,
-    /// It says that something went wrong: whether before or after it had the text, it does not say.
-    Nothing,
+enum FaultScope {
+    /// The fault concerns this message or its recipient; others may succeed.
+    Message,
+    /// The fault concerns our account, or the ISAG is overloaded; the message was not accepted.
+    Sender,
+    /// An unspecified error, before or after the message was accepted.
+    Unknown,
 }
 
-/// Scope of a fault with this code, about this part.
-fn about(code: &str, part: &str) -> About {
+/// Classifies a fault by its code and the message part that it names.
+fn fault_scope(code: &str, part: &str) -> FaultScope {
     match code {
-        "SVC0004" | "SVC0280" | "POL0002" => About::TheText,
-        "SVC0002" | "SVC0003" if matches!(part, "addresses" | "message") => About::TheText,
-        // We are suspended there, and not who the text is for.
-        "POL1010" if part == "sp_suspended" => About::Us,
-        // From 1000 on they are an operator's: balance, provisioning, suspension of the subscriber.
-        code if code.starts_with("POL1") => About::TheText,
-        "SVC0001" => About::Nothing,
-        code if code.starts_with("SVC") || code.starts_with("POL") => About::Us,
-        _ => About::Nothing,
+        "SVC0004" | "SVC0280" | "POL0002" => FaultScope::Message,
+        "SVC0002" | "SVC0003" if matches!(part, "addresses" | "message") => FaultScope::Message,
+        // Our account is suspended, not the recipient.
+        "POL1010" if part == "sp_suspended" => FaultScope::Sender,
+        // Codes from 1000 are operator-defined: the subscriber's balance, provisioning or suspension.
+        code if code.starts_with("POL1") => FaultScope::Message,
+        "SVC0001" => FaultScope::Unknown,
+        code if code.starts_with("SVC") || code.starts_with("POL") => FaultScope::Sender,
+        _ => FaultScope::Unknown,
     }
 }
 
-/// A fault: by the exception in its detail, else by its own code, which some write with a prefix.
-fn fault(body: &Element) -> Said {
+/// Parses a fault. The code comes from the exception in `detail`, or else from `faultcode` without any prefix.
+fn fault(body: &Element) -> SoapResponse {
     let word = |of: &Element, name: &str| of.child(name).and_then(Element::word).map(str::to_owned);
     let exception = body.child("detail").and_then(|detail| detail.children.first());
-    let own = word(body, "faultcode").unwrap_or_default();
+    let fault_code = word(body, "faultcode").unwrap_or_default();
     let code = exception.and_then(|exception| word(exception, "messageId"));
-    let code = code.unwrap_or_else(|| own.rsplit(':').next().unwrap_or_default().to_owned());
+    let code = code.unwrap_or_else(|| fault_code.rsplit(':').next().unwrap_or_default().to_owned());
     let variables = exception.into_iter().flat_map(|exception| exception.named("variables"));
     let variables = variables.filter_map(Element::word).map(str::to_owned).collect();
     let text = word(body, "faultstring").unwrap_or_default();
-    Said::Fault { code, variables, text }
+    SoapResponse::Fault { code, variables, text }
 }
 
 impl MessageCentre for IsagTexts {
@@ -246,16 +246,16 @@ impl MessageCentre for IsagTexts {
         Manner::Texts { known_again: self.options.refuses_known_correlators }
     }
 
-    fn submit(&self, handed: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
+    fn submit(&self, submission: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
         Box::pin(async move {
-            match handed {
+            match submission {
                 Handed::Text(text) => self.send(text).await,
                 Handed::Message(_) => Ok(Submitted::Refused("cut".into())),
             }
         })
     }
 
-    /// Nothing that was taken is given back.
+    /// Parlay X cannot cancel an accepted message.
     fn cancel(&self, _source: String, _to: Msisdn) -> BoxFuture<'_, Result<Cancelled, Lost>> {
         Box::pin(std::future::ready(Ok(Cancelled::Unsupported)))
     }
@@ -264,7 +264,7 @@ impl MessageCentre for IsagTexts {
         Box::pin(async move { self.status(&message).await })
     }
 
-    /// What it tells by itself comes in by a door.
+    /// Never completes: the ISAG pushes inbound events to an HTTP endpoint instead.
     fn next(&self) -> BoxFuture<'_, Inbound> {
         Box::pin(std::future::pending())
     }

@@ -1,15 +1,15 @@
-//! The ISMP (Integrated Service Management Platform): the phone bill's rail. Its wire format is not public; what is
-//! spoken here is ours, and this file alone holds it.
+//! Phone bill rail: client of the ISMP (Integrated Service Management Platform). The real wire format is not public, so
+//! this protocol is our own and is confined to this file.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `POST /ismp/v1/calls` `{"key","verb","msisdn","amount_fen","of"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
 //! | `GET /ismp/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //! | `GET /ismp/v1/lines/{msisdn}` | `{"status":"in_service","billing"}`, `{"status":"not_in_service"}` |
 //!
-//! Verbs: `reserve` money, `confirm` all or less of a reservation, `cancel` one (also one that never came:
-//! it can not come any more), `credit` the bill. `of` names the call it is about. A key is the call's id;
-//! the same key is done once and answered the same.
+//! Operations: `reserve` an amount, `confirm` all or part of a reservation, `cancel` a reservation (which also blocks
+//! one that has not arrived yet), and `credit` the bill. `of` is the key of the call referred to. `key` is the call id
+//! and an idempotency key: a repeated call is executed once and gets the same response.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,17 +27,17 @@ use super::rail::{Lost, RailGateway, RailRequest};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IsmpVerb {
-    /// Set money aside.
+    /// Reserves an amount.
     Reserve,
-    /// Take what was set aside, or less.
+    /// Charges all or part of a reservation.
     Confirm,
-    /// Give up what was set aside, or forbid it.
+    /// Cancels a reservation, or blocks it if it has not arrived.
     Cancel,
-    /// Give money.
+    /// Credits the phone bill.
     Credit,
 }
 
-/// `POST /ismp/v1/calls`.
+/// Request body of `POST /ismp/v1/calls`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct IsmpCall {
@@ -54,10 +54,10 @@ pub struct IsmpCall {
     pub of: Option<String>,
 }
 
-/// One request.
+/// A request to the ISMP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IsmpRequest {
-    /// Do something.
+    /// Executes an operation.
     Call(IsmpCall),
     /// Queries the result of a call by its idempotency key.
     Query(String),
@@ -69,23 +69,23 @@ pub enum IsmpRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IsmpReason {
-    /// The line has no more credit.
+    /// The subscriber has insufficient credit.
     InsufficientFunds,
-    /// The line is suspended, or not known.
+    /// The number is suspended or unknown.
     NotInService,
-    /// More than the line may spend.
+    /// The amount exceeds the subscriber's spending limit.
     LimitExceeded,
-    /// The call it is about was cancelled, or is not known.
+    /// The referenced reservation is cancelled or unknown.
     NoSuchReservation,
-    /// Anything else.
+    /// Any other reason.
     Refused,
 }
 
-/// One answer.
+/// The ISMP's response to a call or a query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "result")]
 pub enum IsmpAnswer {
-    /// Done.
+    /// The call was executed.
     Approved {
         /// The ISMP's reference.
         reference: String,
@@ -99,7 +99,7 @@ pub enum IsmpAnswer {
     NeverSeen,
 }
 
-/// Status of a line: the answer to [`IsmpRequest::Line`].
+/// Status of a subscriber's line: the response to [`IsmpRequest::Line`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "status")]
 pub enum IsmpLine {
@@ -116,28 +116,28 @@ pub enum IsmpLine {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IsmpBilling {
-    /// 预付费.
+    /// Prepaid (预付费).
     Prepaid,
-    /// 后付费.
+    /// Postpaid (后付费).
     Postpaid,
 }
 
 /// Any response of the ISMP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IsmpReply {
-    /// To a call or a query.
+    /// Response to a call or a query.
     Call(IsmpAnswer),
-    /// To a question about a line.
+    /// Response to a line status request.
     Line(IsmpLine),
 }
 
-/// The way to the ISMP: sockets, or the simulator.
+/// Transport to the ISMP: HTTP or the simulator.
 pub trait IsmpLink: Send + Sync + 'static {
-    /// Sends one request and waits for its answer at most so long.
-    fn exchange(&self, request: IsmpRequest, patience: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>>;
+    /// Sends a request and waits up to `timeout` for its response.
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>>;
 }
 
-/// The phone bill as a rail.
+/// The rail gateway for phone bills.
 #[derive(Clone)]
 pub struct IsmpRail {
     link: Arc<dyn IsmpLink>,
@@ -150,27 +150,27 @@ impl std::fmt::Debug for IsmpRail {
 }
 
 impl IsmpRail {
-    /// A rail over this link.
+    /// Creates a rail that sends over `link`.
     #[must_use]
     pub fn new(link: Arc<dyn IsmpLink>) -> Self {
         Self { link }
     }
 
-    async fn answer(&self, request: IsmpRequest, patience: Duration, step: CallStep) -> Answer {
-        match self.link.exchange(request, patience).await {
-            Ok(IsmpReply::Call(answer)) => meaning(answer, step),
-            // It answered something else than it was asked.
+    async fn exchange(&self, request: IsmpRequest, timeout: Duration, step: CallStep) -> Answer {
+        match self.link.exchange(request, timeout).await {
+            Ok(IsmpReply::Call(response)) => interpret(response, step),
+            // The response type does not match the request.
             Ok(IsmpReply::Line(_)) => Answer::NoAnswer,
             Err(lost) => lost.into(),
         }
     }
 }
 
-/// A call in the ISMP's words.
+/// Converts a rail request to an ISMP call.
 fn call_of(request: &RailRequest) -> IsmpCall {
     let call = &request.call;
     let verb = match call.step {
-        // It sets aside first; there is no taking at once.
+        // The ISMP has no one-step debit.
         CallStep::Hold | CallStep::Take => IsmpVerb::Reserve,
         CallStep::Capture => IsmpVerb::Confirm,
         CallStep::Release | CallStep::Undo => IsmpVerb::Cancel,
@@ -185,10 +185,10 @@ fn call_of(request: &RailRequest) -> IsmpCall {
     }
 }
 
-fn meaning(answer: IsmpAnswer, step: CallStep) -> Answer {
-    match answer {
+fn interpret(response: IsmpAnswer, step: CallStep) -> Answer {
+    match response {
         IsmpAnswer::Approved { reference } => Answer::Approved { reference },
-        // There is nothing to give up.
+        // There is no reservation to cancel, which counts as success.
         IsmpAnswer::Declined { reason: IsmpReason::NoSuchReservation } if step.gives_up() => {
             Answer::Approved { reference: String::new() }
         }
@@ -204,24 +204,24 @@ fn meaning(answer: IsmpAnswer, step: CallStep) -> Answer {
 impl RailGateway for IsmpRail {
     fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
         let step = request.call.step;
-        Box::pin(self.answer(IsmpRequest::Call(call_of(request)), request.patience(), step))
+        Box::pin(self.exchange(IsmpRequest::Call(call_of(request)), request.patience(), step))
     }
 
     fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        Box::pin(self.answer(IsmpRequest::Query(request.key()), request.patience(), request.call.step))
+        Box::pin(self.exchange(IsmpRequest::Query(request.key()), request.patience(), request.call.step))
     }
 }
 
-/// Timeout for the status of a line.
-const LINE_PATIENCE: Duration = Duration::from_secs(3);
+/// Timeout of a line status request.
+const LINE_STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl IsmpRail {
-    /// Billing mode of a line; `None` when it is not in service.
+    /// Returns the billing mode of a number, or `None` if it is not in service.
     ///
     /// # Errors
-    /// When the ISMP does not answer.
+    /// Returns [`Lost`] if there is no usable response.
     pub async fn billing_of(&self, msisdn: Msisdn) -> Result<Option<Billing>, Lost> {
-        match self.link.exchange(IsmpRequest::Line(msisdn), LINE_PATIENCE).await? {
+        match self.link.exchange(IsmpRequest::Line(msisdn), LINE_STATUS_TIMEOUT).await? {
             IsmpReply::Line(IsmpLine::InService { billing }) => Ok(Some(match billing {
                 IsmpBilling::Prepaid => Billing::Prepaid,
                 IsmpBilling::Postpaid => Billing::Postpaid,
@@ -232,33 +232,33 @@ impl IsmpRail {
     }
 }
 
-/// The ISMP over HTTP.
+/// HTTP transport to the ISMP.
 #[derive(Debug, Clone)]
 pub struct HttpIsmp(JsonPeer);
 
 impl HttpIsmp {
-    /// The ISMP at `url`, such as `http://ismp.example:8080`.
+    /// Creates a client for the ISMP at `url`, such as `http://ismp.example:8080`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
+    /// Fails if the HTTP client cannot be built.
     pub fn new(url: &str) -> Result<Self, reqwest::Error> {
         JsonPeer::new(url).map(Self)
     }
 
-    async fn ask(&self, request: IsmpRequest, patience: Duration) -> Result<IsmpReply, Lost> {
+    async fn send(&self, request: IsmpRequest, timeout: Duration) -> Result<IsmpReply, Lost> {
         let Self(peer) = self;
         match request {
-            IsmpRequest::Call(call) => peer.post("/ismp/v1/calls", &call, patience).await.map(IsmpReply::Call),
-            IsmpRequest::Query(key) => peer.get(&format!("/ismp/v1/calls/{key}"), patience).await.map(IsmpReply::Call),
+            IsmpRequest::Call(call) => peer.post("/ismp/v1/calls", &call, timeout).await.map(IsmpReply::Call),
+            IsmpRequest::Query(key) => peer.get(&format!("/ismp/v1/calls/{key}"), timeout).await.map(IsmpReply::Call),
             IsmpRequest::Line(msisdn) => {
-                peer.get(&format!("/ismp/v1/lines/{msisdn}"), patience).await.map(IsmpReply::Line)
+                peer.get(&format!("/ismp/v1/lines/{msisdn}"), timeout).await.map(IsmpReply::Line)
             }
         }
     }
 }
 
 impl IsmpLink for HttpIsmp {
-    fn exchange(&self, request: IsmpRequest, patience: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
-        Box::pin(self.ask(request, patience))
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
+        Box::pin(self.send(request, timeout))
     }
 }

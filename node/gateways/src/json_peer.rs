@@ -1,4 +1,4 @@
-//! JSON-over-HTTP client for external systems. What is said is in each peer's own file.
+//! JSON-over-HTTP client for external systems. Each system's protocol is defined in its own module.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,42 +11,42 @@ use serde::de::DeserializeOwned;
 
 use super::rail::Lost;
 
-/// A peer at one address.
+/// A JSON client for one base URL.
 #[derive(Clone)]
 pub(super) struct JsonPeer {
     client: reqwest::Client,
     url: String,
-    pen: Option<Pen>,
+    signer: Option<RequestSigner>,
 }
 
-/// HMAC key for requests.
+/// HMAC key and clock for signing requests.
 #[derive(Clone)]
-struct Pen {
+struct RequestSigner {
     key: Vec<u8>,
     clock: Arc<dyn Clock>,
 }
 
 impl std::fmt::Debug for JsonPeer {
-    /// Without the key: debug output ends in logs.
+    /// Omits the key, because debug output ends up in logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("JsonPeer").field("url", &self.url).finish_non_exhaustive()
     }
 }
 
 impl JsonPeer {
-    /// The peer at `url`, such as `http://ismp.example:8080`.
+    /// Creates a client for `url`, such as `http://ismp.example:8080`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
+    /// Fails if the HTTP client cannot be built.
     pub(super) fn new(url: &str) -> Result<Self, reqwest::Error> {
-        // Each request brings its own deadline.
+        // Each request overrides this timeout.
         let client = super::client(Duration::from_secs(60))?;
-        Ok(Self { client, url: url.trim_end_matches('/').to_owned(), pen: None })
+        Ok(Self { client, url: url.trim_end_matches('/').to_owned(), signer: None })
     }
 
-    /// The same peer, when requests to it are signed as [`mpss_secrets::shared_key_signature::signed`] says.
+    /// Signs all requests with `key`, using [`mpss_secrets::shared_key_signature::signed`].
     pub(super) fn signed_with(self, key: Vec<u8>, clock: Arc<dyn Clock>) -> Self {
-        Self { pen: Some(Pen { key, clock }), ..self }
+        Self { signer: Some(RequestSigner { key, clock }), ..self }
     }
 
     /// Sends a `POST` and decodes the response.
@@ -54,43 +54,43 @@ impl JsonPeer {
         &self,
         path: &str,
         body: &impl Serialize,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<A, Lost> {
         let body = serde_json::to_vec(body).expect("a struct of texts and numbers can be written as JSON");
-        self.ask(Method::POST, path, Some(body), patience).await
+        self.send(Method::POST, path, Some(body), timeout).await
     }
 
     /// Sends a `GET` and decodes the response.
-    pub(super) async fn get<A: DeserializeOwned>(&self, path: &str, patience: Duration) -> Result<A, Lost> {
-        self.ask(Method::GET, path, None, patience).await
+    pub(super) async fn get<A: DeserializeOwned>(&self, path: &str, timeout: Duration) -> Result<A, Lost> {
+        self.send(Method::GET, path, None, timeout).await
     }
 
-    async fn ask<A: DeserializeOwned>(
+    async fn send<A: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Option<Vec<u8>>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<A, Lost> {
         let url = format!("{}{path}", self.url);
-        let signature = self.pen.as_ref().map(|pen| {
-            let text = body.as_deref().unwrap_or_default();
+        let signature = self.signer.as_ref().map(|signer| {
+            let payload = body.as_deref().unwrap_or_default();
             mpss_secrets::shared_key_signature::signed(
-                &pen.key,
-                pen.clock.real_ms(),
+                &signer.key,
+                signer.clock.real_ms(),
                 method.as_str(),
                 &super::target_of(&url),
-                text,
+                payload,
             )
         });
-        let mut request = self.client.request(method, url).timeout(patience);
+        let mut request = self.client.request(method, url).timeout(timeout);
         if let Some(body) = body {
             request = request.header(CONTENT_TYPE, "application/json").body(body);
         }
         if let Some(signature) = signature {
             request = request.header("mpss-signature", signature);
         }
-        let bytes = super::whole_answer(request).await?;
-        super::json_of(&bytes).map_err(|_| Lost::Unknown)
+        let bytes = super::exchange(request).await?;
+        super::parse_json(&bytes).map_err(|_| Lost::Unknown)
     }
 }

@@ -1,13 +1,13 @@
-//! The interface of an SMS centre that returns delivery receipts.
+//! Interface to an SMSC (short message service centre) that supports delivery receipts.
 //!
 //! ```text
 //!  outbox ──ShortMessage──▶ MessageCentre ──▶ smpp         SMPP 3.4
-//!         ──WholeText─────▶               └─▶ isag_texts   Parlay X SMS, by way of the ISAG
-//!         ◀──Inbound: receipts, words of subscribers──┘
+//!         ──WholeText─────▶               └─▶ isag_texts   Parlay X SMS through the ISAG
+//!         ◀──Inbound: delivery receipts, inbound SMS──┘
 //! ```
 //!
-//! A centre is handed one message once and says what came of it. When to send, to ask or to send again is said by
-//! what is written down.
+//! An implementation submits each message once and reports the result. The outbox decides from replicated state when to
+//! send, query or resend.
 
 use std::fmt;
 use std::sync::Arc;
@@ -20,76 +20,76 @@ use tokio::sync::watch;
 
 use super::rail::Lost;
 
-/// One message: a text, or a part of one.
+/// An encoded SMS, or one segment of a concatenated SMS.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ShortMessage {
     /// Sender number, one of ours.
     pub source: String,
     /// Recipient's number.
     pub to: Msisdn,
-    /// Encoding of the bytes: the protocol's data coding.
+    /// SMPP `data_coding` of `bytes`.
     pub coding: u8,
-    /// Its bytes; with a header in front when it is a part.
+    /// User data; in a segment, it starts with the concatenation header.
     pub bytes: Vec<u8>,
-    /// It is a part, with a header in front.
+    /// Whether this is a segment of a concatenated SMS.
     pub is_part: bool,
-    /// What centres that echo it give back with the receipt.
+    /// Our message reference, which some SMSCs echo in the delivery receipt.
     pub reference: u16,
 }
 
 impl fmt::Debug for ShortMessage {
-    /// Without the words: they may hold a code.
+    /// Omits the content, which may contain a one-time code.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ShortMessage").field("to", &self.to).field("bytes", &self.bytes.len()).finish_non_exhaustive()
     }
 }
 
-/// A text as it is read.
+/// An unsegmented SMS, for gateways that do their own encoding.
 #[derive(Clone, PartialEq, Eq)]
 pub struct WholeText {
     /// Recipient's number.
     pub to: Msisdn,
     /// Text of the message.
     pub words: String,
-    /// Our message name: the same on every retry. See [`name_of`].
+    /// Our name for the message, from [`name_of`]; stable across retries.
     pub name: String,
 }
 
 impl fmt::Debug for WholeText {
-    /// Without the words: they may hold a code.
+    /// Omits the content, which may contain a one-time code.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("WholeText").field("to", &self.to).field("name", &self.name).finish_non_exhaustive()
     }
 }
 
-/// A submission to the centre.
+/// A submission to the SMSC.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Handed {
-    /// A message.
+    /// An encoded message or segment.
     Message(ShortMessage),
-    /// A text.
+    /// An unsegmented SMS.
     Text(WholeText),
 }
 
-/// What the centre takes: single parts, or whole texts.
+/// The form of submission that the SMSC accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Manner {
-    /// In messages that are cut here. One whose answer was lost is taken back before it is sent again.
+    /// Messages that we encode and segment. After a lost response, a message is cancelled before it is resent.
     Messages,
-    /// In texts, each under a name of ours.
+    /// Unsegmented SMS, each identified by our message name.
     Texts {
-        /// A name that it has is the same text to it, however often it is handed over.
+        /// Whether the SMSC deduplicates submissions by name.
         known_again: bool,
     },
 }
 
-/// Message name of a text: province, time and outbox number.
+/// Builds a message name from the province, the time and the outbox id.
 #[must_use]
 pub fn name_of(province: ProvinceId, at: LogTime, text: EffectId) -> String {
     format!("{}-{:x}-{:x}", province.code(), at.0, text.0)
 }
 
-/// The text that a message name stands for.
+/// Parses a message name built by [`name_of`].
 #[must_use]
 pub fn named(name: &str) -> Option<(ProvinceId, LogTime, EffectId)> {
     let number = |text: &str| {
@@ -101,43 +101,44 @@ pub fn named(name: &str) -> Option<(ProvinceId, LogTime, EffectId)> {
     parts.next().is_none().then_some((province, LogTime(at), EffectId(text)))
 }
 
-/// The centre's response to a submission.
+/// The SMSC's response to a submission.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Submitted {
-    /// It has it, and calls it so.
+    /// Accepted, with the SMSC's message id.
     Taken(String),
-    /// It has too much to do, and has not taken it.
+    /// Not accepted because of overload or a problem with our account; retry later.
     Busy,
-    /// It does not take it, whenever it is asked: why, in its words.
+    /// Permanently rejected, with the SMSC's error code.
     Refused(String),
 }
 
-/// The centre's response to cancelling a message whose submission was not answered.
+/// The SMSC's response to cancelling a message whose submission got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cancelled {
-    /// It had it, had not delivered it, and has it no more.
+    /// The SMSC had an undelivered message and removed it.
     Gone,
-    /// It has no such message that is not delivered.
+    /// The SMSC has no such undelivered message.
     Nothing,
-    /// It can not be asked.
+    /// The SMSC does not support cancellation.
     Unsupported,
 }
 
-/// The word that something inbound is written down, and need not come again.
+/// Handle for acknowledging an inbound event once it is recorded.
 pub struct Acknowledge(Box<dyn FnOnce(bool) + Send>);
 
 impl Acknowledge {
-    /// Calls `answer` with whether it is done; without either word the centre sends it again by itself.
-    pub fn new(answer: impl FnOnce(bool) + Send + 'static) -> Self {
-        Self(Box::new(answer))
+    /// Creates a handle that calls `respond` with whether the event was recorded. If the handle is dropped unused, the
+    /// SMSC redelivers the event.
+    pub fn new(respond: impl FnOnce(bool) + Send + 'static) -> Self {
+        Self(Box::new(respond))
     }
 
-    /// It is done.
+    /// Acknowledges the event as recorded.
     pub fn done(self) {
         (self.0)(true);
     }
 
-    /// It can not be done now: it is to come again.
+    /// Reports a temporary failure, so that the SMSC redelivers the event.
     pub fn later(self) {
         (self.0)(false);
     }
@@ -149,30 +150,30 @@ impl fmt::Debug for Acknowledge {
     }
 }
 
-/// Something that comes from the centre by itself.
+/// An event pushed by the SMSC, with its acknowledgement handle.
 #[derive(Debug)]
 pub struct Inbound {
     /// The event.
     pub what: Came,
-    /// Completes once it is recorded, so that the centre does not send it again.
+    /// Handle to use once the event is recorded, so that the SMSC does not redeliver it.
     pub acknowledge: Acknowledge,
 }
 
-/// An event that the centre pushes.
+/// An event pushed by the SMSC.
 pub enum Came {
     /// A delivery receipt.
     Receipt(Receipt),
-    /// A subscriber has sent words.
+    /// An inbound SMS from a subscriber.
     Words {
         /// Sender's number.
         from: Msisdn,
-        /// Text of the message; may hold a password.
+        /// Text of the message; may contain a password.
         words: zeroize::Zeroizing<String>,
     },
 }
 
 impl fmt::Debug for Came {
-    /// Without the words.
+    /// Omits the text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Receipt(receipt) => receipt.fmt(f),
@@ -181,28 +182,28 @@ impl fmt::Debug for Came {
     }
 }
 
-/// The way to one centre.
+/// A client of one SMSC.
 pub trait MessageCentre: Send + Sync + 'static {
-    /// What it takes: single parts, or whole texts.
+    /// Returns the form of submission that the SMSC accepts.
     fn manner(&self) -> Manner;
 
-    /// Hands a message, or a text, over once.
-    fn submit(&self, handed: Handed) -> BoxFuture<'_, Result<Submitted, Lost>>;
+    /// Submits a message, without retrying.
+    fn submit(&self, submission: Handed) -> BoxFuture<'_, Result<Submitted, Lost>>;
 
-    /// Takes back whatever went from `source` to `to` and is not delivered yet.
+    /// Cancels all undelivered messages from `source` to `to`.
     fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<Cancelled, Lost>>;
 
     /// Queries the delivery status of a message that was sent from `source`.
     fn query(&self, source: String, message: String) -> BoxFuture<'_, Result<ReceiptFate, Lost>>;
 
-    /// Waits for the next thing that comes by itself.
+    /// Waits for the next delivery receipt or inbound SMS.
     fn next(&self) -> BoxFuture<'_, Inbound>;
 
-    /// When the line was opened, by the monotonic clock; `None` while it is down.
+    /// Watches the monotonic time at which the connection was established; `None` while disconnected.
     fn open_since(&self) -> watch::Receiver<Option<Duration>>;
 }
 
-/// Opens a line; it is held as long as what is given is.
+/// Factory that connects to an SMSC. The connection is maintained until the returned client is dropped.
 pub type OpenCentre = Arc<dyn Fn(&Seams) -> Arc<dyn MessageCentre> + Send + Sync>;
 
 #[cfg(test)]
@@ -210,7 +211,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_read_as_it_was_given_and_nothing_else_is() {
+    fn message_name_round_trips_and_malformed_names_are_rejected() {
         let guangdong = ProvinceId::new(44).expect("Guangdong");
         for (at, text) in [(0, 0), (1_795_437_296_789, 77), (u64::MAX, u64::MAX)] {
             let name = name_of(guangdong, LogTime(at), EffectId(text));

@@ -1,4 +1,5 @@
-//! Signatures of notices to SPs: each request is signed anew, with the platform's own key (`platform_keys.rs`).
+//! Signing of webhooks to SPs. Each attempt gets a fresh signature with the platform's key
+//! ([`mpss_secrets::platform_keys`]).
 
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use reqwest::Url;
 /// Components that the signature covers (RFC 9421).
 const COVERED: [&str; 4] = ["@method", "@target-uri", "content-type", CONTENT_DIGEST];
 
-/// Signs what is posted to SPs.
+/// Signer of requests to SPs.
 #[derive(Clone)]
 pub struct NoticeSigning {
     signer: Arc<Signer>,
@@ -24,13 +25,13 @@ impl std::fmt::Debug for NoticeSigning {
 }
 
 impl NoticeSigning {
-    /// Signs with this key, at the time of these seams.
+    /// Creates a signer that takes timestamps and nonces from `seams`.
     #[must_use]
     pub fn new(signer: Signer, seams: Seams) -> Self {
         Self { signer: Arc::new(signer), seams }
     }
 
-    /// The headers of JSON that is posted to this address; none for one that can not be posted to anyway.
+    /// Returns the headers of a signed JSON `POST` to `url`, or none if `url` is invalid.
     pub(super) fn headers(&self, url: &str, body: &[u8]) -> HeaderMap {
         let Ok(url) = Url::parse(url) else { return HeaderMap::new() };
         let mut headers = HeaderMap::new();
@@ -38,7 +39,7 @@ impl NoticeSigning {
         let digest = HeaderValue::from_str(&content_digest(body)).expect("a digest is written in ASCII");
         headers.insert(CONTENT_DIGEST, digest);
         let host = url.host_str().unwrap_or_default();
-        // As it goes into the header Host: without the scheme's own port.
+        // As in the `Host` header: without the scheme's default port.
         let authority = url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
         let message = Message {
             method: "POST",

@@ -1,5 +1,5 @@
-//! Company sign-in: the authorization code flow of OpenID Connect, with PKCE. Sign-ins are rare, so the provider's
-//! document and keys are fetched for each, and a new key is good at once.
+//! Single sign-on: the OpenID Connect authorization code flow with PKCE. Sign-ins are rare, so the discovery document
+//! and keys are fetched for each one, and key rotation takes effect immediately.
 
 use std::time::Duration;
 
@@ -12,25 +12,25 @@ use reqwest::{Client, RequestBuilder, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-const DEADLINE: Duration = Duration::from_secs(4);
+const TIMEOUT: Duration = Duration::from_secs(4);
 const ALGORITHMS: [Algorithm; 4] = [Algorithm::RS256, Algorithm::PS256, Algorithm::ES256, Algorithm::EdDSA];
 
 /// The cause of a failed sign-in, for the node's log.
 pub type OidcError = Box<dyn std::error::Error + Send + Sync>;
 
-/// The values that tie both halves of one sign-in to one browser.
+/// The values that bind the authorization request and its callback to one browser.
 pub struct Attempt {
-    /// The page that the provider sends the browser back to.
+    /// The callback URL that the provider redirects the browser to.
     pub redirect_uri: String,
-    /// Comes back in that page's query.
+    /// Anti-forgery value, echoed in the callback's query.
     pub state: String,
-    /// Comes back in the ID token.
+    /// Anti-replay value, echoed in the ID token.
     pub nonce: String,
     /// PKCE code verifier (RFC 7636).
     pub verifier: String,
 }
 
-/// A provider whose discovery document has been read.
+/// An OpenID provider whose discovery document has been fetched.
 pub struct Provider<'a> {
     settings: &'a OidcSettings,
     http: Client,
@@ -58,13 +58,13 @@ struct Claims {
 }
 
 impl<'a> Provider<'a> {
-    /// Reads the discovery document.
+    /// Fetches the discovery document.
     ///
     /// # Errors
-    /// No answer, or the document of another issuer.
+    /// Fails if the request fails or the document names a different issuer.
     pub async fn discover(settings: &'a OidcSettings) -> Result<Self, OidcError> {
         let http =
-            Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).timeout(DEADLINE).build()?;
+            Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).timeout(TIMEOUT).build()?;
         let url = format!("{}/.well-known/openid-configuration", settings.issuer.trim_end_matches('/'));
         let document: Discovery = json(http.get(url)).await?;
         if document.issuer != settings.issuer {
@@ -73,10 +73,10 @@ impl<'a> Provider<'a> {
         Ok(Self { settings, http, document })
     }
 
-    /// The provider's page at which the browser begins.
+    /// Returns the authorization URL to redirect the browser to.
     ///
     /// # Errors
-    /// An endpoint that is no URL.
+    /// Fails if the provider's authorization endpoint is not a URL.
     pub fn page(&self, attempt: &Attempt) -> Result<String, OidcError> {
         let query = [
             ("response_type", "code"),
@@ -91,10 +91,11 @@ impl<'a> Provider<'a> {
         Ok(Url::parse_with_params(&self.document.authorization_endpoint, query)?.into())
     }
 
-    /// Redeems the code that the browser has brought, for the account's `sub`.
+    /// Exchanges an authorization code for an ID token and returns its `sub` claim.
     ///
     /// # Errors
-    /// A refused code; an ID token whose signature, `iss`, `aud`, `exp` or `nonce` is wrong.
+    /// Fails if the provider rejects the code, or the token's signature, `iss`, `aud`, `azp`, `exp` or `nonce` is
+    /// invalid.
     pub async fn account(&self, attempt: &Attempt, code: &str) -> Result<String, OidcError> {
         let OidcSettings { issuer, client_id, client_secret } = self.settings;
         let form = [

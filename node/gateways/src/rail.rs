@@ -1,15 +1,15 @@
-//! Payment rails: the external systems that hold subscribers' money, behind one interface.
+//! Payment rails: one interface to the external systems that hold subscribers' money.
 //!
 //! ```text
-//!  Call (row of state) ──RailRequest──▶ RailGateway ──▶ the peer's own words ──▶ Answer
-//!                                        bank::rail     ISO 8583
-//!                                        ismp           JSON over HTTP
-//!                                        recharge       JSON over HTTP
-//!                                        upp_account    signed JSON over HTTP
+//!  Call (replicated) ──RailRequest──▶ RailGateway ──▶ the peer's protocol ──▶ Answer
+//!                                      bank::rail     ISO 8583
+//!                                      ismp           JSON over HTTP
+//!                                      recharge       JSON over HTTP
+//!                                      upp_account    signed JSON over HTTP
 //! ```
 //!
-//! A gateway sends one call once, by the keys in its row, and says what came of it. When to send, to
-//! send again, to ask or to undo is said by the state machine.
+//! A gateway sends a call once, identified by its replicated keys, and reports the result. The state machine decides
+//! when to send, retry, query or reverse.
 
 use std::time::Duration;
 
@@ -17,50 +17,50 @@ use mpss_domain::base::sealed::SealedPin;
 use mpss_domain::rails::call::{Answer, Call, CallAnswer};
 use mpss_runtime::BoxFuture;
 
-/// A call, and what the peer has to be told with it.
+/// A call, with the data needed to send it.
 #[derive(Debug, Clone)]
 pub struct RailRequest {
-    /// The row.
+    /// The call as recorded in the replicated state.
     pub call: Call,
-    /// The PIN of a recharge card that is asked for.
+    /// The encrypted PIN, if the call reserves a recharge card.
     pub pin: Option<SealedPin>,
 }
 
 impl RailRequest {
-    /// Idempotency key; the same on every retry.
+    /// Returns the idempotency key, which is stable across retries.
     #[must_use]
     pub fn key(&self) -> String {
         self.call.id.to_string()
     }
 
-    /// Idempotency key of the call it refers to.
+    /// Returns the idempotency key of the call that this one refers to.
     #[must_use]
     pub fn key_of_original(&self) -> Option<String> {
         self.call.original.as_ref().map(|original| original.call.to_string())
     }
 
-    /// True when it may have been sent before.
+    /// Returns `true` if the call may have been sent before.
     #[must_use]
     pub const fn is_repeat(&self) -> bool {
         self.call.sent > 1
     }
 
-    /// Timeout of the request.
+    /// Returns the timeout of the request.
     #[must_use]
     pub const fn patience(&self) -> Duration {
-        // A little less than the state machine waits, so that what comes of it is recorded first.
+        // Slightly shorter than the state machine's timeout, so that the result is recorded first.
         let answer_ms = self.call.rail.profile().answer_ms;
         Duration::from_millis(answer_ms - answer_ms / 10)
     }
 }
 
-/// Why there is no response: it was never sent, or its result is unknown.
+/// Why there is no response: the request was not sent, or its outcome is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Lost {
-    /// It surely never reached the peer.
+    /// The request certainly did not reach the peer.
     #[error("it was not sent")]
     NotSent,
-    /// It may have reached the peer.
+    /// The request may have reached the peer.
     #[error("nobody knows whether it arrived")]
     Unknown,
 }
@@ -74,16 +74,16 @@ impl From<Lost> for Answer {
     }
 }
 
-/// The way to the system that holds the money of one kind of accounts.
+/// Client of the system that holds the funds for one kind of account.
 pub trait RailGateway: Send + Sync + 'static {
-    /// Sends a call once. Takes no longer than the request's patience.
+    /// Sends a call once. Completes within the request's timeout.
     fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer>;
 
-    /// Asks once what became of a call.
+    /// Queries the result of an earlier call, without retrying.
     fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer>;
 
-    /// Waits for the next answer that comes after its call was given up. A request over HTTP that was given up
-    /// has nobody left to hear its answer.
+    /// Waits for the next response to a call that has timed out. The default never completes, because an HTTP request
+    /// that timed out cannot receive a response.
     fn late(&self) -> BoxFuture<'_, CallAnswer> {
         Box::pin(std::future::pending())
     }

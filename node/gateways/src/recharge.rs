@@ -1,17 +1,17 @@
-//! The recharge platform (充值卡平台): it knows every recharge card, what it is worth and whether it was used.
-//! Its wire format is not public; what is spoken here is ours, and this file alone holds it.
+//! Recharge card rail: client of the recharge platform (充值卡平台), which tracks the value and status of every card.
+//! The real wire format is not public, so this protocol is our own and is confined to this file.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `POST /recharge/v1/calls` `{"key","verb","msisdn","pin","of"}` | `{"result":"approved","reference","amount_fen"}`, `{"result":"declined","reason"}` |
 //! | `GET /recharge/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //!
-//! Verbs: `set_aside` the card of a `pin`, so that nobody else can use it (answered with what it is worth);
-//! `use` the card that was set aside; `release` it (also one that never came: it can not come any more). `of`
-//! names the key of the `set_aside`. A key is the call's id; the same key is done once and answered the same.
+//! Operations: `set_aside` reserves the card with the given `pin` and returns its face value; `use` redeems a reserved
+//! card; `release` cancels a reservation (which also blocks one that has not arrived yet). `of` is the key of the
+//! `set_aside`. `key` is the call id and an idempotency key: a repeated call is executed once and gets the same
+//! response.
 //!
-//! The PIN stands in the clear in a `set_aside`, and nowhere else that leaves this node: the link is to be one
-//! that others can not read.
+//! `set_aside` is the only message in which the PIN leaves this node in plaintext, so the link must be confidential.
 
 use std::fmt;
 use std::sync::Arc;
@@ -31,26 +31,26 @@ use super::rail::{Lost, RailGateway, RailRequest};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RechargeVerb {
-    /// Keep a card for us.
+    /// Reserves a card.
     SetAside,
-    /// Use the card that is kept.
+    /// Redeems the reserved card.
     Use,
-    /// Let go of it, or forbid it.
+    /// Cancels a reservation, or blocks it if it has not arrived.
     Release,
 }
 
-/// A PIN on the wire. Never printed, wiped when dropped.
+/// A plaintext card PIN. It is masked in `Debug` output and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct WirePin(Zeroizing<String>);
 
 impl WirePin {
-    /// The PIN.
+    /// Wraps a plaintext PIN.
     #[must_use]
     pub fn new(pin: &str) -> Self {
         Self(Zeroizing::new(pin.to_owned()))
     }
 
-    /// The PIN, for the platform only.
+    /// Returns the plaintext PIN, for use by the recharge platform only.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -75,7 +75,7 @@ impl fmt::Debug for WirePin {
     }
 }
 
-/// `POST /recharge/v1/calls`.
+/// Request body of `POST /recharge/v1/calls`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RechargeCall {
@@ -85,18 +85,18 @@ pub struct RechargeCall {
     pub verb: RechargeVerb,
     /// Number of the subscriber who is topped up.
     pub msisdn: String,
-    /// The card; with `set_aside`.
+    /// The card's PIN; only in `set_aside`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pin: Option<WirePin>,
-    /// The key of the `set_aside` it is about; with the others.
+    /// Key of the referenced `set_aside`; only in `use` and `release`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
 }
 
-/// One request.
+/// A request to the recharge platform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RechargeRequest {
-    /// Do something.
+    /// Executes an operation.
     Call(RechargeCall),
     /// Queries the result of a call by its idempotency key.
     Query(String),
@@ -108,29 +108,29 @@ pub enum RechargeRequest {
 pub enum RechargeReason {
     /// No card has this PIN.
     UnknownPin,
-    /// The card was used.
+    /// The card is already redeemed.
     Used,
-    /// Its last day is over.
+    /// The card has expired.
     Expired,
-    /// It is set aside under another key.
+    /// The card is reserved under another key.
     SetAside,
-    /// It was not activated, or it is locked.
+    /// The card is not activated, or is locked.
     NotActive,
-    /// The card it is about is not set aside.
+    /// The referenced card is not reserved.
     NotSetAside,
-    /// Anything else.
+    /// Any other reason.
     Refused,
 }
 
-/// One answer.
+/// The recharge platform's response to a call or a query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "result")]
 pub enum RechargeAnswer {
-    /// Done.
+    /// The call was executed.
     Approved {
         /// The platform's reference.
         reference: String,
-        /// Face value of the card, in fen; in the answer to a `set_aside`.
+        /// Face value of the card, in fen; only in the response to `set_aside`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         amount_fen: Option<i64>,
     },
@@ -143,17 +143,17 @@ pub enum RechargeAnswer {
     NeverSeen,
 }
 
-/// The way to the recharge platform: sockets, or the simulator.
+/// Transport to the recharge platform: HTTP or the simulator.
 pub trait RechargeLink: Send + Sync + 'static {
-    /// Sends one request and waits for its answer at most so long.
-    fn exchange(&self, request: RechargeRequest, patience: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>>;
+    /// Sends a request and waits up to `timeout` for its response.
+    fn exchange(&self, request: RechargeRequest, timeout: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>>;
 }
 
-/// The recharge platform as a rail.
+/// The rail gateway for recharge cards.
 #[derive(Clone)]
 pub struct RechargeRail {
     link: Arc<dyn RechargeLink>,
-    safe: CardCipher,
+    cipher: CardCipher,
 }
 
 impl fmt::Debug for RechargeRail {
@@ -163,19 +163,19 @@ impl fmt::Debug for RechargeRail {
 }
 
 impl RechargeRail {
-    /// A rail over this link; PINs are opened with the key of `safe`.
+    /// Creates a rail that sends over `link` and decrypts PINs with `cipher`.
     #[must_use]
-    pub fn new(link: Arc<dyn RechargeLink>, safe: CardCipher) -> Self {
-        Self { link, safe }
+    pub fn new(link: Arc<dyn RechargeLink>, cipher: CardCipher) -> Self {
+        Self { link, cipher }
     }
 
-    /// A call in the platform's words; `None` when its PIN does not open here.
+    /// Converts a rail request to a platform call. Returns `None` if the PIN is missing or cannot be decrypted.
     fn call_of(&self, request: &RailRequest) -> Option<RechargeCall> {
         let call = &request.call;
         let (verb, pin) = match call.step {
             CallStep::Hold | CallStep::Take => {
-                let sealed = request.pin.as_ref()?;
-                let pin = self.safe.open_recharge(call.account, sealed);
+                let encrypted = request.pin.as_ref()?;
+                let pin = self.cipher.open_recharge(call.account, encrypted);
                 let pin = pin.inspect_err(|error| tracing::error!(call = %call.id, %error, "a card is not asked for"));
                 (RechargeVerb::SetAside, Some(WirePin::new(pin.ok()?.reveal())))
             }
@@ -191,23 +191,23 @@ impl RechargeRail {
         })
     }
 
-    async fn answer(&self, request: RechargeRequest, patience: Duration, step: CallStep) -> Answer {
-        match self.link.exchange(request, patience).await {
-            Ok(answer) => meaning(answer, step),
+    async fn exchange(&self, request: RechargeRequest, timeout: Duration, step: CallStep) -> Answer {
+        match self.link.exchange(request, timeout).await {
+            Ok(response) => interpret(response, step),
             Err(lost) => lost.into(),
         }
     }
 }
 
-fn meaning(answer: RechargeAnswer, step: CallStep) -> Answer {
-    match answer {
+fn interpret(response: RechargeAnswer, step: CallStep) -> Answer {
+    match response {
         RechargeAnswer::Approved { reference, amount_fen } => match amount_fen {
             Some(fen) if step == CallStep::Hold => Answer::Worth { reference, amount: Money::fen(fen) },
-            // Nobody knows what the card is worth: that is asked for again.
+            // Without the face value, the outcome is treated as unknown.
             None if step == CallStep::Hold => Answer::NoAnswer,
             _ => Answer::Approved { reference },
         },
-        // There is nothing to let go of.
+        // There is no reservation to release, which counts as success.
         RechargeAnswer::Declined { reason: RechargeReason::NotSetAside } if step.gives_up() => {
             Answer::Approved { reference: String::new() }
         }
@@ -227,40 +227,40 @@ impl RailGateway for RechargeRail {
     fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
         Box::pin(async move {
             let Some(call) = self.call_of(request) else { return Answer::NotSent };
-            self.answer(RechargeRequest::Call(call), request.patience(), request.call.step).await
+            self.exchange(RechargeRequest::Call(call), request.patience(), request.call.step).await
         })
     }
 
     fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        Box::pin(self.answer(RechargeRequest::Query(request.key()), request.patience(), request.call.step))
+        Box::pin(self.exchange(RechargeRequest::Query(request.key()), request.patience(), request.call.step))
     }
 }
 
-/// The recharge platform over HTTP.
+/// HTTP transport to the recharge platform.
 #[derive(Debug, Clone)]
 pub struct HttpRecharge(JsonPeer);
 
 impl HttpRecharge {
-    /// The platform at `url`, such as `http://recharge.example:8080`.
+    /// Creates a client for the platform at `url`, such as `http://recharge.example:8080`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
+    /// Fails if the HTTP client cannot be built.
     pub fn new(url: &str) -> Result<Self, reqwest::Error> {
         JsonPeer::new(url).map(Self)
     }
 
-    async fn ask(&self, request: RechargeRequest, patience: Duration) -> Result<RechargeAnswer, Lost> {
+    async fn send(&self, request: RechargeRequest, timeout: Duration) -> Result<RechargeAnswer, Lost> {
         let Self(peer) = self;
         match request {
-            RechargeRequest::Call(call) => peer.post("/recharge/v1/calls", &call, patience).await,
-            RechargeRequest::Query(key) => peer.get(&format!("/recharge/v1/calls/{key}"), patience).await,
+            RechargeRequest::Call(call) => peer.post("/recharge/v1/calls", &call, timeout).await,
+            RechargeRequest::Query(key) => peer.get(&format!("/recharge/v1/calls/{key}"), timeout).await,
         }
     }
 }
 
 impl RechargeLink for HttpRecharge {
-    fn exchange(&self, request: RechargeRequest, patience: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>> {
-        Box::pin(self.ask(request, patience))
+    fn exchange(&self, request: RechargeRequest, timeout: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>> {
+        Box::pin(self.send(request, timeout))
     }
 }
 
@@ -269,7 +269,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_wire_reads_as_written_and_a_pin_is_never_printed() {
+    fn json_round_trips_and_debug_masks_pin() {
         let call = RechargeCall {
             key: "C1".into(),
             verb: RechargeVerb::SetAside,
@@ -281,7 +281,7 @@ mod tests {
         assert_eq!(serde_json::to_string(&call).expect("JSON"), text);
         assert_eq!(serde_json::from_str::<RechargeCall>(text).expect("a call"), call);
         assert!(!format!("{call:?}").contains("730955"), "{call:?}");
-        let answers = [
+        let responses = [
             (r#"{"result":"approved","reference":"R1","amount_fen":5000}"#, CallStep::Hold),
             (r#"{"result":"approved","reference":"R1"}"#, CallStep::Hold),
             (r#"{"result":"approved","reference":"R2"}"#, CallStep::Capture),
@@ -290,10 +290,10 @@ mod tests {
             (r#"{"result":"declined","reason":"not_set_aside"}"#, CallStep::Undo),
             (r#"{"result":"never_seen"}"#, CallStep::Hold),
         ];
-        let read = |(text, step)| meaning(serde_json::from_str(text).expect(text), step);
+        let read = |(text, step)| interpret(serde_json::from_str(text).expect(text), step);
         let approved = |reference: &str| Answer::Approved { reference: reference.into() };
         assert_eq!(
-            answers.map(read),
+            responses.map(read),
             [
                 Answer::Worth { reference: "R1".into(), amount: Money::yuan(50) },
                 Answer::NoAnswer,

@@ -1,4 +1,4 @@
-//! Signed webhooks: notices as JSON over HTTP; any answer of 2xx acknowledges them.
+//! Signed webhooks: JSON over HTTP, acknowledged by any 2xx response.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::NoAnswer;
 
-/// One address that is told things.
+/// Sender of webhooks to one URL.
 pub(super) struct SignedNotices {
     client: reqwest::Client,
     url: String,
@@ -15,16 +15,16 @@ pub(super) struct SignedNotices {
 }
 
 impl SignedNotices {
-    /// Whoever listens at `url`; notices are signed with `key`, as [`mpss_secrets::shared_key_signature::signed`] says.
+    /// Creates a sender for `url` that signs with `key`, using [`mpss_secrets::shared_key_signature::signed`].
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
-    pub(super) fn new(url: &str, key: Vec<u8>, deadline: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::client(deadline)?, url: url.to_owned(), key })
+    /// Fails if the HTTP client cannot be built.
+    pub(super) fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: super::client(timeout)?, url: url.to_owned(), key })
     }
 
-    /// Tells it once; `at_ms` is the time of the signature, in ms since 1970.
-    pub(super) async fn tell(&self, notice: &impl Serialize, at_ms: u64) -> Result<(), NoAnswer> {
+    /// Sends a webhook, without retrying. `at_ms` is the signature's timestamp, in ms since the Unix epoch.
+    pub(super) async fn send(&self, notice: &impl Serialize, at_ms: u64) -> Result<(), NoAnswer> {
         let body = serde_json::to_vec(notice).expect("a struct of texts can be written as JSON");
         let signature =
             mpss_secrets::shared_key_signature::signed(&self.key, at_ms, "POST", &super::target_of(&self.url), &body);

@@ -1,7 +1,7 @@
-//! HTTP client of an SMS centre: texts in batches.
+//! HTTP client of an SMSC that accepts SMS in batches.
 //!
-//! `POST {sms_url}` `{"messages":[{"message_id","to","text","language"}]}` →
-//! `{"accepted":["message_id",…]}`. What is not named was not accepted.
+//! `POST {sms_url}` `{"messages":[{"message_id","to","text","language"}]}` → `{"accepted":["message_id",…]}`. A message
+//! that is not listed was not accepted.
 
 use std::time::Duration;
 
@@ -10,26 +10,26 @@ use serde::{Deserialize, Serialize};
 
 use super::NoAnswer;
 
-/// One text.
+/// One outbound SMS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Text {
-    /// The same on every retry, so that the centre can drop repetitions.
+    /// Message id, stable across retries so that the SMSC can drop duplicates.
     pub message_id: String,
-    /// The number, 11 digits.
+    /// Recipient's number, 11 digits.
     pub to: String,
-    /// The words.
+    /// Text of the message.
     pub text: String,
-    /// `zh` or `en`.
+    /// Language of the text: `zh` or `en`.
     pub language: &'static str,
 }
 
-/// A way to send texts.
+/// Sender of outbound SMS.
 pub trait SmsGateway: Send + Sync + 'static {
-    /// Sends texts; the ids of those that were accepted.
+    /// Sends `texts` and returns the ids that the SMSC accepted.
     fn send(&self, texts: Vec<Text>) -> BoxFuture<'_, Result<Vec<String>, NoAnswer>>;
 }
 
-/// An SMS centre that speaks JSON over HTTP.
+/// Sends SMS as JSON over HTTP.
 #[derive(Debug, Clone)]
 pub struct HttpSmsGateway {
     client: reqwest::Client,
@@ -37,29 +37,29 @@ pub struct HttpSmsGateway {
 }
 
 impl HttpSmsGateway {
-    /// A gateway to `url`; each request may take `deadline`.
+    /// Creates a gateway to `url` with a per-request `timeout`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
-    pub fn new(url: &str, deadline: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::client(deadline)?, url: url.to_owned() })
+    /// Fails if the HTTP client cannot be built.
+    pub fn new(url: &str, timeout: Duration) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: super::client(timeout)?, url: url.to_owned() })
     }
 }
 
 #[derive(Serialize)]
-struct Messages {
+struct SendRequest {
     messages: Vec<Text>,
 }
 
 #[derive(Deserialize)]
-struct Accepted {
+struct SendResponse {
     accepted: Vec<String>,
 }
 
 impl SmsGateway for HttpSmsGateway {
     fn send(&self, messages: Vec<Text>) -> BoxFuture<'_, Result<Vec<String>, NoAnswer>> {
         Box::pin(async move {
-            let accepted: Accepted = super::post(&self.client, &self.url, &Messages { messages }).await?;
+            let accepted: SendResponse = super::post(&self.client, &self.url, &SendRequest { messages }).await?;
             Ok(accepted.accepted)
         })
     }

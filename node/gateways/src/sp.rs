@@ -1,15 +1,14 @@
-//! HTTP client of service providers: delivery and cancel notices in batches.
+//! Webhook client for service providers: batched delivery and cancellation notifications, and bill queries.
 //!
-//! `POST {notice_url}` `{"notices":[…]}` → `{"answers":[{"order_id","result":"accepted"|"refused"}]}`.
-//! An order that is not among the answers has no answer yet and is asked about again with the same
-//! notice id. Answers about orders that were not asked about are no harm: they are not looked at.
+//! `POST {notice_url}` `{"notices":[…]}` → `{"answers":[{"order_id","result":"accepted"|"refused"}]}`. An order that is
+//! missing from the response is retried with the same notification id. Entries for other orders are ignored.
 //!
-//! Every request is signed with the platform's own key, when the settings have one (`notice_signing.rs`); a notice names
-//! the number of the SP's event that it is about, so that what is told at once and what is read by number are one
-//! sequence.
+//! Requests are signed with the platform's key, if one is configured (`notice_signing.rs`). Each notification carries
+//! the number of its event, so that webhooks and the SP's event feed form one sequence.
 //!
-//! An SP with bills is asked at the same place: `{"bill_query":{…}}` → `{"bill":{"status":"due"|"paid"|
-//! "unknown","amount","payer","period","customer"}}`, with `amount` when it is due.
+//! Bill queries go to the same URL: `{"bill_query":{…}}` →
+//! `{"bill":{"status":"due"|"paid"|"unknown","amount","payer","period","customer"}}`. `amount` is present if the bill
+//! is due.
 
 use std::time::Duration;
 
@@ -20,70 +19,70 @@ use serde::{Deserialize, Serialize};
 use super::NoAnswer;
 use super::notice_signing::NoticeSigning;
 
-/// Type of a notice.
+/// Type of a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NoticeKind {
-    /// Paid: deliver.
+    /// The order is paid and should be delivered.
     Deliver,
-    /// Void: do not deliver, or take back.
+    /// The order is void: it must not be delivered, or its delivery must be undone.
     Cancel,
 }
 
-/// One notice.
+/// A notification to an SP about one order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Notice {
-    /// The same on every retry.
+    /// Notification id, stable across retries.
     pub notice_id: String,
-    /// The number of the SP's event that this is about; none of what was decided before events had numbers.
+    /// Number of the corresponding event in the SP's feed; absent for notifications that predate event numbers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event_number: Option<u64>,
-    /// Type of the notice.
+    /// Type of the notification.
     pub kind: NoticeKind,
-    /// The order.
+    /// Id of the order.
     pub order_id: String,
     /// Id of the SP.
     pub sp_id: String,
     /// Id of the product.
     pub product_id: String,
-    /// Its title.
+    /// Title of the product.
     pub title: String,
-    /// Its application, such as `lottery`.
+    /// Application of the product, such as `lottery`.
     pub application: &'static str,
-    /// Quantity.
+    /// Quantity ordered.
     pub quantity: u32,
-    /// Yuan with two places.
+    /// Amount in yuan, with two decimals.
     pub amount: String,
-    /// The bill it pays.
+    /// Number of the bill that the order pays.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bill_number: Option<String>,
-    /// The draw that the bet is for.
+    /// Id of the lottery draw that the bet is for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub draw_id: Option<String>,
-    /// Recipient of the goods; with notices to deliver.
+    /// Shipping recipient; only in delivery notifications.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recipient: Option<RecipientPart>,
     /// Code of the serving province: two digits.
     pub serving_province: String,
-    /// The buyer's number with its middle hidden.
+    /// The buyer's number with the middle digits masked.
     pub msisdn_masked: String,
-    /// The answer is due then: RFC 3339.
+    /// Deadline for the SP's response, in RFC 3339 format.
     pub deliver_by: String,
 }
 
-/// Recipient of the goods.
+/// Recipient of a shipment.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 pub struct RecipientPart {
-    /// Name.
+    /// Recipient's name.
     pub name: String,
-    /// A telephone number the carrier can call.
+    /// Phone number for the carrier.
     pub phone: String,
     /// Postal address.
     pub address: String,
 }
 
 impl std::fmt::Debug for RecipientPart {
-    /// Without a word of it: debug output ends in logs.
+    /// Masks all personal data, because debug output ends up in logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("RecipientPart(******)")
     }
@@ -92,20 +91,20 @@ impl std::fmt::Debug for RecipientPart {
 /// An SP's response for one order.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Answer {
-    /// The order.
+    /// Id of the order.
     pub order_id: String,
-    /// `accepted` or `refused`; any other word is no answer.
+    /// `accepted` or `refused`; any other value counts as no response.
     pub result: String,
 }
 
-/// A question about a bill.
+/// A query for a bill.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BillQuery {
     /// Id of the SP that issued the bill.
     pub sp_id: String,
-    /// The product that pays it.
+    /// Id of the product through which the bill is paid.
     pub product_id: String,
-    /// Its number.
+    /// The bill number.
     pub bill_number: String,
 }
 
@@ -113,7 +112,7 @@ pub struct BillQuery {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BillStatus {
-    /// To be paid.
+    /// Unpaid.
     Due,
     /// Paid, here or elsewhere.
     Paid,
@@ -121,42 +120,42 @@ pub enum BillStatus {
     Unknown,
 }
 
-/// An SP's answer to a bill query.
+/// An SP's response to a bill query.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct BillAnswer {
     /// Status of the bill.
     pub status: BillStatus,
-    /// Yuan with two places, when it is due.
+    /// Amount due in yuan, with two decimals.
     #[serde(default)]
     pub amount: Option<String>,
-    /// Name of the customer, as far as it may be shown.
+    /// Customer name for display, masked as the SP sees fit.
     #[serde(default)]
     pub payer: Option<String>,
-    /// Billing period, as its SP writes it.
+    /// Billing period, in the SP's format.
     #[serde(default)]
     pub period: Option<String>,
-    /// The SP's number of the customer whose bills these are, the same from bill to bill: who has paid one with the
-    /// password pays the next without it.
+    /// The SP's customer number, stable across bills. A subscriber who has paid one bill of this customer with the
+    /// password can pay the next without it.
     #[serde(default)]
     pub customer: Option<String>,
 }
 
 impl BillAnswer {
-    /// The answer of an SP that has no such bill.
+    /// The response for a bill that does not exist.
     pub const UNKNOWN: Self =
         Self { status: BillStatus::Unknown, amount: None, payer: None, period: None, customer: None };
 }
 
-/// A way to tell SPs.
+/// Client of SPs' webhook endpoints.
 pub trait SpGateway: Send + Sync + 'static {
-    /// Tells the SP at `url`.
+    /// Sends `notices` to the SP at `url` and returns its per-order responses.
     fn notify<'a>(&'a self, url: &'a str, notices: Vec<Notice>) -> BoxFuture<'a, Result<Vec<Answer>, NoAnswer>>;
 
-    /// Asks the SP at `url` about a bill.
+    /// Queries the SP at `url` for a bill.
     fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>>;
 }
 
-/// SPs that speak JSON over HTTP.
+/// Calls SPs with JSON over HTTP.
 #[derive(Debug, Clone)]
 pub struct HttpSpGateway {
     client: reqwest::Client,
@@ -164,54 +163,54 @@ pub struct HttpSpGateway {
 }
 
 impl HttpSpGateway {
-    /// A gateway to all SPs; each request may take `deadline`, and is signed anew when there is what to sign with.
+    /// Creates a gateway with a per-request `timeout`. Requests are signed if `signing` is given.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
-    pub fn new(deadline: Duration, signing: Option<NoticeSigning>) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::sp_client(deadline)?, signing })
+    /// Fails if the HTTP client cannot be built.
+    pub fn new(timeout: Duration, signing: Option<NoticeSigning>) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: super::sp_client(timeout)?, signing })
     }
 
     async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoAnswer> {
         let Some(signing) = &self.signing else { return super::post(&self.client, url, body).await };
         let body = serde_json::to_vec(body).expect("a struct of texts and numbers can be written as JSON");
         let headers = signing.headers(url, &body);
-        super::answer_of(self.client.post(url).headers(headers).body(body)).await
+        super::read_json(self.client.post(url).headers(headers).body(body)).await
     }
 }
 
 #[derive(Serialize)]
-struct Notices {
+struct NotifyRequest {
     notices: Vec<Notice>,
 }
 
 #[derive(Deserialize)]
-struct Answers {
+struct NotifyResponse {
     answers: Vec<Answer>,
 }
 
 #[derive(Serialize)]
-struct BillQuestion {
+struct BillQueryRequest {
     bill_query: BillQuery,
 }
 
 #[derive(Deserialize)]
-struct BillAnswered {
+struct BillQueryResponse {
     bill: BillAnswer,
 }
 
 impl SpGateway for HttpSpGateway {
     fn notify<'a>(&'a self, url: &'a str, notices: Vec<Notice>) -> BoxFuture<'a, Result<Vec<Answer>, NoAnswer>> {
         Box::pin(async move {
-            let answers: Answers = self.post(url, &Notices { notices }).await?;
+            let answers: NotifyResponse = self.post(url, &NotifyRequest { notices }).await?;
             Ok(answers.answers)
         })
     }
 
     fn bill<'a>(&'a self, url: &'a str, bill_query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>> {
         Box::pin(async move {
-            let answered: BillAnswered = self.post(url, &BillQuestion { bill_query }).await?;
-            Ok(answered.bill)
+            let response: BillQueryResponse = self.post(url, &BillQueryRequest { bill_query }).await?;
+            Ok(response.bill)
         })
     }
 }

@@ -1,6 +1,6 @@
-//! Payment notifications to the UPP (unified payment platform, 统一支付平台): the result of a payment that it was
-//! told is pending. `POST {url}` `{"notice_id","order_number","status"}`, signed as the UPP signs to us; any
-//! answer of 2xx is its word that it knows.
+//! Payment webhooks to the UPP (unified payment platform, 统一支付平台): the final result of a payment earlier reported
+//! as pending. `POST {url}` `{"notice_id","order_number","status"}`, signed like the UPP's requests to us. Any 2xx
+//! response is an acknowledgement.
 
 use std::time::Duration;
 
@@ -12,26 +12,26 @@ use serde::{Deserialize, Serialize};
 use super::NoAnswer;
 use super::signed_notices::SignedNotices;
 
-/// Final status of a payment, as the UPP is told.
+/// Notification of the final status of a payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UppNotice {
-    /// Idempotency key; the same however often the notice is sent.
+    /// Idempotency key, stable across retries.
     pub notice_id: String,
-    /// The UPP's number of the order.
+    /// The UPP's order number.
     pub order_number: String,
     /// `paid`, `declined` or `reversed`.
     pub status: String,
-    /// The name of the refusal, when it was declined.
+    /// Refusal code, if the payment was declined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
-    /// Its number.
+    /// Numeric refusal code, if the payment was declined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub number: Option<u16>,
 }
 
 impl UppNotice {
-    /// The notice for a payment that has ended.
+    /// Creates the notification for a payment that has reached a final status.
     #[must_use]
     pub fn new(payment: PaymentId, number: UppNumber, end: UppEnd) -> Self {
         let refusal = match end {
@@ -48,28 +48,28 @@ impl UppNotice {
     }
 }
 
-/// A way to tell the UPP.
+/// Sender of notifications to the UPP.
 pub trait UppNotices: Send + Sync + 'static {
-    /// Tells it once; `at_ms` is the time of the signature, in ms since 1970.
+    /// Sends a notification, without retrying. `at_ms` is the signature's timestamp, in ms since the Unix epoch.
     fn tell(&self, notice: UppNotice, at_ms: u64) -> BoxFuture<'_, Result<(), NoAnswer>>;
 }
 
-/// A UPP that listens for JSON over HTTP.
+/// Sends notifications to the UPP as JSON over HTTP.
 pub struct HttpUppNotices(SignedNotices);
 
 impl HttpUppNotices {
-    /// The UPP at `url`; notices are signed with `key`.
+    /// Creates a client for the UPP at `url` that signs requests with `key`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
-    pub fn new(url: &str, key: Vec<u8>, deadline: Duration) -> Result<Self, reqwest::Error> {
-        SignedNotices::new(url, key, deadline).map(Self)
+    /// Fails if the HTTP client cannot be built.
+    pub fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
+        SignedNotices::new(url, key, timeout).map(Self)
     }
 }
 
 impl UppNotices for HttpUppNotices {
     fn tell(&self, notice: UppNotice, at_ms: u64) -> BoxFuture<'_, Result<(), NoAnswer>> {
-        Box::pin(async move { self.0.tell(&notice, at_ms).await })
+        Box::pin(async move { self.0.send(&notice, at_ms).await })
     }
 }
 
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_notice_has_the_bytes_that_were_agreed() {
+    fn notification_matches_agreed_json() {
         let payment = PaymentId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("Guangdong"), 7);
         let number: UppNumber = "N-1".parse().expect("a number");
         let text = |end| serde_json::to_string(&UppNotice::new(payment, number, end)).expect("JSON");

@@ -1,16 +1,16 @@
-//! Virtual accounts that the unified payment platform (统一支付平台, UPP) keeps (product §2, source §5.1): the rail
-//! contract as signed JSON over HTTP.
+//! Rail for virtual accounts held by the unified payment platform (统一支付平台, UPP; product §2, source §5.1), as
+//! signed JSON over HTTP.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `POST /upp/v1/calls` `{"key","verb","msisdn","amount_fen","of"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
 //! | `GET /upp/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //! | `GET /upp/v1/accounts/{msisdn}` | `{"status":"open","balance_fen"}`, `{"status":"none"}` |
 //!
-//! Verbs: `reserve` money, `capture` all or less of a reservation (the rest is free again), `release` one (also one
-//! that never came: it can not come any more), `reverse` a capture as if it had never been, `credit` the account. `of`
-//! names the call it is about. A key is the call's id; the same key is done once and answered the same. Every
-//! request is signed as [`mpss_secrets::shared_key_signature::signed`] says.
+//! Operations: `reserve` an amount, `capture` all or part of a reservation (releasing the rest), `release` a
+//! reservation (which also blocks one that has not arrived yet), `reverse` a capture, and `credit` the account. `of` is
+//! the key of the call referred to. `key` is the call id and an idempotency key: a repeated call is executed once and
+//! gets the same response. Requests are signed with [`mpss_secrets::shared_key_signature::signed`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,19 +27,19 @@ use super::rail::{Lost, RailGateway, RailRequest};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UppVerb {
-    /// Set money aside.
+    /// Reserves an amount.
     Reserve,
-    /// Take what was set aside, or less.
+    /// Debits all or part of a reservation.
     Capture,
-    /// Give up what was set aside, or forbid it.
+    /// Releases a reservation, or blocks it if it has not arrived.
     Release,
-    /// Give back what was taken, as if it had never been.
+    /// Reverses a capture.
     Reverse,
-    /// Give money.
+    /// Credits the account.
     Credit,
 }
 
-/// `POST /upp/v1/calls`.
+/// Request body of `POST /upp/v1/calls`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UppCall {
@@ -56,10 +56,10 @@ pub struct UppCall {
     pub of: Option<String>,
 }
 
-/// One request.
+/// A request to the UPP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UppRequest {
-    /// Do something.
+    /// Executes an operation.
     Call(UppCall),
     /// Queries the result of a call by its idempotency key.
     Query(String),
@@ -71,23 +71,23 @@ pub enum UppRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UppReason {
-    /// The account has less.
+    /// The balance is insufficient.
     InsufficientFunds,
-    /// The subscriber has no account there.
+    /// The subscriber has no account at the UPP.
     NoAccount,
-    /// More than is reserved, or was captured.
+    /// The amount exceeds the amount reserved or captured.
     LimitExceeded,
     /// The referenced hold or capture was released, reversed, or is not known.
     NothingThere,
-    /// Anything else.
+    /// Any other reason.
     Refused,
 }
 
-/// One answer to a call.
+/// The UPP's response to a call or a query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "result")]
 pub enum UppAnswer {
-    /// Done.
+    /// The call was executed.
     Approved {
         /// The UPP's reference.
         reference: String,
@@ -101,35 +101,35 @@ pub enum UppAnswer {
     NeverSeen,
 }
 
-/// Status of an account: the answer to [`UppRequest::Account`].
+/// Status of an account: the response to [`UppRequest::Account`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "status")]
 pub enum UppAccount {
-    /// It can be used.
+    /// The account is open.
     Open {
         /// Available balance, in fen.
         balance_fen: i64,
     },
-    /// There is none.
+    /// The subscriber has no account.
     None,
 }
 
 /// Any response of the UPP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UppReply {
-    /// To a call or a query.
+    /// Response to a call or a query.
     Call(UppAnswer),
-    /// To a question about an account.
+    /// Response to an account status request.
     Account(UppAccount),
 }
 
-/// The way to the UPP: sockets, or the simulator.
+/// Transport to the UPP: HTTP or the simulator.
 pub trait UppLink: Send + Sync + 'static {
-    /// Sends one request and waits for its answer at most so long.
-    fn exchange(&self, request: UppRequest, patience: Duration) -> BoxFuture<'_, Result<UppReply, Lost>>;
+    /// Sends a request and waits up to `timeout` for its response.
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppReply, Lost>>;
 }
 
-/// Accounts at the UPP as a rail.
+/// The rail gateway for accounts at the UPP.
 #[derive(Clone)]
 pub struct UppRail {
     link: Arc<dyn UppLink>,
@@ -141,42 +141,42 @@ impl std::fmt::Debug for UppRail {
     }
 }
 
-/// Timeout for the status of an account.
-const ACCOUNT_PATIENCE: Duration = Duration::from_secs(3);
+/// Timeout of an account status request.
+const ACCOUNT_STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl UppRail {
-    /// A rail over this link.
+    /// Creates a rail that sends over `link`.
     #[must_use]
     pub fn new(link: Arc<dyn UppLink>) -> Self {
         Self { link }
     }
 
-    async fn answer(&self, request: UppRequest, patience: Duration, step: CallStep) -> Answer {
-        match self.link.exchange(request, patience).await {
-            Ok(UppReply::Call(answer)) => meaning(answer, step),
-            // It answered something else than it was asked.
+    async fn exchange(&self, request: UppRequest, timeout: Duration, step: CallStep) -> Answer {
+        match self.link.exchange(request, timeout).await {
+            Ok(UppReply::Call(response)) => interpret(response, step),
+            // The response type does not match the request.
             Ok(UppReply::Account(_)) => Answer::NoAnswer,
             Err(lost) => lost.into(),
         }
     }
 
-    /// Has a subscriber an account there?
+    /// Returns `true` if the subscriber has an account at the UPP.
     ///
     /// # Errors
-    /// When the UPP does not answer.
+    /// Returns [`Lost`] if there is no usable response.
     pub async fn has_account(&self, msisdn: Msisdn) -> Result<bool, Lost> {
-        match self.link.exchange(UppRequest::Account(msisdn), ACCOUNT_PATIENCE).await? {
+        match self.link.exchange(UppRequest::Account(msisdn), ACCOUNT_STATUS_TIMEOUT).await? {
             UppReply::Account(account) => Ok(account != UppAccount::None),
             UppReply::Call(_) => Err(Lost::Unknown),
         }
     }
 }
 
-/// A call in the UPP's words.
+/// Converts a rail request to a UPP call.
 fn call_of(request: &RailRequest) -> UppCall {
     let call = &request.call;
     let verb = match call.step {
-        // It sets aside first; there is no taking at once.
+        // The UPP has no one-step debit.
         CallStep::Hold | CallStep::Take => UppVerb::Reserve,
         CallStep::Capture => UppVerb::Capture,
         CallStep::Release | CallStep::Undo => UppVerb::Release,
@@ -192,10 +192,10 @@ fn call_of(request: &RailRequest) -> UppCall {
     }
 }
 
-fn meaning(answer: UppAnswer, step: CallStep) -> Answer {
-    match answer {
+fn interpret(response: UppAnswer, step: CallStep) -> Answer {
+    match response {
         UppAnswer::Approved { reference } => Answer::Approved { reference },
-        // There is nothing to give up.
+        // There is no reservation to release, which counts as success.
         UppAnswer::Declined { reason: UppReason::NothingThere } if step.gives_up() => {
             Answer::Approved { reference: String::new() }
         }
@@ -211,42 +211,42 @@ fn meaning(answer: UppAnswer, step: CallStep) -> Answer {
 impl RailGateway for UppRail {
     fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
         let step = request.call.step;
-        Box::pin(self.answer(UppRequest::Call(call_of(request)), request.patience(), step))
+        Box::pin(self.exchange(UppRequest::Call(call_of(request)), request.patience(), step))
     }
 
     fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        Box::pin(self.answer(UppRequest::Query(request.key()), request.patience(), request.call.step))
+        Box::pin(self.exchange(UppRequest::Query(request.key()), request.patience(), request.call.step))
     }
 }
 
-/// The UPP over HTTP.
+/// HTTP transport to the UPP.
 #[derive(Debug, Clone)]
 pub struct HttpUppAccounts(JsonPeer);
 
 impl HttpUppAccounts {
-    /// The UPP at `url`, such as `http://upp.example:8080`; requests are signed with `key`.
+    /// Creates a client for the UPP at `url`, such as `http://upp.example:8080`, that signs requests with `key`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
+    /// Fails if the HTTP client cannot be built.
     pub fn new(url: &str, key: Vec<u8>, clock: Arc<dyn Clock>) -> Result<Self, reqwest::Error> {
         Ok(Self(JsonPeer::new(url)?.signed_with(key, clock)))
     }
 
-    async fn ask(&self, request: UppRequest, patience: Duration) -> Result<UppReply, Lost> {
+    async fn send(&self, request: UppRequest, timeout: Duration) -> Result<UppReply, Lost> {
         let Self(peer) = self;
         match request {
-            UppRequest::Call(call) => peer.post("/upp/v1/calls", &call, patience).await.map(UppReply::Call),
-            UppRequest::Query(key) => peer.get(&format!("/upp/v1/calls/{key}"), patience).await.map(UppReply::Call),
+            UppRequest::Call(call) => peer.post("/upp/v1/calls", &call, timeout).await.map(UppReply::Call),
+            UppRequest::Query(key) => peer.get(&format!("/upp/v1/calls/{key}"), timeout).await.map(UppReply::Call),
             UppRequest::Account(msisdn) => {
-                peer.get(&format!("/upp/v1/accounts/{msisdn}"), patience).await.map(UppReply::Account)
+                peer.get(&format!("/upp/v1/accounts/{msisdn}"), timeout).await.map(UppReply::Account)
             }
         }
     }
 }
 
 impl UppLink for HttpUppAccounts {
-    fn exchange(&self, request: UppRequest, patience: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
-        Box::pin(self.ask(request, patience))
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
+        Box::pin(self.send(request, timeout))
     }
 }
 
@@ -255,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_wire_reads_as_written() {
+    fn json_round_trips_and_responses_map_to_results() {
         let call = UppCall {
             key: "C1".into(),
             verb: UppVerb::Capture,
@@ -266,7 +266,7 @@ mod tests {
         let text = r#"{"key":"C1","verb":"capture","msisdn":"18900000001","amount_fen":120,"of":"C0"}"#;
         assert_eq!(serde_json::to_string(&call).expect("JSON"), text);
         assert_eq!(serde_json::from_str::<UppCall>(text).expect("a call"), call);
-        let read = |(text, step)| meaning(serde_json::from_str(text).expect(text), step);
+        let read = |(text, step)| interpret(serde_json::from_str(text).expect(text), step);
         let approved = |reference: &str| Answer::Approved { reference: reference.into() };
         assert_eq!(
             [

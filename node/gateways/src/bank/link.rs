@@ -1,14 +1,13 @@
-//! The line to the bank: one connection that is kept up, signed on and tested, with many messages on
-//! their way at once.
+//! Persistent TCP connection to the bank, with sign-on, echo tests, reconnection and concurrent requests.
 //!
 //! ```text
-//!  connect ─▶ sign-on 0820/001 ─▶ 0830 ─▶ open: messages out, answers in, in any order
-//!     ▲                                     │ silence: line test 0820/301
-//!     └──── pause, doubling, with jitter ◀──┘ broken, or a test unanswered
+//!  connect ─▶ sign-on 0820/001 ─▶ 0830 ─▶ open: requests out, responses in, in any order
+//!     ▲                                     │ idle: echo test 0820/301
+//!     └─ exponential backoff with jitter ◀──┘ I/O error, or echo test timeout
 //! ```
 //!
-//! A message that was not written is not sent; one that was, and whose answer does not come, is unknown.
-//! An answer that nobody waits for any more is handed out by [`BankLink::late`].
+//! A request that fails before it is written is reported as not sent; one that was written but gets no response is
+//! reported as unknown. Responses that arrive after their timeout are delivered by [`BankLink::late`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -31,52 +30,52 @@ use super::rail::BankLink;
 use super::wire::{Came, Wire};
 use crate::rail::Lost;
 
-/// Answers kept for whoever listens for late ones.
+/// Capacity of the queue of late responses; the oldest is dropped first.
 const LATE_MAX: usize = 1_024;
 
-/// Configuration of a line to the bank.
+/// Configuration of the connection to the bank.
 #[derive(Debug, Clone)]
 pub struct LineOptions {
-    /// The bank: `host:port`.
+    /// Address of the bank, as `host:port`.
     pub address: String,
     /// Our acquiring institution.
     pub institution: Institution,
-    /// Messages that wait for their answers at once.
+    /// Maximum number of requests in flight.
     pub in_flight_max: usize,
-    /// Timeout for connecting and for signing on, each.
+    /// Timeout for connecting, and separately for signing on.
     pub connect_deadline: Duration,
-    /// Idle time after which the line is tested.
+    /// Idle time before an echo test is sent.
     pub line_test: Duration,
-    /// Pause before connecting again.
+    /// Initial reconnect backoff.
     pub reconnect_min: Duration,
-    /// Longest pause.
+    /// Maximum reconnect backoff.
     pub reconnect_max: Duration,
 }
 
 /// Correlates a response with its request.
 type Key = (MessageType, Stan, MonthDayTime);
 
-/// One message on its way.
-struct Sending {
+/// A message queued for writing.
+struct Outgoing {
     message: Message,
     /// Set before its first byte is written.
-    begun: Arc<AtomicBool>,
+    write_started: Arc<AtomicBool>,
 }
 
 struct Shared {
     waiting: Mutex<BTreeMap<Key, oneshot::Sender<Message>>>,
     late: Mutex<VecDeque<Message>>,
-    late_came: Notify,
+    late_arrived: Notify,
     window: Semaphore,
-    open: watch::Sender<Option<mpsc::UnboundedSender<Sending>>>,
+    open: watch::Sender<Option<mpsc::UnboundedSender<Outgoing>>>,
     stan: AtomicU32,
 }
 
-/// A line that is kept up until it is dropped.
+/// A connection to the bank that is maintained until dropped.
 pub struct TcpBankLine {
     shared: Arc<Shared>,
     clock: Arc<dyn Clock>,
-    keeper: TaskHandle,
+    task: TaskHandle,
 }
 
 impl std::fmt::Debug for TcpBankLine {
@@ -87,59 +86,59 @@ impl std::fmt::Debug for TcpBankLine {
 
 impl Drop for TcpBankLine {
     fn drop(&mut self) {
-        self.keeper.abort();
+        self.task.abort();
     }
 }
 
 impl TcpBankLine {
-    /// Begins to keep a line up.
+    /// Spawns the task that connects and reconnects to the bank.
     #[must_use]
     pub fn keep(options: LineOptions, wire: Arc<Wire>, seams: &Seams) -> Self {
         let shared = Arc::new(Shared {
             waiting: Mutex::default(),
             late: Mutex::default(),
-            late_came: Notify::new(),
+            late_arrived: Notify::new(),
             window: Semaphore::new(options.in_flight_max),
             open: watch::Sender::new(None),
             stan: AtomicU32::new(0),
         });
-        let line = Line { shared: shared.clone(), options, wire, seams: seams.clone() };
-        let keeper = seams.spawner.spawn("bank line", Box::pin(async move { line.run().await }));
-        Self { shared, clock: seams.clock.clone(), keeper }
+        let connector = Connector { shared: shared.clone(), options, wire, seams: seams.clone() };
+        let task = seams.spawner.spawn("bank line", Box::pin(async move { connector.run().await }));
+        Self { shared, clock: seams.clock.clone(), task }
     }
 
-    /// Is the line signed on?
+    /// Returns `true` if the connection is signed on.
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.shared.open.borrow().is_some()
     }
 
-    /// Waits until the line is signed on.
+    /// Waits until the connection is signed on.
     pub async fn wait_open(&self) {
         let mut open = self.shared.open.subscribe();
-        // The sender lives as long as this does.
+        // Cannot fail: `self` owns the sender.
         let _ = open.wait_for(Option::is_some).await;
     }
 
-    async fn ask(&self, request: Message, patience: Duration) -> Result<Message, Lost> {
-        let begun = Arc::new(AtomicBool::new(false));
+    async fn send_request(&self, request: Message, timeout: Duration) -> Result<Message, Lost> {
+        let write_started = Arc::new(AtomicBool::new(false));
         let key = key_of(&request, request.kind().answer().ok_or(Lost::NotSent)?).ok_or(Lost::NotSent)?;
-        let asked = async {
-            // What is about a message before it has to be done in the end, so it goes as soon as there is a
-            // line again. What asks anew is told at once that there is none.
+        let exchange = async {
+            // A message that refers to an earlier one must be delivered eventually, so it waits for reconnection. A new
+            // request fails immediately while disconnected.
             if request.get(number::ORIGINAL_DATA).is_some() {
                 self.wait_open().await;
             }
-            // A window that stays full for so long sends nothing.
-            let _place = self.shared.window.acquire().await.map_err(|_| Lost::NotSent)?;
+            // If the window stays full until the timeout, nothing is sent.
+            let _permit = self.shared.window.acquire().await.map_err(|_| Lost::NotSent)?;
             let Some(out) = self.shared.open.borrow().clone() else { return Err(Lost::NotSent) };
-            let (answer, answered) = oneshot::channel();
-            self.shared.waiting.lock().insert(key, answer);
-            let sending = Sending { message: request, begun: begun.clone() };
-            out.send(sending).map_err(|_| Lost::NotSent)?;
-            answered.await.map_err(|_| lost(&begun))
+            let (sender, receiver) = oneshot::channel();
+            self.shared.waiting.lock().insert(key, sender);
+            let queued = Outgoing { message: request, write_started: write_started.clone() };
+            out.send(queued).map_err(|_| Lost::NotSent)?;
+            receiver.await.map_err(|_| lost(&write_started))
         };
-        let result = within(&*self.clock, patience, asked).await.unwrap_or_else(|| Err(lost(&begun)));
+        let result = within(&*self.clock, timeout, exchange).await.unwrap_or_else(|| Err(lost(&write_started)));
         if result.is_err() {
             self.shared.waiting.lock().remove(&key);
         }
@@ -147,7 +146,7 @@ impl TcpBankLine {
     }
 }
 
-/// Runs `work` with a deadline; `None` when it took longer.
+/// Runs `work` with a timeout. Returns `None` if it expires.
 async fn within<R>(clock: &dyn Clock, deadline: Duration, work: impl Future<Output = R>) -> Option<R> {
     tokio::select! {
         biased;
@@ -156,8 +155,8 @@ async fn within<R>(clock: &dyn Clock, deadline: Duration, work: impl Future<Outp
     }
 }
 
-fn lost(begun: &AtomicBool) -> Lost {
-    if begun.load(Ordering::SeqCst) { Lost::Unknown } else { Lost::NotSent }
+fn lost(write_started: &AtomicBool) -> Lost {
+    if write_started.load(Ordering::SeqCst) { Lost::Unknown } else { Lost::NotSent }
 }
 
 fn key_of(message: &Message, kind: MessageType) -> Option<Key> {
@@ -165,25 +164,25 @@ fn key_of(message: &Message, kind: MessageType) -> Option<Key> {
 }
 
 impl BankLink for TcpBankLine {
-    fn exchange(&self, request: Message, patience: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
-        Box::pin(self.ask(request, patience))
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
+        Box::pin(self.send_request(request, timeout))
     }
 
     fn late(&self) -> BoxFuture<'_, Message> {
         Box::pin(async move {
             loop {
-                let came = self.shared.late_came.notified();
+                let arrived = self.shared.late_arrived.notified();
                 if let Some(late) = self.shared.late.lock().pop_front() {
                     return late;
                 }
-                came.await;
+                arrived.await;
             }
         })
     }
 }
 
-/// Keeps one line connected and tested.
-struct Line {
+/// The background task that maintains the connection.
+struct Connector {
     shared: Arc<Shared>,
     options: LineOptions,
     wire: Arc<Wire>,
@@ -192,7 +191,7 @@ struct Line {
 
 /// Why a connection was closed.
 #[derive(Debug, thiserror::Error)]
-enum Ended {
+enum Disconnect {
     #[error("the connection broke")]
     Broken(#[from] io::Error),
     #[error("the bank closed the connection")]
@@ -200,68 +199,68 @@ enum Ended {
     #[error("what came cannot be understood: {0}")]
     Frame(#[from] super::iso8583::FrameError),
     #[error("it could not be made in time")]
-    TooLate,
+    Timeout,
     #[error("the bank did not let us sign on: {0}")]
     SignOn(String),
     #[error("a line test was not answered")]
-    Silent,
+    EchoTimeout,
     #[error("the bank asks for a new sign-on")]
     SignedOff,
 }
 
-/// True when the bank says that this line is not signed on: by its own sign-off, by new keys, which begin with a sign-on, or by
-/// refusing a message for it.
-fn is_signed_off(came: &Came) -> bool {
-    let Came::Message(message) = came else { return false };
-    let told = message.network_code().ok().flatten().filter(|_| message.answer().is_some());
-    matches!(told, Some(NetworkCode::SignOff | NetworkCode::KeyReset))
+/// Returns `true` if the bank requires a new sign-on: it sent a sign-off or a key reset, or rejected a message as not
+/// signed on.
+fn is_signed_off(incoming: &Came) -> bool {
+    let Came::Message(message) = incoming else { return false };
+    let code = message.network_code().ok().flatten().filter(|_| message.answer().is_some());
+    matches!(code, Some(NetworkCode::SignOff | NetworkCode::KeyReset))
         || message.response_code().ok().flatten().is_some_and(|code| code == ResponseCode::SIGN_ON_NEEDED)
 }
 
-impl Line {
+impl Connector {
     async fn run(self) {
         let mut failures = 0_u32;
         loop {
-            let ended = self.one_connection(&mut failures).await;
+            let reason = self.run_connection(&mut failures).await;
             metrics::gauge!("mpss_bank_line_open").set(0);
             self.shared.open.send_replace(None);
-            // Whoever waits for an answer on it waits in vain.
+            // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
-            if let Err(ended) = ended {
-                tracing::warn!(bank = self.options.address, %ended, "the line to the bank is down");
+            if let Err(reason) = reason {
+                tracing::warn!(bank = self.options.address, %reason, "the line to the bank is down");
             }
             failures = failures.saturating_add(1);
-            let pause =
+            let backoff =
                 self.options.reconnect_min.saturating_mul(1 << failures.min(16)).min(self.options.reconnect_max);
-            let jitter = self.seams.random.below(pause.as_millis().max(1) as u64 / 2 + 1);
-            self.seams.clock.sleep(pause / 2 + Duration::from_millis(jitter)).await;
+            let jitter = self.seams.random.below(backoff.as_millis().max(1) as u64 / 2 + 1);
+            self.seams.clock.sleep(backoff / 2 + Duration::from_millis(jitter)).await;
         }
     }
 
-    async fn one_connection(&self, failures: &mut u32) -> Result<(), Ended> {
+    async fn run_connection(&self, failures: &mut u32) -> Result<(), Disconnect> {
         let connecting = TcpStream::connect(self.options.address.as_str());
         let (clock, deadline) = (&*self.seams.clock, self.options.connect_deadline);
-        let stream = within(clock, deadline, connecting).await.ok_or(Ended::TooLate)??;
+        let stream = within(clock, deadline, connecting).await.ok_or(Disconnect::Timeout)??;
         stream.set_nodelay(true)?;
         let (mut reader, mut writer) = stream.into_split();
         let mut received = Vec::new();
 
-        // Sign on before anybody else may speak.
+        // Sign on before accepting any other traffic.
         let sign_on = self.network_message(NetworkCode::SignOn);
         let key = key_of(&sign_on, MessageType::NetworkAdviceAnswer);
         writer.write_all(&self.wire.seal(sign_on)?).await?;
-        let answered = async {
+        let sign_on_response = async {
             loop {
                 match self.next(&mut reader, &mut received).await? {
-                    Came::Message(answer) if key_of(&answer, answer.kind()) == key => return Ok::<_, Ended>(answer),
+                    Came::Message(response) if key_of(&response, response.kind()) == key => return Ok::<_, Disconnect>(response),
                     _ => {}
                 }
             }
         };
-        let answer = within(clock, deadline, answered).await.ok_or(Ended::TooLate)??;
-        let code = answer.response_code().ok().flatten();
+        let response = within(clock, deadline, sign_on_response).await.ok_or(Disconnect::Timeout)??;
+        let code = response.response_code().ok().flatten();
         if code != Some(ResponseCode::APPROVED) {
-            return Err(Ended::SignOn(code.map_or_else(|| "no code".into(), |code| code.to_string())));
+            return Err(Disconnect::SignOn(code.map_or_else(|| "no code".into(), |code| code.to_string())));
         }
         *failures = 0;
         tracing::info!(bank = self.options.address, "signed on to the bank");
@@ -269,29 +268,29 @@ impl Line {
         let (out, mut outgoing) = mpsc::unbounded_channel();
         self.shared.open.send_replace(Some(out));
 
-        let mut tested = false;
+        let mut echo_pending = false;
         loop {
             tokio::select! {
-                came = self.next(&mut reader, &mut received) => {
-                    tested = false;
-                    let came = came?;
-                    let is_signed_off = is_signed_off(&came);
-                    if let Some(reply) = self.take(came) {
+                incoming = self.next(&mut reader, &mut received) => {
+                    echo_pending = false;
+                    let incoming = incoming?;
+                    let is_signed_off = is_signed_off(&incoming);
+                    if let Some(reply) = self.take(incoming) {
                         writer.write_all(&self.wire.seal(reply)?).await?;
                     }
                     if is_signed_off {
-                        return Err(Ended::SignedOff);
+                        return Err(Disconnect::SignedOff);
                     }
                 }
-                sending = outgoing.recv() => {
-                    let Some(Sending { message, begun }) = sending else { return Ok(()) };
+                queued = outgoing.recv() => {
+                    let Some(Outgoing { message, write_started }) = queued else { return Ok(()) };
                     let frame = self.wire.seal(message)?;
-                    begun.store(true, Ordering::SeqCst);
+                    write_started.store(true, Ordering::SeqCst);
                     writer.write_all(&frame).await?;
                 }
                 () = self.seams.clock.sleep(self.options.line_test) => {
-                    if std::mem::replace(&mut tested, true) {
-                        return Err(Ended::Silent);
+                    if std::mem::replace(&mut echo_pending, true) {
+                        return Err(Disconnect::EchoTimeout);
                     }
                     writer.write_all(&self.wire.seal(self.network_message(NetworkCode::LineTest))?).await?;
                 }
@@ -299,26 +298,26 @@ impl Line {
         }
     }
 
-    /// The next thing that comes. Safe to be given up: what was read is kept in `received`.
-    async fn next(&self, reader: &mut tokio::net::tcp::OwnedReadHalf, received: &mut Vec<u8>) -> Result<Came, Ended> {
+    /// Receives the next frame. Cancel-safe: partial input stays in `received`.
+    async fn next(&self, reader: &mut tokio::net::tcp::OwnedReadHalf, received: &mut Vec<u8>) -> Result<Came, Disconnect> {
         loop {
-            if let Some((came, bytes)) = self.wire.take(received)? {
+            if let Some((incoming, bytes)) = self.wire.take(received)? {
                 received.drain(..bytes);
-                return Ok(came);
+                return Ok(incoming);
             }
             received.reserve(MESSAGE_BYTES_MAX);
             if reader.read_buf(received).await? == 0 {
-                return Err(Ended::Closed);
+                return Err(Disconnect::Closed);
             }
         }
     }
 
-    /// Hands an answer to whoever waits for it; gives what has to be answered.
-    fn take(&self, came: Came) -> Option<Message> {
-        let message = match came {
+    /// Routes a response to its waiting request or the late queue. For a request from the bank, returns the reply.
+    fn take(&self, incoming: Came) -> Option<Message> {
+        let message = match incoming {
             Came::Idle => return None,
             Came::Unusable(why) => {
-                // Nobody can tell whose answer it was: its call ends as unanswered.
+                // The message cannot be matched to a request, so that request times out.
                 tracing::error!(%why, "a message of the bank cannot be used");
                 metrics::counter!("mpss_bank_unusable_total").increment(1);
                 return None;
@@ -326,7 +325,7 @@ impl Line {
             Came::Message(message) => message,
         };
         if let Some(mut answer) = message.answer() {
-            // The bank asks us: a line test, or its day is cut.
+            // A request from the bank, such as an echo test or a day cut.
             if let Ok(Some(code)) = message.network_code() {
                 tracing::info!(?code, "the bank tells of the network");
                 metrics::counter!("mpss_bank_network_total", "code" => code.digits()).increment(1);
@@ -337,8 +336,8 @@ impl Line {
         if matches!(message.kind(), MessageType::NetworkAdviceAnswer | MessageType::NetworkAnswer) {
             return None;
         }
-        let waits = key_of(&message, message.kind()).and_then(|key| self.shared.waiting.lock().remove(&key));
-        let late = match waits {
+        let waiter = key_of(&message, message.kind()).and_then(|key| self.shared.waiting.lock().remove(&key));
+        let late = match waiter {
             Some(waiting) => waiting.send(*message).err(),
             None => Some(*message),
         };
@@ -348,7 +347,7 @@ impl Line {
                 queue.pop_front();
             }
             queue.push_back(late);
-            self.shared.late_came.notify_one();
+            self.shared.late_arrived.notify_one();
         }
         None
     }

@@ -1,5 +1,5 @@
-//! The bank's gateway: ISO 8583 messages, their framing and their line. Nothing here decides what an answer means for
-//! an order.
+//! Bank gateway: ISO 8583 codec, framing, connection and notifications. The effect of a response on an order is decided
+//! in the domain crate.
 
 pub mod iso8583;
 pub mod link;

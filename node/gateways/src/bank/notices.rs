@@ -1,6 +1,6 @@
-//! Notifications to the bank: how a binding stands, `POST {url}` `{"binding_id","status","msisdn"}`, and of a card that
-//! a subscriber wants to be bound, `POST {url}` `{"wish_id","msisdn","bank","card_number"}`; signed as the bank signs
-//! to us. Any answer of 2xx is its word that it knows.
+//! Webhooks to the bank, sent as `POST {url}`: binding status changes, `{"binding_id","status","msisdn"}`, and binding
+//! requests, `{"wish_id","msisdn","bank","card_number"}`. They are signed like the bank's requests to us. Any 2xx
+//! response is an acknowledgement.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::signed_notices::SignedNotices;
 /// Status change of a card binding.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BindingNotice {
-    /// The binding.
+    /// Id of the binding.
     pub binding_id: String,
     /// `active`, `refused`, `lapsed` or `ended`.
     pub status: &'static str,
@@ -21,22 +21,22 @@ pub struct BindingNotice {
     pub msisdn: String,
 }
 
-/// A card that a subscriber wants to be bound.
+/// A subscriber's request to bind a bank card.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BindingRequestNotice {
-    /// The wish; the same however often it is told. The bank names it in its answer.
+    /// Id of the binding request, stable across retries. The bank quotes it in its reply.
     pub wish_id: String,
     /// The subscriber's number.
     pub msisdn: String,
-    /// The bank's institution code, as the subscriber gave it.
+    /// The bank's institution code, as entered by the subscriber.
     pub bank: String,
-    /// The card's number.
+    /// The card number.
     pub card_number: String,
 }
 
 impl std::fmt::Debug for BindingRequestNotice {
-    /// Without the card's number: debug output ends in logs.
+    /// Omits the card number, because debug output ends up in logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("BindingRequestNotice")
             .field("wish_id", &self.wish_id)
@@ -45,34 +45,34 @@ impl std::fmt::Debug for BindingRequestNotice {
     }
 }
 
-/// A way to tell the bank.
+/// Sender of notifications to the bank.
 pub trait BankNotices: Send + Sync + 'static {
-    /// Tells it once how a binding stands.
+    /// Sends a binding status change, without retrying.
     fn tell(&self, notice: BindingNotice, at_ms: u64) -> BoxFuture<'_, Result<(), NoAnswer>>;
 
-    /// Tells it once of a card that a subscriber wants to be bound.
+    /// Sends a binding request, without retrying.
     fn tell_binding_request(&self, notice: BindingRequestNotice, at_ms: u64) -> BoxFuture<'_, Result<(), NoAnswer>>;
 }
 
-/// A bank that listens for JSON over HTTP.
+/// Sends notifications to the bank as JSON over HTTP.
 pub struct HttpBankNotices(SignedNotices);
 
 impl HttpBankNotices {
-    /// The bank at `url`; notices are signed with `key`.
+    /// Creates a client for the bank at `url` that signs requests with `key`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
-    pub fn new(url: &str, key: Vec<u8>, deadline: Duration) -> Result<Self, reqwest::Error> {
-        SignedNotices::new(url, key, deadline).map(Self)
+    /// Fails if the HTTP client cannot be built.
+    pub fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
+        SignedNotices::new(url, key, timeout).map(Self)
     }
 }
 
 impl BankNotices for HttpBankNotices {
     fn tell(&self, notice: BindingNotice, at_ms: u64) -> BoxFuture<'_, Result<(), NoAnswer>> {
-        Box::pin(async move { self.0.tell(&notice, at_ms).await })
+        Box::pin(async move { self.0.send(&notice, at_ms).await })
     }
 
     fn tell_binding_request(&self, notice: BindingRequestNotice, at_ms: u64) -> BoxFuture<'_, Result<(), NoAnswer>> {
-        Box::pin(async move { self.0.tell(&notice, at_ms).await })
+        Box::pin(async move { self.0.send(&notice, at_ms).await })
     }
 }

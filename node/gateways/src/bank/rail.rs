@@ -1,18 +1,18 @@
-//! The bank account as a rail: calls in the words of ISO 8583, UnionPay host profile.
+//! The bank card rail: maps calls to ISO 8583 messages in the UnionPay host profile.
 //!
-//! | call | message | fields that tell it apart |
+//! | call | message | distinguishing fields |
 //! |---|---|---|
 //! | take | 0200 purchase | 3 `000000`, 25 `08` |
 //! | hold | 0100 pre-authorisation | 3 `030000`, 25 `06` |
 //! | capture | 0200 completion | 3 `000000`, 25 `06`, 38 and 90 of the hold |
 //! | release | 0100 void of a pre-authorisation | 3 `200000`, 25 `06`, 38 and 90 of the hold |
 //! | void | 0200 void of a purchase or completion | 3 `200000`, 25 as the original, 38, 90 |
-//! | refund | 0220, again 0221 | 3 `200000`, 25 `08`, 38 and 90 of what took the money |
-//! | undo | 0420, again 0421 | 3 and 25 of the original, 60 the reason, 90 |
-//! | balance query | 0200 | 3 `300000`, 25 `00`; no amount, and 54 in the answer |
+//! | refund | 0220, repeated as 0221 | 3 `200000`, 25 `08`, 38 and 90 of the debit |
+//! | undo | 0420, repeated as 0421 | 3 and 25 of the original, 60 the reason, 90 |
+//! | balance query | 0200 | 3 `300000`, 25 `00`; no amount, and 54 in the response |
 //!
-//! The keys of a message come from the call's row, so it is the same however often and by whomever it is
-//! sent: field 11 from its serial, fields 7, 12 and 13 from its time, field 37 from its serial.
+//! The identifying fields derive from the replicated call, so they are the same on every retry and every replica:
+//! fields 11 and 37 from its serial number, fields 7, 12 and 13 from its time.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -34,57 +34,57 @@ use crate::rail::{Lost, RailGateway, RailRequest};
 /// Length of field 38.
 const AUTHORIZATION_CODE_BYTES: usize = 6;
 
-/// Calls whose answer is still listened for after they were given up.
-const GIVEN_UP_MAX: usize = 4_096;
+/// Maximum number of timed-out calls remembered for matching late responses.
+const TIMED_OUT_MAX: usize = 4_096;
 
-/// The way to the bank: a socket, or the simulator.
+/// Transport to the bank: a TCP connection or the simulator.
 pub trait BankLink: Send + Sync + 'static {
-    /// Sends one message and waits for its answer at most so long.
-    fn exchange(&self, request: Message, patience: Duration) -> BoxFuture<'_, Result<Message, Lost>>;
+    /// Sends a message and waits up to `timeout` for its response.
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>>;
 
-    /// Waits for the next answer whose request was given up.
+    /// Waits for the next response whose request has timed out.
     fn late(&self) -> BoxFuture<'_, Message>;
 }
 
 /// Timeout of a balance enquiry.
-const BALANCE_PATIENCE: Duration = Duration::from_secs(5);
+const BALANCE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Balance of a card.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CardBalance {
     /// Available balance.
     pub available: Money,
-    /// Ledger balance; `None` when the bank does not give it.
+    /// Ledger balance, if the bank reports it.
     pub ledger: Option<Money>,
 }
 
-/// Our identity as an acquirer; agreed when the link is opened.
+/// Our identity as an acquirer, agreed with the bank during onboarding.
 #[derive(Debug, Clone)]
 pub struct Acquirer {
-    /// Field 32.
+    /// Acquiring institution (field 32).
     pub institution: Institution,
-    /// Field 33, when somebody else forwards for us.
+    /// Forwarding institution (field 33), if any.
     pub forwarder: Option<Institution>,
-    /// Field 41: 8 characters.
+    /// Terminal id (field 41), 8 characters.
     pub terminal: String,
-    /// Field 42: 15 characters.
+    /// Merchant id (field 42), 15 characters.
     pub merchant: String,
-    /// Field 18: 4 digits.
+    /// Merchant category code (field 18), 4 digits.
     pub merchant_category: String,
     /// Meaning of response code 96 at this bank.
     pub switch_failure: SwitchFailure,
 }
 
-/// Bank cards as a rail.
+/// The rail gateway for bank cards.
 pub struct BankRail {
     link: Arc<dyn BankLink>,
     acquirer: Acquirer,
-    /// Calls that were given up, with the messages their answers will answer.
-    given_up: Mutex<VecDeque<Asked>>,
+    /// Calls with an unknown outcome, kept for matching late responses.
+    timed_out: Mutex<VecDeque<SentCall>>,
 }
 
-/// A call, as it was put to the bank.
-struct Asked {
+/// A call and the message sent for it.
+struct SentCall {
     message: Message,
     call: CallId,
     step: CallStep,
@@ -99,64 +99,65 @@ impl std::fmt::Debug for BankRail {
 }
 
 impl BankRail {
-    /// A rail over this link.
+    /// Creates a rail that sends over `link`.
     #[must_use]
     pub fn new(link: Arc<dyn BankLink>, acquirer: Acquirer) -> Self {
-        Self { link, acquirer, given_up: Mutex::default() }
+        Self { link, acquirer, timed_out: Mutex::default() }
     }
 
-    async fn sent(&self, request: &RailRequest) -> Answer {
+    async fn send_call(&self, request: &RailRequest) -> Answer {
         let Some(card) = &request.call.card else { return Answer::NotSent };
         let repeat = request.is_repeat();
         let message = match self.message(&request.call, card, repeat) {
             Ok(message) => message,
             Err(error) => {
-                // A token that is no card number, say: nothing can be asked for it.
+                // For example, the card token is not a card number.
                 tracing::error!(call = %request.call.id, %error, "a call cannot be written down for the bank");
                 return Answer::NotSent;
             }
         };
         let Call { id: call, step, keys, .. } = request.call;
-        let asked = Asked { message: message.clone(), call, step, keys, repeat };
+        let sent_call = SentCall { message: message.clone(), call, step, keys, repeat };
         let lost = match self.link.exchange(message, request.patience()).await {
-            Ok(answer) if answer.is_answer_to(&asked.message) => return self.meaning(&answer, &asked),
-            Ok(answer) => {
-                // It has our keys, and it is about another card or amount: who knows what was done.
-                tracing::error!(call = %request.call.id, ?answer, "the bank answers something it was not asked");
+            Ok(response) if response.is_answer_to(&sent_call.message) => return self.interpret(&response, &sent_call),
+            Ok(response) => {
+                // The keys match but the card or amount differs, so the outcome is unknown.
+                tracing::error!(call = %request.call.id, ?response, "the bank answers something it was not asked");
                 Lost::Unknown
             }
             Err(lost) => lost,
         };
         if lost == Lost::Unknown {
-            let mut given_up = self.given_up.lock();
-            if given_up.len() == GIVEN_UP_MAX {
-                given_up.pop_front();
+            let mut timed_out = self.timed_out.lock();
+            if timed_out.len() == TIMED_OUT_MAX {
+                timed_out.pop_front();
             }
-            given_up.push_back(asked);
+            timed_out.push_back(sent_call);
         }
         lost.into()
     }
 
-    /// Asks what is on a card. It moves nothing, so it has no row and is asked once.
+    /// Queries the balance of a card. The query moves no funds, so it is neither recorded nor retried.
     ///
     /// # Errors
-    /// [`Refusal::RailUnavailable`] when the bank gives no usable answer, or why it will not say.
+    /// [`Refusal::RailUnavailable`] if there is no usable response, [`Refusal::CardUnusable`] if the query cannot be
+    /// encoded, or the refusal for the bank's response code.
     pub async fn balance(&self, card: &Card, keys: Keys) -> Result<CardBalance, Refusal> {
         let request = self.balance_query(card, keys).map_err(|error| {
             tracing::error!(%error, "a balance cannot be asked for");
             Refusal::CardUnusable
         })?;
-        let asked = request.clone();
-        let answer = self.link.exchange(request, BALANCE_PATIENCE).await.map_err(|_| Refusal::RailUnavailable)?;
-        if !answer.is_answer_to(&asked) {
-            tracing::error!(?answer, "the bank answers something it was not asked");
+        let sent_call = request.clone();
+        let response = self.link.exchange(request, BALANCE_TIMEOUT).await.map_err(|_| Refusal::RailUnavailable)?;
+        if !response.is_answer_to(&sent_call) {
+            tracing::error!(?response, "the bank answers something it was not asked");
             return Err(Refusal::RailUnavailable);
         }
-        let code = answer.response_code().ok().flatten().ok_or(Refusal::RailUnavailable)?;
+        let code = response.response_code().ok().flatten().ok_or(Refusal::RailUnavailable)?;
         if code.outcome(self.acquirer.switch_failure) != Outcome::Approved {
             return Err(refusal_of(code));
         }
-        let amounts = answer.additional_amounts().map_err(|_| Refusal::RailUnavailable)?;
+        let amounts = response.additional_amounts().map_err(|_| Refusal::RailUnavailable)?;
         let yuan = |kind: &[u8; 2]| {
             let found = amounts.iter().find(|amount| amount.amount_type == *kind && amount.currency == *b"156");
             found.map(|amount| amount.amount)
@@ -168,7 +169,7 @@ impl BankRail {
 
     fn balance_query(&self, card: &Card, keys: Keys) -> Result<Message, FieldError> {
         let mut message = self.keyed(MessageType::FinancialRequest, keys)?;
-        message.set_pan(&Pan::new(&card.token).ok_or_else(|| no_card(number::PAN))?);
+        message.set_pan(&Pan::new(&card.token).ok_or_else(|| invalid_call_field(number::PAN))?);
         message.set_processing_code(ProcessingCode::BALANCE);
         message.set_currency_yuan();
         message.set(number::MERCHANT_CATEGORY, self.acquirer.merchant_category.as_bytes())?;
@@ -180,10 +181,10 @@ impl BankRail {
         Ok(message)
     }
 
-    /// A call as a message.
+    /// Builds the message for a call.
     ///
     /// # Errors
-    /// When something of it does not fit into its field.
+    /// Fails if a value is invalid for its field.
     pub fn message(&self, call: &Call, card: &Card, repeat: bool) -> Result<Message, FieldError> {
         let original = call.original.as_ref();
         let original_access = original.map_or(IMMEDIATE, |original| access_of(original.step));
@@ -194,7 +195,7 @@ impl BankRail {
             CallStep::Release => (MessageType::AuthorizationRequest, ProcessingCode::VOID_OR_REFUND, PRE_AUTHORIZED),
             CallStep::Void => (MessageType::FinancialRequest, ProcessingCode::VOID_OR_REFUND, original_access),
             CallStep::Refund => (MessageType::FinancialAdvice, ProcessingCode::VOID_OR_REFUND, IMMEDIATE),
-            // A payout is asked for once; whatever became of that, the confirmation has it done.
+            // A payout request is sent only once. Retries send a confirmation, which completes it in any case.
             CallStep::Credit if repeat => (MessageType::FinancialAdvice, ProcessingCode::PAYOUT, CONFIRMED),
             CallStep::Credit => (MessageType::FinancialRequest, ProcessingCode::PAYOUT, NORMAL),
             CallStep::Undo => {
@@ -208,7 +209,7 @@ impl BankRail {
         let first_advice = call.step == CallStep::Credit && call.sent == 2;
         let kind = if repeat && !first_advice { kind.repeat() } else { kind };
         let mut message = self.keyed(kind, call.keys)?;
-        let pan = Pan::new(&card.token).ok_or_else(|| no_card(number::PAN))?;
+        let pan = Pan::new(&card.token).ok_or_else(|| invalid_call_field(number::PAN))?;
         message.set_pan(&pan);
         message.set_processing_code(processing);
         message.set_amount(call.amount)?;
@@ -220,7 +221,7 @@ impl BankRail {
         message.set(number::TERMINAL, self.acquirer.terminal.as_bytes())?;
         message.set(number::MERCHANT, self.acquirer.merchant.as_bytes())?;
         if let Some(original) = original {
-            // Of a debit that is known from the bank's file alone, the reference is whatever that file calls it.
+            // For a debit known only from the bank's file, the reference may not be an authorisation code.
             if original.reference.len() == AUTHORIZATION_CODE_BYTES {
                 message.set(number::AUTHORIZATION_CODE, original.reference.as_bytes())?;
             }
@@ -241,9 +242,9 @@ impl BankRail {
         Ok(message)
     }
 
-    /// A message with the fields by which it is known.
+    /// Creates a message with only the fields that identify it.
     fn keyed(&self, kind: MessageType, keys: Keys) -> Result<Message, FieldError> {
-        let (stan, at) = key_of(keys).ok_or_else(|| no_card(number::TRANSMISSION_TIME))?;
+        let (stan, at) = key_of(keys).ok_or_else(|| invalid_call_field(number::TRANSMISSION_TIME))?;
         let mut message = Message::new(kind);
         message.set_transmission_time(at);
         message.set_stan(stan);
@@ -257,21 +258,21 @@ impl BankRail {
     }
 
     /// Maps a response code to the result of a call.
-    fn meaning(&self, answer: &Message, &Asked { step, repeat, keys, .. }: &Asked) -> Answer {
-        let Ok(Some(code)) = answer.response_code() else { return Answer::NoAnswer };
+    fn interpret(&self, response: &Message, &SentCall { step, repeat, keys, .. }: &SentCall) -> Answer {
+        let Ok(Some(code)) = response.response_code() else { return Answer::NoAnswer };
         if code.is_defective() {
             tracing::warn!(%code, "the bank has done it and its books may differ");
         }
         if code.is_security_alarm() {
             tracing::error!(%code, "the bank asks for new keys");
         }
-        // A part of what was asked is not what was asked: give it up.
+        // A partial approval is treated as unknown, so that it is reversed.
         if code == ResponseCode::new(b"10").expect("two digits") {
             return Answer::NoAnswer;
         }
-        let reference = answer.authorization_code().unwrap_or_default().to_owned();
+        let reference = response.authorization_code().unwrap_or_default().to_owned();
         match code.outcome(self.acquirer.switch_failure) {
-            Outcome::Approved => match settlement_day(answer, keys) {
+            Outcome::Approved => match settlement_day(response, keys) {
                 Some(on) => Answer::Settled { reference, on },
                 None => Answer::Approved { reference },
             },
@@ -279,11 +280,11 @@ impl BankRail {
                 tracing::error!(%code, ?step, "the bank does not know us; what has to be done is sent again");
                 Answer::NoAnswer
             }
-            // There is nothing there to be undone, or it was undone before.
+            // There is nothing to reverse, or it is already reversed.
             Outcome::Declined if step.gives_up() && matches!(&code.to_string()[..], "12" | "22" | "25") => {
                 Answer::Approved { reference: String::new() }
             }
-            // It was taken back by the one before this one, whose answer was lost.
+            // An earlier attempt voided it, but the response was lost.
             Outcome::Declined if repeat && step == CallStep::Void && &code.to_string()[..] == "22" => {
                 Answer::Approved { reference: String::new() }
             }
@@ -295,24 +296,24 @@ impl BankRail {
 
     async fn next_late(&self) -> CallAnswer {
         loop {
-            let answer = self.link.late().await;
+            let response = self.link.late().await;
             let found = {
-                let mut given_up = self.given_up.lock();
-                let place = given_up.iter().position(|asked| answer.is_answer_to(&asked.message));
-                place.and_then(|place| given_up.remove(place))
+                let mut timed_out = self.timed_out.lock();
+                let index = timed_out.iter().position(|sent_call| response.is_answer_to(&sent_call.message));
+                index.and_then(|index| timed_out.remove(index))
             };
-            if let Some(asked) = found {
-                return CallAnswer { call: asked.call, answer: self.meaning(&answer, &asked) };
+            if let Some(sent_call) = found {
+                return CallAnswer { call: sent_call.call, answer: self.interpret(&response, &sent_call) };
             }
         }
     }
 }
 
 impl Acquirer {
-    /// As the settings say.
+    /// Reads the acquirer's identity from the settings.
     ///
     /// # Errors
-    /// When the institution is no code.
+    /// Fails if `rails.bank_institution` is not an institution code.
     pub fn of(settings: &mpss_config::RailSettings) -> Result<Self, super::wire::WireError> {
         let institution = Institution::new(&settings.bank_institution)
             .ok_or(super::wire::WireError::Institution("rails.bank_institution"))?;
@@ -327,18 +328,18 @@ impl Acquirer {
     }
 }
 
-/// Field 25: money moves at once, as for mail and telephone orders.
+/// Field 25: mail or telephone order; funds move in one step.
 const IMMEDIATE: &str = "08";
-/// Field 25: nothing special.
+/// Field 25: normal presentment.
 const NORMAL: &str = "00";
-/// Field 25: a payout is confirmed.
+/// Field 25: payout confirmation.
 const CONFIRMED: &str = "68";
-/// Field 25: it moves in two steps.
+/// Field 25: pre-authorisation.
 const PRE_AUTHORIZED: &str = "06";
 
-/// Field 15 of an answer: the bank's settlement date, which comes without its year. One that can not be read says nothing.
-fn settlement_day(answer: &Message, keys: Keys) -> Option<BusinessDay> {
-    let date = answer.settlement_date().ok().flatten()?;
+/// Returns the settlement date (field 15), with its year inferred from the call, or `None` if absent or invalid.
+fn settlement_day(response: &Message, keys: Keys) -> Option<BusinessDay> {
+    let date = response.settlement_date().ok().flatten()?;
     keys.at.business_day().nearest(date.month(), date.day())
 }
 
@@ -349,7 +350,7 @@ const fn access_of(step: CallStep) -> &'static str {
     }
 }
 
-/// The type of the message that asked for the original.
+/// Returns the message type of the original request.
 const fn kind_of(original: &Original) -> MessageType {
     match original.step {
         CallStep::Hold => MessageType::AuthorizationRequest,
@@ -357,21 +358,21 @@ const fn kind_of(original: &Original) -> MessageType {
     }
 }
 
-/// Trace number and transmission time.
+/// Returns the trace number and transmission time of a call.
 fn key_of(keys: Keys) -> Option<(Stan, MonthDayTime)> {
-    // Trace numbers are 1 to 999 999; one that comes again has another second in its time.
+    // Trace numbers wrap after 999 999; the transmission time distinguishes reuses.
     let stan = Stan::new(u32::try_from(keys.serial.saturating_sub(1) % 999_999 + 1).ok()?)?;
     let [month, day, hour, minute, second] = keys.at.month_to_second_in_china();
     let at = MonthDayTime { date: MonthDay::new(month, day)?, time: TimeOfDay::new(hour, minute, second)? };
     Some((stan, at))
 }
 
-fn no_card(number: u8) -> FieldError {
+fn invalid_call_field(number: u8) -> FieldError {
     use super::iso8583::Problem;
     FieldError { number, problem: Problem::Meaning("not what a call has") }
 }
 
-/// Maps a response code to the refusal that the subscriber is told.
+/// Maps a response code to the refusal reported to the subscriber.
 fn refusal_of(code: ResponseCode) -> Refusal {
     match &code.to_string()[..] {
         "51" => Refusal::InsufficientFunds,
@@ -383,11 +384,11 @@ fn refusal_of(code: ResponseCode) -> Refusal {
 
 impl RailGateway for BankRail {
     fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        Box::pin(self.sent(request))
+        Box::pin(self.send_call(request))
     }
 
     fn ask<'a>(&'a self, _request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        // The profile has no question about a transaction.
+        // The profile has no transaction status query.
         Box::pin(std::future::ready(Answer::NoAnswer))
     }
 
@@ -404,9 +405,9 @@ mod tests {
     use super::*;
     use crate::bank::iso8583::MessageType;
 
-    struct Nobody;
+    struct DisconnectedLink;
 
-    impl BankLink for Nobody {
+    impl BankLink for DisconnectedLink {
         fn exchange(&self, _: Message, _: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
             Box::pin(std::future::ready(Err(Lost::NotSent)))
         }
@@ -417,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bank_that_does_not_know_us_has_not_judged_what_must_be_done() {
+    fn sender_rejection_retries_mandatory_steps() {
         let acquirer = Acquirer {
             institution: Institution::new("00014400").expect("a code"),
             forwarder: None,
@@ -426,23 +427,23 @@ mod tests {
             merchant_category: "4814".into(),
             switch_failure: SwitchFailure::Unknown,
         };
-        let rail = BankRail::new(Arc::new(Nobody), acquirer);
+        let rail = BankRail::new(Arc::new(DisconnectedLink), acquirer);
         let call = CallId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), 1);
-        let answered = |code: &[u8; 2], step| {
+        let classify = |code: &[u8; 2], step| {
             let message = Message::new(MessageType::FinancialRequest);
             let mut answer = message.answer().expect("a request has one");
             answer.set_response_code(ResponseCode::new(code).expect("two letters"));
-            rail.meaning(
+            rail.interpret(
                 &answer,
-                &Asked { message, call, step, keys: Keys { serial: 1, at: LogTime(0) }, repeat: false },
+                &SentCall { message, call, step, keys: Keys { serial: 1, at: LogTime(0) }, repeat: false },
             )
         };
         for code in [b"77", b"A0", b"97"] {
             for step in [CallStep::Capture, CallStep::Refund, CallStep::Undo, CallStep::Void] {
-                assert_eq!(answered(code, step), Answer::NoAnswer, "{step:?}: sent again");
+                assert_eq!(classify(code, step), Answer::NoAnswer, "{step:?}: sent again");
             }
-            assert!(matches!(answered(code, CallStep::Take), Answer::Declined(_)), "nothing has moved");
+            assert!(matches!(classify(code, CallStep::Take), Answer::Declined(_)), "nothing has moved");
         }
-        assert!(matches!(answered(b"51", CallStep::Capture), Answer::Declined(_)));
+        assert!(matches!(classify(b"51", CallStep::Capture), Answer::Declined(_)));
     }
 }

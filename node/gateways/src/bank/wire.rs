@@ -8,9 +8,9 @@ use super::iso8583::{
 /// Input of the MAC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MacOver {
-    /// All bytes before it.
+    /// All bytes before the MAC.
     Bytes,
-    /// The fields the switch selects.
+    /// The fields selected by the switch.
     Fields,
 }
 
@@ -22,7 +22,7 @@ pub struct Wire {
 }
 
 impl std::fmt::Debug for Wire {
-    /// Without the key.
+    /// Omits the MAC key.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Wire").field("framing", &self.framing).field("coding", &self.coding).finish_non_exhaustive()
     }
@@ -31,16 +31,16 @@ impl std::fmt::Debug for Wire {
 /// Why a received message is rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum Unusable {
-    /// The connection can not go on.
+    /// The framing is invalid; the connection must be closed.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// The switch sent ours back.
+    /// The switch rejected and returned one of our messages.
     #[error("sent back by the switch with code {0}")]
     SentBack(String),
-    /// It can not be read.
+    /// The message cannot be decoded.
     #[error(transparent)]
     Message(#[from] DecodeError),
-    /// Its MAC is wrong or missing.
+    /// The MAC is wrong or missing.
     #[error("the MAC is wrong or missing")]
     Mac,
 }
@@ -52,32 +52,32 @@ pub enum Came {
     Idle,
     /// A message.
     Message(Box<Message>),
-    /// Something that can not be used; the connection goes on.
+    /// A rejected message; the connection remains usable.
     Unusable(Unusable),
 }
 
-/// Why settings make no valid wire format.
+/// An error in the bank's wire format settings.
 #[derive(Debug, thiserror::Error)]
 pub enum WireError {
-    /// The MAC key can not be used.
+    /// The MAC key is invalid.
     #[error("setting rails.bank_mac_key: {0}")]
     Key(#[from] super::iso8583::KeyError),
-    /// Not an institution.
+    /// The named setting is not an institution code.
     #[error("setting {0}: no institution code")]
     Institution(&'static str),
 }
 
 impl Wire {
-    /// A wire without MAC.
+    /// Creates a wire format without a MAC.
     #[must_use]
     pub const fn plain(framing: Framing, coding: Coding) -> Self {
         Self { framing, coding, mac: None }
     }
 
-    /// The wire that the settings describe.
+    /// Builds the wire format from settings that were validated on loading.
     ///
     /// # Errors
-    /// See [`WireError`]; what settings alone can say is checked when they are loaded.
+    /// Fails if the MAC key is weak or has the wrong length, or an institution code is invalid.
     pub fn of(settings: &mpss_config::RailSettings) -> Result<Self, WireError> {
         let header = match settings.bank_header.as_str() {
             "unionpay" => Header::UnionPay(
@@ -105,37 +105,37 @@ impl Wire {
             "ecb_sm4" => Some(MacAlgorithm::EcbSm4),
             _ => None,
         };
-        let over = if settings.bank_mac_over == "fields" { MacOver::Fields } else { MacOver::Bytes };
+        let coverage = if settings.bank_mac_over == "fields" { MacOver::Fields } else { MacOver::Bytes };
         let mac = match algorithm {
             Some(algorithm) => {
                 let key = hex::decode(&settings.bank_mac_key).expect("loaded settings have a key in hex");
-                Some((MacKey::new(algorithm, &key)?, over))
+                Some((MacKey::new(algorithm, &key)?, coverage))
             }
             None => None,
         };
         Ok(Self { framing: Framing { prefix, counts, header }, coding, mac })
     }
 
-    /// A message as it is sent.
+    /// Adds the MAC, if one is configured, then encodes and frames the message.
     ///
     /// # Errors
-    /// When it is longer than the framing can say.
+    /// Fails if the message is too long for the framing.
     pub fn seal(&self, mut message: Message) -> Result<Vec<u8>, FrameError> {
-        if let Some((key, over)) = &self.mac {
-            let mac = key.mac(&self.mac_text(&message, *over));
+        if let Some((key, coverage)) = &self.mac {
+            let mac = key.mac(&self.mac_input(&message, *coverage));
             message.set_mac(mac);
         }
         self.framing.frame(&encode(&message, self.coding))
     }
 
-    /// Takes what came first off the bytes received, and how many bytes that were; `None` when more must
-    /// be received.
+    /// Decodes and authenticates the first frame in `received`. Returns it with its size in bytes, or `None` if it is
+    /// incomplete.
     ///
     /// # Errors
-    /// When the connection can not go on.
+    /// Returns a [`FrameError`] if the framing is invalid; the connection must then be closed.
     pub fn take(&self, received: &[u8]) -> Result<Option<(Came, usize)>, FrameError> {
         let Some((frame, bytes)) = self.framing.take(received)? else { return Ok(None) };
-        let came = match frame {
+        let decoded = match frame {
             Frame::Idle => Came::Idle,
             Frame::Rejected { code, .. } => {
                 Came::Unusable(Unusable::SentBack(String::from_utf8_lossy(&code).into_owned()))
@@ -146,23 +146,23 @@ impl Wire {
                 Err(error) => Came::Unusable(error.into()),
             },
         };
-        Ok(Some((came, bytes)))
+        Ok(Some((decoded, bytes)))
     }
 
     fn is_authentic(&self, message: &Message) -> bool {
-        let Some((key, over)) = &self.mac else { return true };
+        let Some((key, coverage)) = &self.mac else { return true };
         let Some(mac) = message.mac() else { return false };
-        key.is_mac_of(&mac, &self.mac_text(message, *over))
+        key.is_mac_of(&mac, &self.mac_input(message, *coverage))
     }
 
-    fn mac_text(&self, message: &Message, over: MacOver) -> Vec<u8> {
-        match over {
+    fn mac_input(&self, message: &Message, coverage: MacOver) -> Vec<u8> {
+        match coverage {
             MacOver::Bytes => bytes_before_mac(message, self.coding),
             MacOver::Fields => selected_fields(message, SWITCH_FIELDS),
         }
     }
 
-    /// A heartbeat.
+    /// Returns a heartbeat frame.
     #[must_use]
     pub fn idle(&self) -> Vec<u8> {
         self.framing.idle()

@@ -1,4 +1,4 @@
-//! The way to the ISAG against one that answers as it is told.
+//! Tests of the SMS client against a scripted ISAG.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -19,36 +19,36 @@ use super::*;
 use crate::soap::fault_of;
 
 /// The ISAG's response to the next message.
-enum Next {
-    Is(StatusCode, String),
-    /// The line is cut without an answer.
-    Nothing,
+enum ScriptedResponse {
+    Reply(StatusCode, String),
+    /// The connection is dropped without a complete response.
+    Disconnect,
 }
 
 #[derive(Clone, Default)]
-struct Isag(Arc<Mutex<Played>>);
+struct Isag(Arc<Mutex<Script>>);
 
 #[derive(Default)]
-struct Played {
-    next: VecDeque<Next>,
-    asked: Vec<(HeaderMap, String)>,
+struct Script {
+    next: VecDeque<ScriptedResponse>,
+    requests: Vec<(HeaderMap, String)>,
 }
 
-async fn answer(State(isag): State<Isag>, headers: HeaderMap, body: String) -> Response {
+async fn respond(State(isag): State<Isag>, headers: HeaderMap, body: String) -> Response {
     let mut inside = isag.0.lock();
-    inside.asked.push((headers, body));
+    inside.requests.push((headers, body));
     match inside.next.pop_front() {
-        Some(Next::Is(status, text)) => (status, text).into_response(),
-        Some(Next::Nothing) | None => {
+        Some(ScriptedResponse::Reply(status, text)) => (status, text).into_response(),
+        Some(ScriptedResponse::Disconnect) | None => {
             let broken = futures::stream::once(std::future::ready(Err::<&[u8], _>(std::io::Error::other("cut"))));
             axum::body::Body::from_stream(broken).into_response()
         }
     }
 }
 
-struct Scene {
+struct Fixture {
     isag: Isag,
-    way: IsagTexts,
+    gateway: IsagTexts,
 }
 
 fn text() -> WholeText {
@@ -56,7 +56,7 @@ fn text() -> WholeText {
     WholeText { to: Msisdn::new(18_900_000_001).unwrap(), words: "您 <好> & 7".into(), name }
 }
 
-fn fault(code: &str, variable: &str) -> Next {
+fn fault(code: &str, variable: &str) -> ScriptedResponse {
     let kind = if code.starts_with("POL") { "PolicyException" } else { "ServiceException" };
     let text = fault_of("soapenv:Server", "it is so", |fault| {
         fault.element("detail", &[], |detail| {
@@ -68,24 +68,24 @@ fn fault(code: &str, variable: &str) -> Next {
             });
         });
     });
-    Next::Is(StatusCode::INTERNAL_SERVER_ERROR, text)
+    ScriptedResponse::Reply(StatusCode::INTERNAL_SERVER_ERROR, text)
 }
 
-fn done(operation: &str, inside: &str) -> Next {
+fn success(operation: &str, inside: &str) -> ScriptedResponse {
     let text = format!(
         "<e:Envelope xmlns:e='http://schemas.xmlsoap.org/soap/envelope/'><e:Body>\
          <{operation}Response xmlns='http://www.chinatelecom.com.cn/schema/ctcc/sms/send/v2_1/local'>{inside}\
          </{operation}Response></e:Body></e:Envelope>"
     );
-    Next::Is(StatusCode::OK, text)
+    ScriptedResponse::Reply(StatusCode::OK, text)
 }
 
-impl Scene {
+impl Fixture {
     async fn open() -> Self {
         let isag = Isag::default();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/SendSms", listener.local_addr().unwrap());
-        let router = Router::new().route("/SendSms", post(answer)).with_state(isag.clone());
+        let router = Router::new().route("/SendSms", post(respond)).with_state(isag.clone());
         let _served = tokio::spawn(async move { axum::serve(listener, router).await });
         Self::to(url, isag)
     }
@@ -101,33 +101,33 @@ impl Scene {
             notify_url: "http://10.44.0.1:8080/isag/services/SmsNotification".into(),
             refuses_known_correlators: true,
         };
-        let way = IsagTexts::new(client(Duration::from_secs(10)).unwrap(), options, Arc::new(TokioClock::new()));
-        Self { isag, way }
+        let gateway = IsagTexts::new(client(Duration::from_secs(10)).unwrap(), options, Arc::new(TokioClock::new()));
+        Self { isag, gateway }
     }
 
-    async fn sends(&self, next: Next) -> Result<Submitted, Lost> {
+    async fn submit_with(&self, next: ScriptedResponse) -> Result<Submitted, Lost> {
         self.isag.0.lock().next.push_back(next);
-        self.way.submit(Handed::Text(text())).await
+        self.gateway.submit(Handed::Text(text())).await
     }
 
-    async fn asks(&self, next: Next) -> Result<ReceiptFate, Lost> {
+    async fn query_with(&self, next: ScriptedResponse) -> Result<ReceiptFate, Lost> {
         self.isag.0.lock().next.push_back(next);
-        self.way.query(String::new(), "request-7".into()).await
+        self.gateway.query(String::new(), "request-7".into()).await
     }
 
     fn last(&self) -> (HeaderMap, Envelope) {
         let inside = self.isag.0.lock();
-        let (headers, text) = inside.asked.last().unwrap();
+        let (headers, text) = inside.requests.last().unwrap();
         (headers.clone(), Envelope::read(text.as_bytes()).unwrap())
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_text_is_sent_in_china_telecoms_names_with_a_receipt_asked_for() {
-    let scene = Scene::open().await;
-    let taken = scene.sends(done("sendSms", "<result>request-7</result>")).await;
-    assert_eq!(taken, Ok(Submitted::Taken("request-7".into())));
-    let (headers, envelope) = scene.last();
+async fn send_sms_uses_ctcc_namespaces_and_requests_receipt() {
+    let fixture = Fixture::open().await;
+    let submitted = fixture.submit_with(success("sendSms", "<result>request-7</result>")).await;
+    assert_eq!(submitted, Ok(Submitted::Taken("request-7".into())));
+    let (headers, envelope) = fixture.last();
     assert_eq!(
         (headers["content-type"].as_bytes(), headers["soapaction"].as_bytes()),
         (&b"text/xml; charset=utf-8"[..], &b"\"\""[..])
@@ -155,72 +155,72 @@ async fn a_text_is_sent_in_china_telecoms_names_with_a_receipt_asked_for() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_fault_is_about_decides_what_becomes_of_the_text() {
-    let scene = Scene::open().await;
+async fn fault_scope_determines_submit_result() {
+    let fixture = Fixture::open().await;
     let refused = |why: &str| Ok(Submitted::Refused(why.to_owned()));
-    for (code, variable, wanted) in [
-        // It has this correlator: the text is with it.
+    for (code, variable, expected) in [
+        // Duplicate correlator: the ISAG already has the SMS.
         ("SVC0005", "correlator", Ok(Submitted::Taken(text().name))),
         ("SVC0004", "addresses", refused("SVC0004 addresses")),
         ("SVC0002", "message", refused("SVC0002 message")),
         ("SVC0280", "", refused("SVC0280")),
         ("POL0002", "tel:8618900000001", refused("POL0002 tel:8618900000001")),
         ("POL1010", "service", refused("POL1010 service")),
-        // About us: a wrong secret must not lose a province's texts.
+        // Faults about the sender are retried: a wrong secret must not lose a province's SMS.
         ("SVC0002", "spPassword", Ok(Submitted::Busy)),
         ("POL0001", "not_authenticated", Ok(Submitted::Busy)),
         ("POL1010", "sp_suspended", Ok(Submitted::Busy)),
         ("SVC1000", "", Ok(Submitted::Busy)),
         ("SVC0283", "", Ok(Submitted::Busy)),
-        // Something went wrong, before or after.
+        // Unspecified errors: the SMS may have been accepted.
         ("SVC0001", "timeout", Err(Lost::Unknown)),
         ("ns1:Whatever", "", Err(Lost::Unknown)),
     ] {
-        assert_eq!(scene.sends(fault(code, variable)).await, wanted, "{code} {variable}");
+        assert_eq!(fixture.submit_with(fault(code, variable)).await, expected, "{code} {variable}");
     }
-    // A fault without a detail has its code alone, in front of which some put a prefix.
-    for (code, wanted) in [
+    // A fault without `detail` has only `faultcode`, which may carry a prefix.
+    for (code, expected) in [
         ("SVC0005", Ok(Submitted::Taken(text().name))),
         ("ns0:SVC0004", refused("SVC0004")),
         ("soapenv:Server", Err(Lost::Unknown)),
     ] {
         let bare = fault_of(code, "it is so", |_| {});
-        assert_eq!(scene.sends(Next::Is(StatusCode::INTERNAL_SERVER_ERROR, bare)).await, wanted, "{code}");
+        assert_eq!(fixture.submit_with(ScriptedResponse::Reply(StatusCode::INTERNAL_SERVER_ERROR, bare)).await, expected, "{code}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_no_answer_of_the_isag_leaves_it_open() {
-    let scene = Scene::open().await;
+async fn invalid_response_leaves_outcome_unknown() {
+    let fixture = Fixture::open().await;
     for next in [
-        Next::Nothing,
-        Next::Is(StatusCode::OK, "<html/>".into()),
-        Next::Is(StatusCode::OK, String::new()),
-        Next::Is(StatusCode::SERVICE_UNAVAILABLE, "later".into()),
-        done("sendLogo", "<result>r</result>"),
+        ScriptedResponse::Disconnect,
+        ScriptedResponse::Reply(StatusCode::OK, "<html/>".into()),
+        ScriptedResponse::Reply(StatusCode::OK, String::new()),
+        ScriptedResponse::Reply(StatusCode::SERVICE_UNAVAILABLE, "later".into()),
+        success("sendLogo", "<result>r</result>"),
     ] {
-        assert_eq!(scene.sends(next).await, Err(Lost::Unknown));
+        assert_eq!(fixture.submit_with(next).await, Err(Lost::Unknown));
     }
-    // Without an identifier it is known by its correlator alone.
-    assert_eq!(scene.sends(done("sendSms", "")).await, Ok(Submitted::Taken(text().name)));
-    // Nobody listens there: that is certain.
+    // Without a request identifier, the correlator is used.
+    assert_eq!(fixture.submit_with(success("sendSms", "")).await, Ok(Submitted::Taken(text().name)));
+    // A refused connection means that the SMS was certainly not sent.
     let closed = mpss_runtime::testing::ReservedPort::new().unwrap();
     let url = format!("http://{}/SendSms", closed.address());
-    let nobody = Scene::to(url, Isag::default());
-    assert_eq!(nobody.way.submit(Handed::Text(text())).await, Err(Lost::NotSent));
+    let unreachable = Fixture::to(url, Isag::default());
+    assert_eq!(unreachable.gateway.submit(Handed::Text(text())).await, Err(Lost::NotSent));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_is_asked_about_what_it_tells_nothing_of() {
-    let scene = Scene::open().await;
+async fn status_query_maps_delivery_statuses() {
+    let fixture = Fixture::open().await;
     let status = |word: &str| {
-        done(
+        success(
             "getSmsDeliveryStatus",
             &format!("<result><address>tel:18900000001</address><deliveryStatus>{word}</deliveryStatus></result>"),
         )
     };
     let failed = |why: &str| ReceiptFate::Failed { why: why.into() };
-    for (word, wanted) in [
+    for (word, expected) in [
         ("DeliveredToTerminal", ReceiptFate::Delivered),
         ("DeliveredToNetwork", ReceiptFate::There),
         ("MessageWaiting", ReceiptFate::There),
@@ -229,11 +229,11 @@ async fn it_is_asked_about_what_it_tells_nothing_of() {
         ("DeliveryUncertain", ReceiptFate::Unknown),
         ("Perhaps", ReceiptFate::Unknown),
     ] {
-        assert_eq!(scene.asks(status(word)).await, Ok(wanted), "{word}");
+        assert_eq!(fixture.query_with(status(word)).await, Ok(expected), "{word}");
     }
-    assert_eq!(scene.last().1.body.child("requestIdentifier").unwrap().word(), Some("request-7"));
-    assert_eq!(scene.asks(fault("SVC0002", "requestIdentifier")).await, Ok(ReceiptFate::Unknown));
-    assert_eq!(scene.asks(fault("SVC1000", "")).await, Err(Lost::Unknown));
-    assert_eq!(scene.asks(Next::Nothing).await, Err(Lost::Unknown));
-    assert_eq!(scene.way.cancel(String::new(), text().to).await, Ok(Cancelled::Unsupported));
+    assert_eq!(fixture.last().1.body.child("requestIdentifier").unwrap().word(), Some("request-7"));
+    assert_eq!(fixture.query_with(fault("SVC0002", "requestIdentifier")).await, Ok(ReceiptFate::Unknown));
+    assert_eq!(fixture.query_with(fault("SVC1000", "")).await, Err(Lost::Unknown));
+    assert_eq!(fixture.query_with(ScriptedResponse::Disconnect).await, Err(Lost::Unknown));
+    assert_eq!(fixture.gateway.cancel(String::new(), text().to).await, Ok(Cancelled::Unsupported));
 }

@@ -1,5 +1,5 @@
-//! Parlay X as the ISAG speaks it: names, headers, the digest that proves who asks, and what becomes of a text. What asks
-//! the ISAG and what the ISAG asks of us say the same words.
+//! Parlay X as used by the ISAG: namespaces, headers, password digest and SMS delivery statuses. Shared by our client
+//! of the ISAG and the endpoints that the ISAG calls.
 
 use md5::{Digest, Md5};
 use mpss_domain::LogTime;
@@ -13,43 +13,43 @@ pub const REQUEST_HEADER: &str = "RequestSOAPHeader";
 /// Header element of notifications.
 pub const NOTIFY_HEADER: &str = "NotifySOAPHeader";
 
-/// MD5 of the SP's number, its secret and the time stamp.
+/// Returns the MD5 of the SP's number, its secret and the timestamp.
 pub fn digest(number: &str, secret: &str, time_stamp: &str) -> [u8; 16] {
     let digest = Md5::new().chain_update(number).chain_update(secret).chain_update(time_stamp);
     digest.finalize().into()
 }
 
-/// The same as it is sent.
+/// Returns [`digest`] as uppercase hex, the form sent in `spPassword`.
 pub fn sp_password(number: &str, secret: &str, time_stamp: &str) -> String {
     hex::encode_upper(digest(number, secret, time_stamp))
 }
 
-/// `MMDDHHMMSS` in China.
+/// Formats `now` as `MMDDHHMMSS` in China Standard Time.
 pub fn time_stamp(now: LogTime) -> String {
     now.month_to_second_in_china().iter().map(|part| format!("{part:02}")).collect()
 }
 
-/// Delivery status of a text, in the terms of Parlay X.
+/// Parlay X delivery status of an SMS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeliveryStatus {
-    /// With the network.
+    /// Delivered to the network.
     DeliveredToNetwork,
-    /// Nobody knows.
+    /// The status is unknown.
     DeliveryUncertain,
-    /// It will not arrive.
+    /// Delivery failed permanently.
     DeliveryImpossible,
-    /// It waits.
+    /// Queued for delivery.
     MessageWaiting,
-    /// With the handset.
+    /// Delivered to the handset.
     DeliveredToTerminal,
-    /// Nobody tells.
+    /// Delivery receipts are not supported.
     DeliveryNotificationNotSupported,
-    /// China Telecom's: it could not be charged for.
+    /// Charging failed (China Telecom extension).
     AuthPriceFailed,
 }
 
 impl DeliveryStatus {
-    /// All of them, in the standard's order.
+    /// All statuses, in the standard's order.
     pub const ALL: [Self; 7] = [
         Self::DeliveredToNetwork,
         Self::DeliveryUncertain,
@@ -60,7 +60,7 @@ impl DeliveryStatus {
         Self::AuthPriceFailed,
     ];
 
-    /// The word.
+    /// Returns the name used on the wire.
     pub const fn name(self) -> &'static str {
         match self {
             Self::DeliveredToNetwork => "DeliveredToNetwork",
@@ -73,7 +73,7 @@ impl DeliveryStatus {
         }
     }
 
-    /// Whose word this is; some gateways say of the subscriber's balance what the standard has another word for.
+    /// Parses a status name. Some gateways send `Insufficient_Balance` for `AuthPriceFailed`.
     pub fn named(word: &str) -> Option<Self> {
         if word == "Insufficient_Balance" {
             return Some(Self::AuthPriceFailed);
@@ -81,7 +81,7 @@ impl DeliveryStatus {
         Self::ALL.into_iter().find(|status| status.name() == word)
     }
 
-    /// The final or interim state that this status means.
+    /// Maps the status to a final or interim delivery state.
     pub fn fate(self) -> ReceiptFate {
         match self {
             Self::DeliveredToNetwork | Self::MessageWaiting => ReceiptFate::There,

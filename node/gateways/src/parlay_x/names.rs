@@ -1,11 +1,11 @@
-//! The namespaces of Parlay X, and of China Telecom's profile of it (CTCC): one rule makes the second from the first.
+//! XML namespaces of Parlay X and of China Telecom's profile of it (CTCC), which follow the same pattern.
 
-/// Who defines the namespaces.
+/// The organisation that defines the namespaces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Family {
-    /// ETSI's and 3GPP's.
+    /// ETSI and 3GPP.
     ParlayX,
-    /// China Telecom's.
+    /// China Telecom.
     Ctcc,
 }
 
@@ -14,9 +14,9 @@ pub enum Family {
 pub enum Version {
     /// 2.0.
     V2_0,
-    /// 2.1, which the WSDL served here is of.
+    /// 2.1, the version of most WSDL served here.
     V2_1,
-    /// 2.2, which the WSDL of texts served here is of.
+    /// 2.2, the version of the ETSI SMS WSDL served here.
     V2_2,
     /// 3.1.
     V3_1,
@@ -25,33 +25,33 @@ pub enum Version {
 /// An interface of Parlay X.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Interface {
-    /// Amounts that are charged and refunded.
+    /// Charges and refunds.
     AmountCharging,
-    /// Amounts that are reserved first.
+    /// Charges against a reservation.
     ReserveAmountCharging,
-    /// Texts to subscribers.
+    /// Outbound SMS.
     SendSms,
-    /// Delivery receipts of our texts, and inbound SMS, pushed by the ISAG.
+    /// Delivery receipts and inbound SMS, pushed by the ISAG.
     SmsNotification,
 }
 
-/// The names that one message uses, and its answer with it.
+/// The set of namespaces used by a request and its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Names {
-    /// Who defines the namespaces.
+    /// The organisation that defines the namespaces.
     pub family: Family,
     /// Version of the interface.
     pub version: Version,
 }
 
-/// The namespace of China Telecom's common types, in which headers are.
+/// Namespace of China Telecom's common types, including the SOAP headers.
 pub const CTCC_COMMON: &str = "http://www.chinatelecom.com.cn/schema/ctcc/common/v2_1";
 
 impl Family {
-    /// Both.
+    /// All families.
     pub const ALL: [Self; 2] = [Self::ParlayX, Self::Ctcc];
 
-    /// Its name in the paths served here.
+    /// Returns the family's name as used in URL paths and namespaces.
     pub const fn word(self) -> &'static str {
         match self {
             Self::ParlayX => "parlayx",
@@ -81,11 +81,11 @@ impl Version {
 }
 
 impl Interface {
-    /// All of them.
+    /// All interfaces.
     pub const ALL: [Self; 4] =
         [Self::AmountCharging, Self::ReserveAmountCharging, Self::SendSms, Self::SmsNotification];
 
-    /// Its name, in WSDL and in its address.
+    /// Returns the interface's name as used in WSDL and in its URL.
     pub const fn name(self) -> &'static str {
         match self {
             Self::AmountCharging => "AmountCharging",
@@ -104,19 +104,19 @@ impl Interface {
         }
     }
 
-    /// Is it about texts, with their types?
+    /// Returns `true` for the SMS interfaces.
     pub const fn is_of_texts(self) -> bool {
         matches!(self, Self::SendSms | Self::SmsNotification)
     }
 }
 
 impl Names {
-    /// The namespaces of the WSDL served here.
+    /// Returns the default namespaces of the WSDL served here.
     pub const fn served(family: Family) -> Self {
         Self { family, version: Version::V2_1 }
     }
 
-    /// The same for one interface: ETSI's texts are of 2.2, China Telecom's of 2.1.
+    /// Returns the namespaces served for `interface`: 2.2 for ETSI's SMS interfaces, otherwise 2.1.
     pub const fn served_of(interface: Interface, family: Family) -> Self {
         match family {
             Family::ParlayX if interface.is_of_texts() => Self { family, version: Version::V2_2 },
@@ -124,36 +124,36 @@ impl Names {
         }
     }
 
-    /// The namespace of the types of texts.
+    /// Returns the namespace of the SMS types.
     pub fn texts(self) -> String {
         format!("{}/schema/{}/sms/{}", self.family.authority(), self.family.word(), self.version.word())
     }
 
-    /// The namespace of an interface's messages.
+    /// Returns the namespace of an interface's messages.
     pub fn local(self, interface: Interface) -> String {
         let (authority, family) = (self.family.authority(), self.family.word());
         format!("{authority}/schema/{family}/{}/{}/local", interface.path(), self.version.word())
     }
 
-    /// The namespace of the types that all interfaces share; version 2.0 shares those of 2.1.
+    /// Returns the namespace of the common types. All 2.x versions use that of 2.1.
     pub fn shared(self) -> String {
         let version = if self.version == Version::V3_1 { Version::V3_1 } else { Version::V2_1 };
         format!("{}/schema/{}/common/{}", self.family.authority(), self.family.word(), version.word())
     }
 
-    /// The namespace of the faults that all interfaces share.
+    /// Returns the namespace of the common faults.
     pub fn faults(self) -> String {
         let version = if self.version == Version::V3_1 { Version::V3_1 } else { Version::V2_0 };
         format!("{}/wsdl/{}/common/{}/faults", self.family.authority(), self.family.word(), version.word())
     }
 
-    /// The namespace of a part of an interface's WSDL: `interface` or `service`.
+    /// Returns the namespace of a part of an interface's WSDL: `interface` or `service`.
     pub fn wsdl(self, interface: Interface, part: &str) -> String {
         let (authority, family) = (self.family.authority(), self.family.word());
         format!("{authority}/wsdl/{family}/{}/{}/{part}", interface.path(), self.version.word())
     }
 
-    /// The family and interface that a namespace belongs to.
+    /// Identifies the family, version and interface of a message namespace.
     pub fn of_local(namespace: &str) -> Option<(Self, Interface)> {
         let names = Family::ALL.into_iter().flat_map(|family| Version::ALL.map(|version| Self { family, version }));
         let mut known = names.flat_map(|names| Interface::ALL.map(|interface| (names, interface)));
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_names_are_those_in_use() {
+    fn namespaces_match_published_ones() {
         let parlay_x = Names::served(Family::ParlayX);
         let amount = Interface::AmountCharging;
         assert_eq!(parlay_x.local(amount), "http://www.csapi.org/schema/parlayx/payment/amount_charging/v2_1/local");
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn every_namespace_is_known_by_itself() {
+    fn message_namespaces_are_unique_and_round_trip() {
         let mut seen = std::collections::BTreeSet::new();
         for family in Family::ALL {
             for version in Version::ALL {

@@ -1,6 +1,6 @@
-//! Character encoding of SMS: the default alphabet of GSM 03.38, one letter a byte as SMPP carries it, and UCS2.
+//! SMS character encodings: the GSM 03.38 default alphabet (unpacked, one byte per character, as in SMPP) and UCS2.
 
-/// The default alphabet: the place of a letter is its code. `\u{1b}` leads to the extension.
+/// The default alphabet, indexed by code. `\u{1b}` is the escape to the extension table.
 const BASIC: [char; 128] = [
     '@', '£', '$', '¥', 'è', 'é', 'ù', 'ì', 'ò', 'Ç', '\n', 'Ø', 'ø', '\r', 'Å', 'å', 'Δ', '_', 'Φ', 'Γ', 'Λ', 'Ω',
     'Π', 'Ψ', 'Σ', 'Θ', 'Ξ', '\u{1b}', 'Æ', 'æ', 'ß', 'É', ' ', '!', '"', '#', '¤', '%', '&', '\'', '(', ')', '*', '+',
@@ -10,7 +10,7 @@ const BASIC: [char; 128] = [
     'q', 'r', 's', 't', 'u', 'v', 'w', 'x', 'y', 'z', 'ä', 'ö', 'ñ', 'ü', 'à',
 ];
 
-/// Letters behind the escape, with their codes.
+/// The extension table: characters and their codes after the escape.
 const EXTENSION: [(char, u8); 10] = [
     ('\u{c}', 0x0a),
     ('^', 0x14),
@@ -24,33 +24,33 @@ const EXTENSION: [(char, u8); 10] = [
     ('€', 0x65),
 ];
 
-/// The code that leads to the extension.
+/// Escape code that introduces a character of the extension table.
 pub const ESCAPE: u8 = 0x1b;
 
-/// Data codings of SMPP that are read and written here.
+/// Supported SMPP `data_coding` values.
 pub mod coding {
-    /// The centre's default alphabet: GSM 03.38.
+    /// The SMSC's default alphabet: GSM 03.38.
     pub const GSM: u8 = 0;
     /// ASCII.
     pub const ASCII: u8 = 1;
     /// ISO 8859-1.
     pub const LATIN_1: u8 = 3;
-    /// UCS2, most significant byte first.
+    /// UCS2, big-endian.
     pub const UCS2: u8 = 8;
-    /// GBK, as the Chinese protocols CMPP and SMGP number it; gateways from those pass it on unchanged.
+    /// GBK, as numbered by the Chinese protocols CMPP and SMGP; gateways from those protocols forward it unchanged.
     pub const GBK: u8 = 15;
 }
 
-/// The text in the default alphabet; `None` when it has other letters.
+/// Encodes `text` in the default alphabet. Returns `None` if a character is not representable.
 #[must_use]
 pub fn gsm(text: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(text.len());
-    for letter in text.chars() {
-        let basic = BASIC.iter().position(|known| *known == letter && letter != '\u{1b}');
+    for character in text.chars() {
+        let basic = BASIC.iter().position(|known| *known == character && character != '\u{1b}');
         match basic {
             Some(code) => bytes.push(u8::try_from(code).expect("128 letters")),
             None => {
-                let (_, code) = EXTENSION.iter().find(|(known, _)| *known == letter)?;
+                let (_, code) = EXTENSION.iter().find(|(known, _)| *known == character)?;
                 bytes.extend([ESCAPE, *code]);
             }
         }
@@ -58,16 +58,16 @@ pub fn gsm(text: &str) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// The text as UCS2. Letters outside the basic plane become pairs, as every handset of today reads them.
+/// Encodes `text` as UCS2. Characters outside the BMP become surrogate pairs, which current handsets support.
 #[must_use]
 pub fn ucs2(text: &str) -> Vec<u8> {
     text.encode_utf16().flat_map(u16::to_be_bytes).collect()
 }
 
-/// The coding of SMPP for a data coding scheme of GSM 03.38 that names a message class besides the alphabet.
+/// Maps a GSM 03.38 data coding scheme that includes a message class to the plain SMPP coding of its alphabet.
 pub(super) const fn without_class(data_coding: u8) -> u8 {
     match (data_coding >> 4, (data_coding >> 2) & 0b11) {
-        // 4 to 7 are deleted by the handset once they were read; 0xc to 0xe say besides that messages wait.
+        // Groups 4 to 7 are marked for automatic deletion; 0xc to 0xe carry a message waiting indication.
         (1..=7, 0b00) | (0xc | 0xd, _) => coding::GSM,
         (1..=7, 0b10) | (0xe, _) => coding::UCS2,
         (0xf, alphabet) if alphabet & 1 == 0 => coding::GSM,
@@ -81,14 +81,14 @@ pub(super) const fn without_class(data_coding: u8) -> u8 {
 pub fn read(data_coding: u8, bytes: &[u8]) -> String {
     match without_class(data_coding) {
         coding::UCS2 => {
-            // Some write a byte order mark in front, and some the other order.
+            // Some SMSCs prepend a byte order mark, and some use little-endian order.
             let (order, bytes): (fn([u8; 2]) -> u16, _) = match bytes {
                 [0xfe, 0xff, rest @ ..] => (u16::from_be_bytes, rest),
                 [0xff, 0xfe, rest @ ..] => (u16::from_le_bytes, rest),
                 _ => (u16::from_be_bytes, bytes),
             };
             let units = bytes.chunks_exact(2).map(|pair| order([pair[0], pair[1]]));
-            char::decode_utf16(units).map(|letter| letter.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
+            char::decode_utf16(units).map(|character| character.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
         }
         coding::LATIN_1 => bytes.iter().copied().map(char::from).collect(),
         coding::GBK => encoding_rs::GBK.decode_without_bom_handling(bytes).0.into_owned(),
@@ -100,7 +100,7 @@ pub fn read(data_coding: u8, bytes: &[u8]) -> String {
                     (true, code) => {
                         escaped = false;
                         let known = EXTENSION.iter().find(|(_, known)| *known == code);
-                        text.push(known.map_or(char::REPLACEMENT_CHARACTER, |(letter, _)| *letter));
+                        text.push(known.map_or(char::REPLACEMENT_CHARACTER, |(character, _)| *character));
                     }
                     (false, code) => {
                         text.push(BASIC.get(usize::from(code)).copied().unwrap_or(char::REPLACEMENT_CHARACTER));
@@ -109,7 +109,7 @@ pub fn read(data_coding: u8, bytes: &[u8]) -> String {
             }
             text
         }
-        // ASCII; of other codings only what they share with it.
+        // ASCII, and the ASCII subset of any other coding.
         _ => bytes
             .iter()
             .map(|byte| if byte.is_ascii() { char::from(*byte) } else { char::REPLACEMENT_CHARACTER })
@@ -124,9 +124,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_letter_of_the_alphabet_comes_back() {
-        let mut text: String = BASIC.iter().filter(|letter| **letter != '\u{1b}').collect();
-        text.extend(EXTENSION.iter().map(|(letter, _)| *letter));
+    fn gsm_alphabet_round_trips() {
+        let mut text: String = BASIC.iter().filter(|character| **character != '\u{1b}').collect();
+        text.extend(EXTENSION.iter().map(|(character, _)| *character));
         let bytes = gsm(&text).expect("all of them are in it");
         assert_eq!((text.chars().count(), bytes.len()), (137, 147));
         assert_eq!(read(coding::GSM, &bytes), text);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_read_is_not_guessed() {
+    fn invalid_bytes_decode_to_replacement_character() {
         assert_eq!(read(coding::GSM, &[0x1b, 0x00, 0x80, 0x41, 0x1b]), "\u{fffd}\u{fffd}A");
         assert_eq!(read(coding::UCS2, &[0xd8, 0x00, 0x00, 0x41, 0x42]), "\u{fffd}A");
         assert_eq!(read(coding::ASCII, b"A\xe9"), "A\u{fffd}");
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_class_or_a_byte_order_mark_changes_no_letter() {
+    fn message_class_and_bom_do_not_affect_decoding() {
         let (big, little) = (b"\x4f\x59\x98\x9d", b"\xff\xfe\x59\x4f\x9d\x98");
         for coding in [0x08, 0x18, 0x19, 0x1b] {
             assert_eq!(read(coding, big), "余额", "{coding:#x}");
@@ -159,8 +159,8 @@ mod tests {
 
     proptest! {
         #[test]
-        fn ucs2_comes_back(text in any::<String>()) {
-            // In front they say the order of the bytes.
+        fn ucs2_round_trips(text in any::<String>()) {
+            // At the start, these would be read as a byte order mark.
             prop_assume!(!text.starts_with(['\u{feff}', '\u{fffe}']));
             prop_assert_eq!(read(coding::UCS2, &ucs2(&text)), text);
         }

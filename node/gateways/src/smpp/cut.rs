@@ -1,34 +1,34 @@
-//! Segmentation of long SMS: 160 letters of the default alphabet or 70 of UCS2, and 153 or 67 of each part when it
-//! takes several. In front of each part stands the header by which a handset joins them.
+//! Segmentation of long SMS. A single message holds 160 GSM or 70 UCS2 characters. A segment holds 153 or 67, after the
+//! user data header (UDH) that lets the handset concatenate the segments.
 
 use mpss_domain::sms::PARTS_MAX;
 
 use super::alphabet::{ESCAPE, coding, gsm, ucs2};
 
-/// Alphabet for texts that are not Chinese.
+/// Encoding policy for text that the GSM alphabet can represent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Alphabet {
-    /// The default one where it has all letters, UCS2 otherwise.
+    /// The GSM default alphabet if possible, otherwise UCS2.
     Gsm,
-    /// UCS2 always: for centres whose default alphabet is another one.
+    /// Always UCS2, for SMSCs whose default alphabet is not GSM 03.38.
     Ucs2,
 }
 
-/// Octets of one message, and of one part without its header.
+/// Capacity in bytes of a single message, and of a segment without its header.
 const UCS2_BYTES: (usize, usize) = (140, 134);
 const GSM_BYTES: (usize, usize) = (160, 153);
 
-/// A text, cut.
+/// An encoded and segmented SMS.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Cut {
-    /// The data coding of SMPP.
+    /// The SMPP `data_coding`.
     pub coding: u8,
-    /// Its messages: one, or parts with headers.
+    /// A single message, or several segments with headers.
     pub messages: Vec<Vec<u8>>,
 }
 
 impl Cut {
-    /// True when the messages are parts.
+    /// Returns `true` if the SMS has more than one segment.
     #[must_use]
     pub fn is_in_parts(&self) -> bool {
         self.messages.len() > 1
@@ -36,14 +36,14 @@ impl Cut {
 }
 
 impl std::fmt::Debug for Cut {
-    /// Without the words: they may hold a code.
+    /// Omits the content, which may contain a one-time code.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Cut").field("coding", &self.coding).field("messages", &self.messages.len()).finish()
     }
 }
 
-/// Cuts a text. `reference` is the same for its parts and another one for the next text to the same number. What does
-/// not fit into the most parts there can be is cut off: no text of ours is so long.
+/// Encodes and segments `text`. `reference` links the segments and must differ between consecutive SMS to one number.
+/// Text beyond the maximum number of segments is dropped; no SMS of ours is that long.
 #[must_use]
 pub fn cut(text: &str, alphabet: Alphabet, reference: u8) -> Cut {
     let in_gsm = if alphabet == Alphabet::Gsm { gsm(text) } else { None };
@@ -54,33 +54,33 @@ pub fn cut(text: &str, alphabet: Alphabet, reference: u8) -> Cut {
     if bytes.len() <= whole {
         return Cut { coding, messages: vec![bytes] };
     }
-    let mut pieces = Vec::new();
+    let mut segments = Vec::new();
     let mut rest = bytes.as_slice();
-    while !rest.is_empty() && pieces.len() < usize::from(PARTS_MAX) {
-        let (piece, behind) = rest.split_at(end_of_piece(coding, rest, part));
-        pieces.push(piece);
-        rest = behind;
+    while !rest.is_empty() && segments.len() < usize::from(PARTS_MAX) {
+        let (segment, tail) = rest.split_at(segment_length(coding, rest, part));
+        segments.push(segment);
+        rest = tail;
     }
-    let of = u8::try_from(pieces.len()).expect("bounded");
-    let headed = |(at, piece): (u8, &&[u8])| [&[5, 0, 3, reference, of, at + 1], *piece].concat();
-    Cut { coding, messages: (0_u8..).zip(&pieces).map(headed).collect() }
+    let total = u8::try_from(segments.len()).expect("bounded");
+    let with_header = |(at, segment): (u8, &&[u8])| [&[5, 0, 3, reference, total, at + 1], *segment].concat();
+    Cut { coding, messages: (0_u8..).zip(&segments).map(with_header).collect() }
 }
 
-/// Length of the next part: no surrogate or escape pair is split.
-fn end_of_piece(of_coding: u8, rest: &[u8], most: usize) -> usize {
-    if rest.len() <= most {
+/// Returns the length of the next segment, without splitting a surrogate pair or an escape sequence.
+fn segment_length(data_coding: u8, rest: &[u8], capacity: usize) -> usize {
+    if rest.len() <= capacity {
         return rest.len();
     }
-    let torn = if of_coding == coding::UCS2 {
-        // The first half of a pair stands last.
-        (0xd8..=0xdb).contains(&rest[most - 2])
+    let splits_pair = if data_coding == coding::UCS2 {
+        // The last code unit is a high surrogate.
+        (0xd8..=0xdb).contains(&rest[capacity - 2])
     } else {
-        rest[most - 1] == ESCAPE
+        rest[capacity - 1] == ESCAPE
     };
-    match (torn, of_coding) {
-        (true, coding::UCS2) => most - 2,
-        (true, _) => most - 1,
-        (false, _) => most,
+    match (splits_pair, data_coding) {
+        (true, coding::UCS2) => capacity - 2,
+        (true, _) => capacity - 1,
+        (false, _) => capacity,
     }
 }
 
@@ -97,8 +97,8 @@ mod tests {
     }
 
     #[test]
-    fn as_much_goes_into_a_message_as_a_handset_takes() {
-        for (letter, count, coding, sizes) in [
+    fn segments_are_filled_to_capacity() {
+        for (character, count, coding, sizes) in [
             ("元", 70, 8, vec![140]),
             ("元", 71, 8, vec![140, 14]),
             ("元", 134, 8, vec![140, 140]),
@@ -107,13 +107,13 @@ mod tests {
             ("a", 161, 0, vec![159, 14]),
             ("a", 307, 0, vec![159, 159, 7]),
             ("€", 80, 0, vec![160]),
-            // A pair is not torn apart: 152 of 153.
+            // The escape sequence is not split, so only 152 of 153 bytes are used.
             ("€", 81, 0, vec![158, 16]),
             ("😀", 36, 8, vec![138, 18]),
         ] {
-            let text = letter.repeat(count);
+            let text = character.repeat(count);
             let cut = cut(&text, Alphabet::Gsm, 7);
-            assert_eq!(cut.messages.iter().map(Vec::len).collect::<Vec<_>>(), sizes, "{count} of {letter}");
+            assert_eq!(cut.messages.iter().map(Vec::len).collect::<Vec<_>>(), sizes, "{count} of {character}");
             assert_eq!((cut.coding, joined(&cut)), (coding, text));
         }
         let two = cut(&"a".repeat(161), Alphabet::Ucs2, 9);
@@ -125,14 +125,14 @@ mod tests {
     }
 
     #[test]
-    fn no_text_has_more_parts_than_may_be_asked() {
+    fn segment_count_is_capped() {
         let cut = cut(&"元".repeat(2_000), Alphabet::Gsm, 0);
         assert_eq!(cut.messages.len(), usize::from(PARTS_MAX));
     }
 
     proptest! {
         #[test]
-        fn every_text_is_joined_again(text in "[a-z€元😀\\[]{0,400}", ucs2_only in any::<bool>()) {
+        fn segments_reassemble_to_original(text in "[a-z€元😀\\[]{0,400}", ucs2_only in any::<bool>()) {
             let alphabet = if ucs2_only { Alphabet::Ucs2 } else { Alphabet::Gsm };
             let cut = cut(&text, alphabet, 1);
             prop_assert!(cut.messages.iter().all(|message| message.len() <= 160));

@@ -1,4 +1,4 @@
-//! For searching with damaged bytes: whatever comes from a centre is read, or not, and never panics.
+//! Fuzzing entry point for the SMPP decoder: no input from an SMSC may cause a panic.
 
 use bytes::BytesMut;
 use rusmpp::Pdu;
@@ -6,17 +6,17 @@ use rusmpp::Pdu;
 use super::receipt::came;
 use super::wire::{bytes_of, take};
 
-/// Reads PDUs as they would come from a connection. True when at least one was understood.
+/// Decodes `bytes` as a stream of PDUs. Returns `true` if at least one PDU decoded.
 ///
 /// # Panics
-/// When one that was understood is not understood again as it is written.
+/// If a decoded PDU does not survive an encode and decode round trip.
 #[must_use]
 pub fn understands(bytes: &[u8]) -> bool {
     let mut received = BytesMut::from(bytes);
-    let mut understood = false;
+    let mut decoded = false;
     while let Ok(Some(frame)) = take(&mut received) {
         let Some(pdu) = frame.pdu else { continue };
-        understood = true;
+        decoded = true;
         if let Some(Pdu::DeliverSm(deliver)) = pdu.pdu() {
             drop(came(deliver, "86"));
         }
@@ -25,5 +25,5 @@ pub fn understands(bytes: &[u8]) -> bool {
         let again = again.ok().flatten().and_then(|frame| frame.pdu);
         assert_eq!(again.map(|pdu| bytes_of(&pdu)), Some(written), "a PDU that was read is read again");
     }
-    understood
+    decoded
 }

@@ -1,4 +1,4 @@
-//! PDUs byte for byte, as the specification shows them.
+//! Golden tests of PDU encoding against the SMPP 3.4 specification.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -31,7 +31,7 @@ fn hex_of(pdu: rusmpp::Pdu) -> String {
 }
 
 #[test]
-fn what_we_ask_is_what_the_specification_says() {
+fn requests_match_specification() {
     let identity = identity();
     let head = |length: &str, id: &str| format!("000000{length}000000{id}0000000000000007");
     assert_eq!(
@@ -73,14 +73,14 @@ fn what_we_ask_is_what_the_specification_says() {
 }
 
 #[test]
-fn frames_are_cut_by_their_length() {
+fn frames_are_delimited_by_length() {
     let one = bytes_of(&command(1, rusmpp::Pdu::EnquireLink));
     let mut received = BytesMut::from([one.as_slice(), &one[..9]].concat().as_slice());
     assert_eq!(take(&mut received).unwrap().unwrap().sequence, 1);
     assert_eq!((take(&mut received), received.len()), (Ok(None), 9));
     assert_eq!(take(&mut BytesMut::from([0, 0, 0, 15].as_slice())), Err(BadLength(15)));
     assert_eq!(take(&mut BytesMut::from([0xff; 4].as_slice())), Err(BadLength(u32::MAX)));
-    // One that can not be read (a submit_sm of nothing) does not spoil the next.
+    // An undecodable PDU (an empty `submit_sm`) does not affect the next one.
     let broken = [0, 0, 0, 16, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 5];
     let mut received = BytesMut::from([&broken, one.as_slice()].concat().as_slice());
     let frame = take(&mut received).unwrap().unwrap();
@@ -88,7 +88,7 @@ fn frames_are_cut_by_their_length() {
     assert_eq!(take(&mut received).unwrap().unwrap().pdu.unwrap().sequence_number(), 1);
 }
 
-/// A PDU with more bytes behind it, and the length that they make.
+/// Encodes a PDU with extra bytes appended and its length adjusted.
 fn followed_by(pdu: &rusmpp::Command, more: &[u8]) -> BytesMut {
     let mut bytes = [bytes_of(pdu).as_slice(), more].concat();
     let length = u32::try_from(bytes.len()).unwrap().to_be_bytes();
@@ -97,15 +97,15 @@ fn followed_by(pdu: &rusmpp::Command, more: &[u8]) -> BytesMut {
 }
 
 #[test]
-fn one_field_that_is_written_wrongly_costs_no_more_than_itself() {
+fn malformed_field_does_not_lose_pdu() {
     use rusmpp::Pdu;
-    let words = DeliverSm::builder()
+    let inbound = DeliverSm::builder()
         .source_addr(COctetString::from_str("8618900000001").unwrap())
         .short_message(OctetString::from_slice(b"Y123456").unwrap())
         .build();
-    // receipted_message_id without its end, user_message_reference as it should be, network_error_code too short.
+    // An unterminated receipted_message_id, a valid user_message_reference and a truncated network_error_code.
     let parameters = [&[0, 0x1e, 0, 2, b'a', b'1'][..], &[2, 4, 0, 2, 0, 7], &[4, 0x23, 0, 2, 0, 1]].concat();
-    let frame = take(&mut followed_by(&command(3, words.into()), &parameters)).unwrap().unwrap();
+    let frame = take(&mut followed_by(&command(3, inbound.into()), &parameters)).unwrap().unwrap();
     let Some(Pdu::DeliverSm(read)) = frame.pdu.as_ref().and_then(rusmpp::Command::pdu) else { panic!("{frame:?}") };
     assert_eq!((read.short_message().as_ref(), read.tlvs().len()), (&b"Y123456"[..], 1), "{read:?}");
 
@@ -116,6 +116,6 @@ fn one_field_that_is_written_wrongly_costs_no_more_than_itself() {
     };
     let bound = raw(0x8000_0009, b"a centre with quite a long name").expect("bound");
     assert!(matches!(bound.pdu(), Some(Pdu::BindTransceiverResp(_))), "{bound:?}");
-    let taken = raw(0x8000_0004, b"m1").expect("taken");
-    assert!(matches!(taken.pdu(), Some(Pdu::SubmitSmResp(taken)) if taken.message_id().as_str().starts_with("m1")));
+    let accepted = raw(0x8000_0004, b"m1").expect("taken");
+    assert!(matches!(accepted.pdu(), Some(Pdu::SubmitSmResp(accepted)) if accepted.message_id().as_str().starts_with("m1")));
 }

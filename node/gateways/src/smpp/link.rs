@@ -1,14 +1,14 @@
-//! The line to the SMS centre: one connection that is kept up, bound as a transceiver and tested, with many PDUs on
-//! their way at once.
+//! SMPP client: one persistent transceiver session, with keepalives, reconnection and a window of concurrent requests.
 //!
 //! ```text
-//!  connect ─▶ bind_transceiver ─▶ open: messages out, answers in any order, receipts and words in
-//!     ▲                            │ silence: enquire_link
-//!     └── pause, doubling, jitter ◀┘ broken, unbound, or a test unanswered
+//!  connect ─▶ bind_transceiver ─▶ open: requests out; responses, receipts and inbound SMS in
+//!     ▲                            │ idle: enquire_link
+//!     └─── backoff with jitter ◀───┘ I/O error, unbind, or keepalive timeout
 //! ```
 //!
-//! A message that was not written is not sent; one that was, and whose answer does not come, is unknown. A message
-//! that waited too long to be written is not written any more: whoever leads by then may have asked about it.
+//! A request that fails before it is written is reported as not sent; one that was written but gets no response is
+//! reported as unknown. A request that was queued for too long is never written, because a new leader may already have
+//! queried or cancelled it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,68 +22,68 @@ use parking_lot::Mutex;
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use super::line::Line;
+use super::session::Session;
 use super::receipt::fate_of_state;
 use super::wire::{Identity, command};
 use crate::message_centre::{Cancelled, Handed, Inbound, Manner, MessageCentre, Submitted};
 use crate::rail::Lost;
 
-/// Inbound PDUs in hand at most; more are to come again.
-const IN_HAND_MAX: usize = 512;
+/// Maximum number of unacknowledged inbound PDUs. Further ones get a temporary error and are redelivered.
+const UNACKNOWLEDGED_MAX: usize = 512;
 
-/// Configuration of a line to the centre.
+/// Configuration of the connection to the SMSC.
 #[derive(Debug, Clone)]
 pub struct LinkOptions {
-    /// The centre: `host:port`.
+    /// Address of the SMSC, as `host:port`.
     pub address: String,
     /// Our `system_id`, password and system type.
     pub identity: Identity,
-    /// PDUs that wait for their answers at once.
+    /// Maximum number of requests in flight.
     pub window: usize,
     /// Response timeout.
     pub answer_deadline: Duration,
-    /// Timeout for connecting and for binding, each.
+    /// Timeout for connecting, and separately for binding.
     pub connect_deadline: Duration,
-    /// Idle time after which the line is tested.
+    /// Idle time before an `enquire_link` is sent.
     pub enquire: Duration,
-    /// Pause before connecting again.
+    /// Initial reconnect backoff.
     pub reconnect_min: Duration,
-    /// Longest pause.
+    /// Maximum reconnect backoff.
     pub reconnect_max: Duration,
 }
 
 /// State of a PDU, shared by the caller that waits and the task that writes it.
 #[derive(Debug, Default)]
-pub(super) struct Stage(AtomicU8);
+pub(super) struct WriteState(AtomicU8);
 
-impl Stage {
-    const WAITS: u8 = 0;
+impl WriteState {
+    const QUEUED: u8 = 0;
     const WRITTEN: u8 = 1;
-    const GIVEN_UP: u8 = 2;
+    const ABANDONED: u8 = 2;
 
-    /// Its first byte is about to be written; false when it was given up.
+    /// Marks the PDU as being written. Returns `false` if the caller has abandoned it.
     pub(super) fn begin(&self) -> bool {
-        self.0.compare_exchange(Self::WAITS, Self::WRITTEN, Ordering::SeqCst, Ordering::SeqCst).is_ok()
+        self.0.compare_exchange(Self::QUEUED, Self::WRITTEN, Ordering::SeqCst, Ordering::SeqCst).is_ok()
     }
 
-    /// Nobody waits any more: what that means. Whoever writes sees it, or had begun.
-    fn give_up(&self) -> Lost {
-        match self.0.compare_exchange(Self::WAITS, Self::GIVEN_UP, Ordering::SeqCst, Ordering::SeqCst) {
+    /// Abandons the PDU and returns whether it may have been sent. If writing has not started, it never will.
+    fn abandon(&self) -> Lost {
+        match self.0.compare_exchange(Self::QUEUED, Self::ABANDONED, Ordering::SeqCst, Ordering::SeqCst) {
             Err(Self::WRITTEN) => Lost::Unknown,
             _ => Lost::NotSent,
         }
     }
 }
 
-/// One PDU on its way.
-pub(super) struct Sending {
+/// A PDU queued for writing.
+pub(super) struct QueuedPdu {
     pub(super) pdu: Command,
-    pub(super) stage: Arc<Stage>,
-    /// Not to be written later than this.
+    pub(super) state: Arc<WriteState>,
+    /// Monotonic time after which the PDU must not be written.
     pub(super) until: Duration,
 }
 
-pub(super) type Outgoing = mpsc::UnboundedSender<Sending>;
+pub(super) type Outgoing = mpsc::UnboundedSender<QueuedPdu>;
 
 pub(super) struct Shared {
     pub(super) waiting: Mutex<BTreeMap<u32, oneshot::Sender<Command>>>,
@@ -91,35 +91,35 @@ pub(super) struct Shared {
     pub(super) out: watch::Sender<Option<Outgoing>>,
     pub(super) open_since: watch::Sender<Option<Duration>>,
     sequence: AtomicU32,
-    pub(super) in_hand: Arc<Semaphore>,
+    pub(super) unacknowledged: Arc<Semaphore>,
 }
 
 impl Shared {
-    /// The next number of a PDU: 1 to 0x7fff_ffff.
+    /// Returns the next sequence number, 1 to 0x7fff_ffff.
     pub(super) fn next_sequence(&self) -> u32 {
         self.sequence.fetch_add(1, Ordering::Relaxed) % 0x7fff_ffff + 1
     }
 }
 
-/// Somebody waits for the answer to a PDU.
-struct Waiting<'a> {
+/// Guard that unregisters a pending request on drop.
+struct PendingGuard<'a> {
     shared: &'a Shared,
     sequence: u32,
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for PendingGuard<'_> {
     fn drop(&mut self) {
         self.shared.waiting.lock().remove(&self.sequence);
     }
 }
 
-/// A line that is kept up until it is dropped.
+/// An SMPP session that is maintained until dropped.
 pub struct SmppLink {
     shared: Arc<Shared>,
     options: LinkOptions,
     clock: Arc<dyn Clock>,
     inbound: tokio::sync::Mutex<mpsc::UnboundedReceiver<Inbound>>,
-    keeper: TaskHandle,
+    task: TaskHandle,
 }
 
 impl std::fmt::Debug for SmppLink {
@@ -130,13 +130,13 @@ impl std::fmt::Debug for SmppLink {
 
 impl Drop for SmppLink {
     fn drop(&mut self) {
-        self.keeper.abort();
+        self.task.abort();
         metrics::gauge!("mpss_smpp_line_open").set(0);
     }
 }
 
 impl SmppLink {
-    /// Begins to keep a line up.
+    /// Spawns the task that connects and reconnects to the SMSC.
     #[must_use]
     pub fn keep(options: LinkOptions, seams: &Seams) -> Self {
         let shared = Arc::new(Shared {
@@ -145,47 +145,47 @@ impl SmppLink {
             out: watch::Sender::new(None),
             open_since: watch::Sender::new(None),
             sequence: AtomicU32::new(0),
-            in_hand: Arc::new(Semaphore::new(IN_HAND_MAX)),
+            unacknowledged: Arc::new(Semaphore::new(UNACKNOWLEDGED_MAX)),
         });
-        let (hand, inbound) = mpsc::unbounded_channel();
-        let line = Line { shared: shared.clone(), options: options.clone(), seams: seams.clone(), hand };
-        let keeper = seams.spawner.spawn("smpp line", Box::pin(async move { line.run().await }));
-        Self { shared, options, clock: seams.clock.clone(), inbound: tokio::sync::Mutex::new(inbound), keeper }
+        let (inbound_sender, inbound) = mpsc::unbounded_channel();
+        let session = Session { shared: shared.clone(), options: options.clone(), seams: seams.clone(), inbound_sender };
+        let task = seams.spawner.spawn("smpp line", Box::pin(async move { session.run().await }));
+        Self { shared, options, clock: seams.clock.clone(), inbound: tokio::sync::Mutex::new(inbound), task }
     }
 
-    async fn ask(&self, pdu: Pdu) -> Result<Command, Lost> {
-        let stage = Arc::new(Stage::default());
+    async fn send_request(&self, pdu: Pdu) -> Result<Command, Lost> {
+        let state = Arc::new(WriteState::default());
         let sequence = self.shared.next_sequence();
-        let deadline = self.options.answer_deadline;
-        let until = self.clock.monotonic() + deadline / 2;
-        let asked = async {
-            // A window that stays full for so long sends nothing.
-            let _place = self.shared.window.acquire().await.map_err(|_| Lost::NotSent)?;
+        let timeout = self.options.answer_deadline;
+        let until = self.clock.monotonic() + timeout / 2;
+        let exchange = async {
+            // If the window stays full until the timeout, nothing is sent.
+            let _permit = self.shared.window.acquire().await.map_err(|_| Lost::NotSent)?;
             let Some(out) = self.shared.out.borrow().clone() else { return Err(Lost::NotSent) };
-            let (answer, answered) = oneshot::channel();
-            self.shared.waiting.lock().insert(sequence, answer);
-            // Also when whoever asks ends before the answer.
-            let _forgotten = Waiting { shared: &self.shared, sequence };
-            let sending = Sending { pdu: command(sequence, pdu), stage: stage.clone(), until };
-            out.send(sending).map_err(|_| Lost::NotSent)?;
-            answered.await.map_err(|_| stage.give_up())
+            let (sender, receiver) = oneshot::channel();
+            self.shared.waiting.lock().insert(sequence, sender);
+            // Also cleans up if the caller is cancelled.
+            let _guard = PendingGuard { shared: &self.shared, sequence };
+            let queued = QueuedPdu { pdu: command(sequence, pdu), state: state.clone(), until };
+            out.send(queued).map_err(|_| Lost::NotSent)?;
+            receiver.await.map_err(|_| state.abandon())
         };
-        within(&*self.clock, deadline, asked).await.unwrap_or_else(|| Err(stage.give_up()))
+        within(&*self.clock, timeout, exchange).await.unwrap_or_else(|| Err(state.abandon()))
     }
 }
 
-/// Runs `work` with a deadline; `None` when it took longer.
-pub(super) async fn within<R>(clock: &dyn Clock, deadline: Duration, work: impl Future<Output = R>) -> Option<R> {
+/// Runs `work` with a timeout. Returns `None` if it expires.
+pub(super) async fn within<R>(clock: &dyn Clock, timeout: Duration, work: impl Future<Output = R>) -> Option<R> {
     tokio::select! {
         biased;
         result = work => Some(result),
-        () = clock.sleep(deadline) => None,
+        () = clock.sleep(timeout) => None,
     }
 }
 
-/// True for a status about the session: the centre has forgotten it, as after a restart behind a balancer, or mixes it up with
-/// another. Whatever else is asked on this connection would be refused too, so the line binds anew.
-pub(super) const fn is_of_session(status: CommandStatus) -> bool {
+/// Returns `true` if the SMSC has lost the session (for example after a restart behind a load balancer) or confuses it
+/// with another. Every further request would fail too, so the client reconnects and binds again.
+pub(super) const fn is_session_error(status: CommandStatus) -> bool {
     matches!(
         status,
         CommandStatus::EsmeRinvbndsts
@@ -196,10 +196,10 @@ pub(super) const fn is_of_session(status: CommandStatus) -> bool {
     )
 }
 
-/// True for a status that is not about the message: the centre has too much to do, or does not know us, our number or our
-/// service type as it should. The same is asked again later.
+/// Returns `true` if the error is not specific to the message: the SMSC is overloaded, or rejects our session, source
+/// address or service type. The request is retried later.
 const fn is_busy(status: CommandStatus) -> bool {
-    is_of_session(status)
+    is_session_error(status)
         || matches!(
             status,
             CommandStatus::EsmeRthrottled
@@ -214,7 +214,7 @@ const fn is_busy(status: CommandStatus) -> bool {
         )
 }
 
-pub(super) fn in_words(status: CommandStatus) -> String {
+pub(super) fn status_hex(status: CommandStatus) -> String {
     format!("0x{:02x}", u32::from(status))
 }
 
@@ -223,27 +223,27 @@ impl MessageCentre for SmppLink {
         Manner::Messages
     }
 
-    fn submit(&self, handed: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
+    fn submit(&self, submission: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
         Box::pin(async move {
-            let Handed::Message(message) = handed else { return Ok(Submitted::Refused("not cut".into())) };
-            let answer = self.ask(self.options.identity.submit(&message)).await?;
-            let status = answer.status();
-            Ok(match (status, answer.pdu()) {
-                (CommandStatus::EsmeRok, Some(Pdu::SubmitSmResp(taken))) if taken.message_id().len() > 1 => {
-                    Submitted::Taken(taken.message_id().as_str().trim_end_matches('\0').to_owned())
+            let Handed::Message(message) = submission else { return Ok(Submitted::Refused("not cut".into())) };
+            let response = self.send_request(self.options.identity.submit(&message)).await?;
+            let status = response.status();
+            Ok(match (status, response.pdu()) {
+                (CommandStatus::EsmeRok, Some(Pdu::SubmitSmResp(accepted))) if accepted.message_id().len() > 1 => {
+                    Submitted::Taken(accepted.message_id().as_str().trim_end_matches('\0').to_owned())
                 }
-                // It says yes and not to what: only the receipt can tell.
+                // Accepted without a message id, so only the delivery receipt can settle it.
                 (CommandStatus::EsmeRok, _) => return Err(Lost::Unknown),
                 (status, _) if is_busy(status) => Submitted::Busy,
-                (status, _) => Submitted::Refused(in_words(status)),
+                (status, _) => Submitted::Refused(status_hex(status)),
             })
         })
     }
 
     fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<Cancelled, Lost>> {
         Box::pin(async move {
-            let answer = self.ask(self.options.identity.cancel(&source, to)).await?;
-            Ok(match answer.status() {
+            let response = self.send_request(self.options.identity.cancel(&source, to)).await?;
+            Ok(match response.status() {
                 CommandStatus::EsmeRok => Cancelled::Gone,
                 CommandStatus::EsmeRcancelfail | CommandStatus::EsmeRinvmsgid => Cancelled::Nothing,
                 status if is_busy(status) => return Err(Lost::NotSent),
@@ -254,8 +254,8 @@ impl MessageCentre for SmppLink {
 
     fn query(&self, source: String, message: String) -> BoxFuture<'_, Result<ReceiptFate, Lost>> {
         Box::pin(async move {
-            let answer = self.ask(self.options.identity.query(&source, &message)).await?;
-            Ok(match (answer.status(), answer.pdu()) {
+            let response = self.send_request(self.options.identity.query(&source, &message)).await?;
+            Ok(match (response.status(), response.pdu()) {
                 (CommandStatus::EsmeRok, Some(Pdu::QuerySmResp(found))) => {
                     fate_of_state(u8::from(found.message_state), &format!("{:03}", found.error_code))
                 }
@@ -269,7 +269,7 @@ impl MessageCentre for SmppLink {
         Box::pin(async move {
             match self.inbound.lock().await.recv().await {
                 Some(inbound) => inbound,
-                // The keeper holds the other end as long as the line is kept.
+                // The session task holds the sender for as long as the link exists.
                 None => std::future::pending().await,
             }
         })

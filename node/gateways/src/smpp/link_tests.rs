@@ -1,4 +1,4 @@
-//! The line against a centre on a socket, PDU by PDU.
+//! Tests of the SMPP client against a scripted SMSC on a socket.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -24,24 +24,24 @@ use super::wire::{bytes_of, take};
 use crate::message_centre::{Came, Cancelled, Handed, MessageCentre, ShortMessage, Submitted};
 use crate::rail::Lost;
 
-/// The other end of one line.
-struct Centre {
+/// The SMSC's end of a connection.
+struct Smsc {
     stream: TcpStream,
     received: BytesMut,
 }
 
-impl Centre {
-    /// Waits for the line and lets it in.
+impl Smsc {
+    /// Accepts a connection and its bind.
     async fn accept(listener: &TcpListener) -> Self {
-        let mut centre = Self { stream: listener.accept().await.unwrap().0, received: BytesMut::new() };
-        let bind = centre.hears().await;
-        let Some(Pdu::BindTransceiver(asked)) = bind.pdu() else { panic!("{bind:?}") };
-        assert_eq!((asked.system_id.as_str(), asked.password.as_str()), ("mpss44", "secret08"));
-        centre.answers(&bind, CommandStatus::EsmeRok, BindTransceiverResp::default()).await;
-        centre
+        let mut smsc = Self { stream: listener.accept().await.unwrap().0, received: BytesMut::new() };
+        let bind = smsc.receive().await;
+        let Some(Pdu::BindTransceiver(request)) = bind.pdu() else { panic!("{bind:?}") };
+        assert_eq!((request.system_id.as_str(), request.password.as_str()), ("mpss44", "secret08"));
+        smsc.reply(&bind, CommandStatus::EsmeRok, BindTransceiverResp::default()).await;
+        smsc
     }
 
-    async fn hears(&mut self) -> Command {
+    async fn receive(&mut self) -> Command {
         loop {
             if let Some(frame) = take(&mut self.received).unwrap() {
                 return frame.pdu.unwrap();
@@ -50,51 +50,51 @@ impl Centre {
         }
     }
 
-    /// The next PDU of the wanted kind; tests of the line before it are answered.
-    async fn hears_a(&mut self, wanted: fn(&Pdu) -> bool) -> Command {
+    /// Returns the next PDU that matches `wanted`, replying to any `enquire_link` before it.
+    async fn receive_matching(&mut self, wanted: fn(&Pdu) -> bool) -> Command {
         loop {
-            let heard = self.hears().await;
-            if heard.pdu().is_some_and(wanted) {
-                return heard;
+            let incoming = self.receive().await;
+            if incoming.pdu().is_some_and(wanted) {
+                return incoming;
             }
-            self.answers(&heard, CommandStatus::EsmeRok, Pdu::EnquireLinkResp).await;
+            self.reply(&incoming, CommandStatus::EsmeRok, Pdu::EnquireLinkResp).await;
         }
     }
 
-    /// Waits until the line is closed from the other end, and not for silence: its tests are answered.
+    /// Waits until the client closes the connection. Replies to keepalives, so that their timeout is not the cause.
     async fn until_closed(mut self) {
         let closed = async {
             while matches!(self.stream.read_buf(&mut self.received).await, Ok(read) if read > 0) {
                 while let Some(frame) = take(&mut self.received).unwrap() {
-                    let answer = Command::new(CommandStatus::EsmeRok, frame.sequence, Pdu::EnquireLinkResp);
-                    // It may be closed by now.
-                    let _ = self.stream.write_all(&bytes_of(&answer)).await;
+                    let response = Command::new(CommandStatus::EsmeRok, frame.sequence, Pdu::EnquireLinkResp);
+                    // The connection may already be closed.
+                    let _ = self.stream.write_all(&bytes_of(&response)).await;
                 }
             }
         };
         tokio::time::timeout(Duration::from_secs(5), closed).await.expect("the line is closed");
     }
 
-    async fn says(&mut self, command: &Command) {
+    async fn send(&mut self, command: &Command) {
         self.stream.write_all(&bytes_of(command)).await.unwrap();
     }
 
-    async fn answers(&mut self, to: &Command, status: CommandStatus, pdu: impl Into<Pdu>) {
-        self.says(&Command::new(status, to.sequence_number(), pdu)).await;
+    async fn reply(&mut self, to: &Command, status: CommandStatus, pdu: impl Into<Pdu>) {
+        self.send(&Command::new(status, to.sequence_number(), pdu)).await;
     }
 }
 
-struct Scene {
+struct Fixture {
     link: Arc<SmppLink>,
     listener: TcpListener,
     _seams: (Seams, tempfile::TempDir),
 }
 
-async fn scene(window: usize) -> Scene {
+async fn fixture(window: usize) -> Fixture {
     mpss_runtime::testing::advance_in_steps();
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
-    let seams = seams_over(folder.path(), transport, Arc::new(TokioSpawner::new())).unwrap();
+    let seams = seams_over(dir.path(), transport, Arc::new(TokioSpawner::new())).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let options = LinkOptions {
         address: listener.local_addr().unwrap().to_string(),
@@ -106,14 +106,14 @@ async fn scene(window: usize) -> Scene {
         reconnect_min: Duration::from_millis(5),
         reconnect_max: Duration::from_millis(20),
     };
-    Scene { link: Arc::new(SmppLink::keep(options, &seams)), listener, _seams: (seams, folder) }
+    Fixture { link: Arc::new(SmppLink::keep(options, &seams)), listener, _seams: (seams, dir) }
 }
 
-impl Scene {
-    async fn open(&self) -> Centre {
-        let centre = Centre::accept(&self.listener).await;
+impl Fixture {
+    async fn open(&self) -> Smsc {
+        let smsc = Smsc::accept(&self.listener).await;
         self.link.open_since().wait_for(Option::is_some).await.unwrap();
-        centre
+        smsc
     }
 }
 
@@ -126,118 +126,118 @@ fn message() -> Handed {
     Handed::Message(ShortMessage { source, to: to(), coding: 0, bytes, is_part: false, reference: 7 })
 }
 
-fn taken(id: &str) -> SubmitSmResp {
+fn accepted(id: &str) -> SubmitSmResp {
     SubmitSmResp::builder().message_id(COctetString::from_str(id).unwrap()).build()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_message_is_taken_refused_or_too_much() {
-    let scene = scene(8).await;
-    assert_eq!(scene.link.submit(message()).await, Err(Lost::NotSent), "there is no line yet");
-    let mut centre = scene.open().await;
+async fn submit_status_maps_to_accepted_busy_or_refused() {
+    let fixture = fixture(8).await;
+    assert_eq!(fixture.link.submit(message()).await, Err(Lost::NotSent), "there is no line yet");
+    let mut smsc = fixture.open().await;
     for (status, expected) in [
         (CommandStatus::EsmeRok, Ok(Submitted::Taken("m1".into()))),
         (CommandStatus::EsmeRthrottled, Ok(Submitted::Busy)),
         (CommandStatus::EsmeRmsgqful, Ok(Submitted::Busy)),
-        // About our number and service, and not about the text.
+        // These concern our source address and service, not the message.
         (CommandStatus::EsmeRinvsrcadr, Ok(Submitted::Busy)),
         (CommandStatus::EsmeRinvsrcton, Ok(Submitted::Busy)),
         (CommandStatus::EsmeRinvsertyp, Ok(Submitted::Busy)),
         (CommandStatus::EsmeRinvsystyp, Ok(Submitted::Busy)),
         (CommandStatus::EsmeRinvdstadr, Ok(Submitted::Refused("0x0b".into()))),
     ] {
-        let link = scene.link.clone();
-        let asked = tokio::spawn(async move { link.submit(message()).await });
-        let submit = centre.hears_a(|pdu| matches!(pdu, Pdu::SubmitSm(_))).await;
-        centre.answers(&submit, status, taken("m1")).await;
-        assert_eq!(asked.await.unwrap(), expected);
+        let link = fixture.link.clone();
+        let request = tokio::spawn(async move { link.submit(message()).await });
+        let submit = smsc.receive_matching(|pdu| matches!(pdu, Pdu::SubmitSm(_))).await;
+        smsc.reply(&submit, status, accepted("m1")).await;
+        assert_eq!(request.await.unwrap(), expected);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_written_and_not_answered_is_unknown_and_the_line_comes_back() {
-    let scene = scene(8).await;
-    let mut centre = scene.open().await;
-    let link = scene.link.clone();
-    let asked = tokio::spawn(async move { link.submit(message()).await });
-    while !matches!(centre.hears().await.pdu(), Some(Pdu::SubmitSm(_))) {}
-    drop(centre);
-    assert_eq!(asked.await.unwrap(), Err(Lost::Unknown));
-    let mut centre = scene.open().await;
-    let link = scene.link.clone();
-    let asked = tokio::spawn(async move { link.cancel("11888".into(), to()).await });
-    let cancel = centre.hears_a(|pdu| matches!(pdu, Pdu::CancelSm(_))).await;
-    centre.answers(&cancel, CommandStatus::EsmeRcancelfail, Pdu::CancelSmResp).await;
-    assert_eq!(asked.await.unwrap(), Ok(Cancelled::Nothing));
+async fn disconnect_after_write_is_unknown_and_link_reconnects() {
+    let fixture = fixture(8).await;
+    let mut smsc = fixture.open().await;
+    let link = fixture.link.clone();
+    let request = tokio::spawn(async move { link.submit(message()).await });
+    while !matches!(smsc.receive().await.pdu(), Some(Pdu::SubmitSm(_))) {}
+    drop(smsc);
+    assert_eq!(request.await.unwrap(), Err(Lost::Unknown));
+    let mut smsc = fixture.open().await;
+    let link = fixture.link.clone();
+    let request = tokio::spawn(async move { link.cancel("11888".into(), to()).await });
+    let cancel = smsc.receive_matching(|pdu| matches!(pdu, Pdu::CancelSm(_))).await;
+    smsc.reply(&cancel, CommandStatus::EsmeRcancelfail, Pdu::CancelSmResp).await;
+    assert_eq!(request.await.unwrap(), Ok(Cancelled::Nothing));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_window_that_stays_full_sends_nothing_more() {
-    let scene = scene(1).await;
-    let mut centre = scene.open().await;
-    let (first, second) = (scene.link.clone(), scene.link.clone());
+async fn request_blocked_by_full_window_is_not_sent() {
+    let fixture = fixture(1).await;
+    let mut smsc = fixture.open().await;
+    let (first, second) = (fixture.link.clone(), fixture.link.clone());
     let first = tokio::spawn(async move { first.submit(message()).await });
-    while !matches!(centre.hears().await.pdu(), Some(Pdu::SubmitSm(_))) {}
+    while !matches!(smsc.receive().await.pdu(), Some(Pdu::SubmitSm(_))) {}
     let second = tokio::spawn(async move { second.submit(message()).await });
     assert_eq!(first.await.unwrap(), Err(Lost::Unknown), "nobody answered");
     assert_eq!(second.await.unwrap(), Err(Lost::NotSent), "it waited for its place too long to be sent");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_centre_that_has_forgotten_the_session_is_bound_anew_and_has_refused_nothing() {
-    let scene = scene(8).await;
+async fn lost_session_rebinds_and_submit_is_retryable() {
+    let fixture = fixture(8).await;
     for status in [CommandStatus::EsmeRinvbndsts, CommandStatus::EsmeRbindfail, CommandStatus::EsmeRinvpaswd] {
-        let mut centre = scene.open().await;
-        let link = scene.link.clone();
-        let asked = tokio::spawn(async move { link.submit(message()).await });
-        let submit = centre.hears_a(|pdu| matches!(pdu, Pdu::SubmitSm(_))).await;
-        centre.answers(&submit, status, taken("")).await;
-        assert_eq!(asked.await.unwrap(), Ok(Submitted::Busy), "it may be sent again");
-        centre.until_closed().await;
-        scene.link.open_since().wait_for(Option::is_none).await.unwrap();
+        let mut smsc = fixture.open().await;
+        let link = fixture.link.clone();
+        let request = tokio::spawn(async move { link.submit(message()).await });
+        let submit = smsc.receive_matching(|pdu| matches!(pdu, Pdu::SubmitSm(_))).await;
+        smsc.reply(&submit, status, accepted("")).await;
+        assert_eq!(request.await.unwrap(), Ok(Submitted::Busy), "it may be sent again");
+        smsc.until_closed().await;
+        fixture.link.open_since().wait_for(Option::is_none).await.unwrap();
     }
-    Centre::accept(&scene.listener).await;
+    Smsc::accept(&fixture.listener).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unbind_is_answered_and_the_line_is_made_anew() {
-    let scene = scene(8).await;
-    let mut centre = scene.open().await;
-    centre.says(&Command::new(CommandStatus::EsmeRok, 77, Pdu::Unbind)).await;
-    let answer = centre.hears_a(|pdu| matches!(pdu, Pdu::UnbindResp)).await;
-    assert_eq!(answer.sequence_number(), 77);
-    centre.until_closed().await;
-    Centre::accept(&scene.listener).await;
+async fn unbind_is_acknowledged_and_link_reconnects() {
+    let fixture = fixture(8).await;
+    let mut smsc = fixture.open().await;
+    smsc.send(&Command::new(CommandStatus::EsmeRok, 77, Pdu::Unbind)).await;
+    let response = smsc.receive_matching(|pdu| matches!(pdu, Pdu::UnbindResp)).await;
+    assert_eq!(response.sequence_number(), 77);
+    smsc.until_closed().await;
+    Smsc::accept(&fixture.listener).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_under_the_number_of_the_bind_is_not_its_answer() {
-    let scene = scene(8).await;
-    let mut centre = Centre { stream: scene.listener.accept().await.unwrap().0, received: BytesMut::new() };
-    let bind = centre.hears().await;
-    centre.answers(&bind, CommandStatus::EsmeRok, Pdu::EnquireLink).await;
-    centre.answers(&bind, CommandStatus::EsmeRbindfail, BindTransceiverResp::default()).await;
-    // Refused: it is tried again, and open only then.
-    centre.until_closed().await;
-    let mut centre = Centre { stream: scene.listener.accept().await.unwrap().0, received: BytesMut::new() };
-    assert!(scene.link.open_since().borrow().is_none());
-    let bind = centre.hears().await;
-    centre.answers(&bind, CommandStatus::EsmeRok, BindTransceiverResp::default()).await;
-    scene.link.open_since().wait_for(Option::is_some).await.unwrap();
+async fn request_with_bind_sequence_number_is_not_bind_response() {
+    let fixture = fixture(8).await;
+    let mut smsc = Smsc { stream: fixture.listener.accept().await.unwrap().0, received: BytesMut::new() };
+    let bind = smsc.receive().await;
+    smsc.reply(&bind, CommandStatus::EsmeRok, Pdu::EnquireLink).await;
+    smsc.reply(&bind, CommandStatus::EsmeRbindfail, BindTransceiverResp::default()).await;
+    // After the rejected bind the client reconnects, and is open only once a bind succeeds.
+    smsc.until_closed().await;
+    let mut smsc = Smsc { stream: fixture.listener.accept().await.unwrap().0, received: BytesMut::new() };
+    assert!(fixture.link.open_since().borrow().is_none());
+    let bind = smsc.receive().await;
+    smsc.reply(&bind, CommandStatus::EsmeRok, BindTransceiverResp::default()).await;
+    fixture.link.open_since().wait_for(Option::is_some).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn receipts_are_acknowledged_when_they_are_written_down() {
-    let scene = scene(8).await;
-    let mut centre = scene.open().await;
+async fn receipt_is_acknowledged_only_after_it_is_recorded() {
+    let fixture = fixture(8).await;
+    let mut smsc = fixture.open().await;
     let receipt = DeliverSm::builder()
         .source_addr(COctetString::from_str("8618900000001").unwrap())
         .esm_class(EsmClass::from(4))
         .short_message(OctetString::from_slice(b"id:m1 stat:DELIVRD err:000").unwrap())
         .build();
     for done in [true, false] {
-        centre.says(&Command::new(CommandStatus::EsmeRok, 41, receipt.clone())).await;
-        let inbound = scene.link.next().await;
+        smsc.send(&Command::new(CommandStatus::EsmeRok, 41, receipt.clone())).await;
+        let inbound = fixture.link.next().await;
         match inbound.what {
             Came::Receipt(receipt) => {
                 assert_eq!((receipt.message.as_str(), receipt.fate), ("m1", ReceiptFate::Delivered))
@@ -249,28 +249,28 @@ async fn receipts_are_acknowledged_when_they_are_written_down() {
         } else {
             inbound.acknowledge.later()
         }
-        let answer = loop {
-            let heard = centre.hears().await;
-            if matches!(heard.pdu(), Some(Pdu::DeliverSmResp(_))) {
-                break heard;
+        let response = loop {
+            let incoming = smsc.receive().await;
+            if matches!(incoming.pdu(), Some(Pdu::DeliverSmResp(_))) {
+                break incoming;
             }
         };
         let status = if done { CommandStatus::EsmeRok } else { CommandStatus::EsmeRxTAppn };
-        assert_eq!((answer.sequence_number(), answer.status()), (41, status));
+        assert_eq!((response.sequence_number(), response.status()), (41, status));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_line_whose_test_is_not_answered_is_made_anew() {
-    let scene = scene(8).await;
-    let mut silent = scene.open().await;
-    assert!(matches!(silent.hears().await.pdu(), Some(Pdu::EnquireLink)));
-    // The next connection is made without this one being closed from here.
-    let mut next = Centre::accept(&scene.listener).await;
-    let enquiry = next.hears().await;
+async fn keepalive_timeout_reconnects() {
+    let fixture = fixture(8).await;
+    let mut silent = fixture.open().await;
+    assert!(matches!(silent.receive().await.pdu(), Some(Pdu::EnquireLink)));
+    // The client reconnects although the SMSC has not closed the first connection.
+    let mut next = Smsc::accept(&fixture.listener).await;
+    let enquiry = next.receive().await;
     assert!(matches!(enquiry.pdu(), Some(Pdu::EnquireLink)));
-    // And it answers when it is tested itself.
-    next.says(&Command::new(CommandStatus::EsmeRok, 9, Pdu::EnquireLink)).await;
-    let answer = next.hears().await;
-    assert_eq!((answer.sequence_number(), answer.pdu()), (9, Some(&Pdu::EnquireLinkResp)));
+    // The client also replies to the SMSC's keepalives.
+    next.send(&Command::new(CommandStatus::EsmeRok, 9, Pdu::EnquireLink)).await;
+    let response = next.receive().await;
+    assert_eq!((response.sequence_number(), response.pdu()), (9, Some(&Pdu::EnquireLinkResp)));
 }

@@ -1,9 +1,9 @@
-//! SMPP 3.4, the protocol of the SMSC (short message service centre; product §6; interfaces 2.1). PDUs are written and
-//! read by `rusmpp`; what is between them and the outbox is here.
+//! SMPP 3.4 client of the SMSC (short message service centre; product §6; interfaces 2.1). `rusmpp` encodes and decodes
+//! PDUs; this module adds the session, segmentation and receipt parsing.
 //!
 //! ```text
-//!  text ─cut─▶ parts ─wire─▶ submit_sm ─link─▶ centre
-//!  Receipt, words ◀─receipt, alphabet─ deliver_sm ◀─┘
+//!  text ─cut─▶ segments ─wire─▶ submit_sm ─link─▶ SMSC
+//!  Receipt, inbound SMS ◀─receipt, alphabet─ deliver_sm ◀─┘
 //! ```
 
 pub mod alphabet;

@@ -1,4 +1,4 @@
-//! Content of a `deliver_sm`: a delivery receipt, or an inbound SMS.
+//! Parsing of `deliver_sm`: delivery receipts and inbound SMS.
 
 use mpss_domain::Msisdn;
 use mpss_domain::sms::MESSAGE_CHARS_MAX;
@@ -11,55 +11,56 @@ use super::alphabet::{coding, read, without_class};
 use super::wire::message_of;
 use crate::message_centre::Came;
 
-/// Bits of `esm_class` that say which kind of message it is.
+/// Message type bits of `esm_class`.
 const KIND: u8 = 0b0011_1100;
-/// A receipt.
+/// Message type: delivery receipt.
 const RECEIPT: u8 = 0b0000_0100;
-/// A word on the way, before the last one.
+/// Message type: intermediate delivery notification.
 const INTERMEDIATE: u8 = 0b0010_0000;
 
-/// What came; `None` when nothing can be done about it: it is from nobody, or says nothing of a message.
+/// Parses a `deliver_sm`. Returns `None` if it is unusable: an unsupported type, no subscriber number, or a receipt
+/// without a message id or status.
 #[must_use]
 pub fn came(deliver: &DeliverSm, prefix: &str) -> Option<Came> {
     let from = number(deliver.source_addr.as_str(), prefix);
     let message = Zeroizing::new(message_of(deliver));
     let coding = u8::from(deliver.data_coding);
     match u8::from(deliver.esm_class) & KIND {
-        0 if !names_a_message(deliver) => {
+        0 if !has_receipt_tlvs(deliver) => {
             Some(Came::Words { from: from?, words: Zeroizing::new(read(coding, &message)) })
         }
         0 | RECEIPT | INTERMEDIATE => {
-            // Some centres leave sender and recipient as they were in the message.
+            // Some SMSCs do not swap the original's source and destination in the receipt.
             let to = from.or_else(|| number(deliver.destination_addr.as_str(), prefix))?;
-            // Some leave the coding as it was, too, and write ASCII.
+            // Some keep the original's coding but send ASCII.
             let is_ascii = without_class(coding) == coding::UCS2 && message.iter().all(|byte| (1..0x80).contains(byte));
-            // And some write UCS2 and do not say so: every other byte of theirs is zero.
+            // Some send undeclared UCS2, recognisable by every other byte being zero.
             let is_ucs2 = message.len() > 1 && message.iter().step_by(2).all(|byte| *byte == 0);
             let coding = if is_ascii { coding::ASCII } else { coding };
-            let words = Zeroizing::new(read(if is_ucs2 { coding::UCS2 } else { coding }, &message));
-            receipt(deliver, to, &words).map(Came::Receipt)
+            let text = Zeroizing::new(read(if is_ucs2 { coding::UCS2 } else { coding }, &message));
+            receipt(deliver, to, &text).map(Came::Receipt)
         }
         _ => None,
     }
 }
 
-/// A receipt by its parameters, whatever its class says.
-fn names_a_message(deliver: &DeliverSm) -> bool {
+/// Returns `true` if the optional parameters mark the PDU as a receipt, regardless of its `esm_class`.
+fn has_receipt_tlvs(deliver: &DeliverSm) -> bool {
     let has = |wanted: fn(&TlvValue) -> bool| deliver.tlvs().iter().filter_map(|tlv| tlv.value()).any(wanted);
     has(|value| matches!(value, TlvValue::ReceiptedMessageId(_)))
         && has(|value| matches!(value, TlvValue::MessageState(_)))
 }
 
-/// A subscriber's number as a centre writes it.
+/// Parses a subscriber number, with or without the international prefix.
 fn number(text: &str, prefix: &str) -> Option<Msisdn> {
     let national = text.strip_prefix("00").or_else(|| text.strip_prefix('+')).unwrap_or(text);
     let bare = national.strip_prefix(prefix).filter(|rest| rest.len() == 11).unwrap_or(text);
     bare.parse().ok()
 }
 
-/// A receipt: by its parameters where it has them, else by its words,
+/// Parses a receipt from its optional parameters, falling back to its text:
 /// `id:… sub:001 dlvrd:001 submit date:… done date:… stat:DELIVRD err:000 text:…`.
-fn receipt(deliver: &DeliverSm, to: Msisdn, words: &str) -> Option<Receipt> {
+fn receipt(deliver: &DeliverSm, to: Msisdn, text: &str) -> Option<Receipt> {
     let (mut message, mut state, mut reference) = (None, None, None);
     for tlv in deliver.tlvs() {
         match tlv.value() {
@@ -69,32 +70,32 @@ fn receipt(deliver: &DeliverSm, to: Msisdn, words: &str) -> Option<Receipt> {
             _ => {}
         }
     }
-    let message = message.filter(|id| !id.is_empty()).or_else(|| said(words, "id:").map(str::to_owned))?;
+    let message = message.filter(|id| !id.is_empty()).or_else(|| text_field(text, "id:").map(str::to_owned))?;
     if message.is_empty() || message.len() > MESSAGE_CHARS_MAX {
         return None;
     }
-    let fate = match (state, said(words, "stat:")) {
-        (Some(state), _) => fate_of_state(state, said(words, "err:").unwrap_or_default()),
-        (None, Some(stat)) => fate_of_word(stat, said(words, "err:").unwrap_or_default()),
+    let fate = match (state, text_field(text, "stat:")) {
+        (Some(state), _) => fate_of_state(state, text_field(text, "err:").unwrap_or_default()),
+        (None, Some(stat)) => status_of_stat(stat, text_field(text, "err:").unwrap_or_default()),
         (None, None) => return None,
     };
     Some(Receipt { to, message, reference, fate })
 }
 
-/// Value of a field in the receipt's text, up to the next blank, comma or line break. Names are written in any case.
-fn said<'a>(words: &'a str, name: &str) -> Option<&'a str> {
-    let separates = |letter: char| letter.is_whitespace() || matches!(letter, ',' | ';');
-    // A name may be the end of another one.
-    let begins = |at: &usize| words[..*at].chars().next_back().is_none_or(separates);
-    let plain = words.to_ascii_lowercase();
+/// Returns a field of the receipt text, up to the next whitespace, comma or semicolon. Names are case-insensitive.
+fn text_field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    let separates = |character: char| character.is_whitespace() || matches!(character, ',' | ';');
+    // One name may be a suffix of another.
+    let begins = |at: &usize| text[..*at].chars().next_back().is_none_or(separates);
+    let plain = text.to_ascii_lowercase();
     let at = plain.match_indices(name).map(|(at, _)| at).find(begins)?;
-    words[at + name.len()..].split(separates).find(|value| !value.is_empty())
+    text[at + name.len()..].split(separates).find(|value| !value.is_empty())
 }
 
-/// The delivery status that a `message_state` stands for.
+/// Maps an SMPP `message_state` to a delivery status.
 #[must_use]
 pub fn fate_of_state(state: u8, error: &str) -> ReceiptFate {
-    let word = match state {
+    let label = match state {
         0 | 1 | 6 => return ReceiptFate::There,
         2 => return ReceiptFate::Delivered,
         4 => return ReceiptFate::Deleted,
@@ -103,24 +104,24 @@ pub fn fate_of_state(state: u8, error: &str) -> ReceiptFate {
         8 => "REJECTD",
         _ => return ReceiptFate::Unknown,
     };
-    failed(word, error)
+    failed(label, error)
 }
 
-fn fate_of_word(stat: &str, error: &str) -> ReceiptFate {
+fn status_of_stat(stat: &str, error: &str) -> ReceiptFate {
     match stat.to_ascii_uppercase().as_str() {
         "DELIVRD" | "DELIVERED" => ReceiptFate::Delivered,
         "ACCEPTD" | "ENROUTE" | "BUFFRED" | "BUFFERED" => ReceiptFate::There,
         "DELETED" => ReceiptFate::Deleted,
-        word @ ("EXPIRED" | "UNDELIV" | "REJECTD") => failed(word, error),
+        label @ ("EXPIRED" | "UNDELIV" | "REJECTD") => failed(label, error),
         "UNDELIVERABLE" | "UNDELIVERED" => failed("UNDELIV", error),
         "REJECTED" => failed("REJECTD", error),
         _ => ReceiptFate::Unknown,
     }
 }
 
-fn failed(word: &str, error: &str) -> ReceiptFate {
-    let tells = error.len() <= 8 && error.bytes().any(|byte| byte != b'0');
-    ReceiptFate::Failed { why: if tells { format!("{word} {error}") } else { word.to_owned() } }
+fn failed(label: &str, error: &str) -> ReceiptFate {
+    let has_error_code = error.len() <= 8 && error.bytes().any(|byte| byte != b'0');
+    ReceiptFate::Failed { why: if has_error_code { format!("{label} {error}") } else { label.to_owned() } }
 }
 
 #[cfg(test)]
@@ -143,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn receipts_are_told_from_words() {
+    fn receipts_are_distinguished_from_inbound_sms() {
         let text = "id:a1 sub:001 dlvrd:001 submit date:2611271200 done date:2611271201 stat:DELIVRD err:000 text:x";
         for (stat, err, fate) in [
             ("DELIVRD", "000", ReceiptFate::Delivered),
@@ -173,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_receipt_is_known_however_a_centre_writes_it() {
+    fn receipt_is_parsed_in_all_vendor_variants() {
         let text = "id:a1 sub:001 stat:DELIVRD err:000 text:x";
         let mut coded = deliver("8618900000001", 4, text);
         coded.data_coding = DataCoding::Ucs2;
@@ -209,12 +210,12 @@ mod tests {
     }
 
     #[test]
-    fn states_are_what_smpp_says() {
-        let word = |state| match fate_of_state(state, "") {
+    fn message_states_follow_smpp() {
+        let label = |state| match fate_of_state(state, "") {
             ReceiptFate::Failed { why } => why,
             fate => format!("{fate:?}"),
         };
-        let words: Vec<_> = (0..10).map(word).collect();
+        let words: Vec<_> = (0..10).map(label).collect();
         let expected =
             ["There", "There", "Delivered", "EXPIRED", "Deleted", "UNDELIV", "There", "Unknown", "REJECTD", "Unknown"];
         assert_eq!(words, expected);

@@ -1,5 +1,5 @@
-//! Encoding and decoding of SMPP PDUs. The frame is cut out here, by its length, so that one PDU that can not be read
-//! does not spoil the next; the rest is `rusmpp`'s.
+//! Encoding and decoding of SMPP PDUs. Framing is done here, so that an undecodable PDU does not affect the next one;
+//! `rusmpp` does the rest.
 
 use std::str::FromStr;
 
@@ -16,31 +16,31 @@ use tokio_util::codec::{Decoder, Encoder};
 
 use crate::message_centre::ShortMessage;
 
-/// The largest PDU that is read: no message of 254 bytes with its fields comes near.
+/// Maximum size of a received PDU, in bytes; far above that of a 254-byte message with all its fields.
 pub const PDU_BYTES_MAX: usize = 8_192;
 
 const HEADER_BYTES: usize = 16;
 
-/// A PDU length out of bounds, after which the connection must be closed.
+/// A PDU length out of range, after which the connection must be closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a PDU of {0} bytes")]
 pub struct BadLength(pub u32);
 
-/// A received PDU: its header, and the body when it can be decoded.
+/// A received PDU: its header, and its body if decodable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Frame {
     /// The command id.
     pub command: u32,
     /// The sequence number.
     pub sequence: u32,
-    /// All of it; `None` when it can not be read.
+    /// The decoded PDU, or `None` if it is malformed.
     pub pdu: Option<Command>,
 }
 
-/// Takes the first whole PDU out of what was received; `None` when more has to come.
+/// Removes the first complete PDU from `received`. Returns `None` if more bytes are needed.
 ///
 /// # Errors
-/// [`BadLength`] when no PDU begins so.
+/// [`BadLength`] if the length field is out of range.
 pub fn take(received: &mut BytesMut) -> Result<Option<Frame>, BadLength> {
     let Some(head) = received.first_chunk::<4>() else { return Ok(None) };
     let length = u32::from_be_bytes(*head);
@@ -55,7 +55,7 @@ pub fn take(received: &mut BytesMut) -> Result<Option<Frame>, BadLength> {
     let word = |at: usize| u32::from_be_bytes(frame[at..at + 4].try_into().expect("a header has 16 bytes"));
     let (command, sequence) = (word(4), word(12));
     let bytes = frame.clone();
-    let pdu = decoded(&mut frame).or_else(|| decoded(&mut mended(&bytes)?));
+    let pdu = decoded(&mut frame).or_else(|| decoded(&mut repaired(&bytes)?));
     Ok(Some(Frame { command, sequence, pdu }))
 }
 
@@ -63,36 +63,36 @@ fn decoded(frame: &mut BytesMut) -> Option<Command> {
     CommandCodec::new().decode(frame).ok().flatten()
 }
 
-/// A PDU of a centre that writes one field wrongly, without that field: nothing that came by SMS is lost, and no session fails,
-/// because of it. `None` when nothing can be left out.
-fn mended(frame: &[u8]) -> Option<BytesMut> {
+/// Repairs known encoding errors of SMSCs, so that one malformed field neither loses an inbound SMS nor fails the
+/// session. Returns `None` if no repair applies.
+fn repaired(frame: &[u8]) -> Option<BytesMut> {
     let (head, body) = frame.split_at_checked(HEADER_BYTES)?;
     match u32::from_be_bytes(*head[4..].first_chunk()?) {
-        // bind_transceiver_resp: the centre's own name is no use to us.
+        // bind_transceiver_resp: drop the SMSC's system_id, which is unused.
         0x8000_0009 => Some(framed(head, &[0])),
-        // submit_sm_resp: the message id without its end.
+        // submit_sm_resp: add the message id's missing NUL terminator.
         0x8000_0004 if !body.is_empty() && !body.contains(&0) => Some(framed(head, &[body, &[0]].concat())),
-        // deliver_sm: only those of its optional parameters that can be read.
+        // deliver_sm: keep only the optional parameters that decode.
         0x0000_0005 => {
-            let (must, parameters) = body.split_at_checked(deliver_sm_bytes(body)?)?;
-            let readable = |with: &[u8]| decoded(&mut framed(head, &[must, with].concat())).is_some();
+            let (mandatory, parameters) = body.split_at_checked(deliver_sm_bytes(body)?)?;
+            let readable = |with: &[u8]| decoded(&mut framed(head, &[mandatory, with].concat())).is_some();
             let mut kept = Vec::new();
             for parameter in parameters_of(parameters).filter(|parameter| readable(parameter)) {
                 kept.extend_from_slice(parameter);
             }
-            Some(framed(head, &[must, &kept].concat()))
+            Some(framed(head, &[mandatory, &kept].concat()))
         }
         _ => None,
     }
 }
 
-/// A frame of this header with another body.
+/// Builds a frame from a header and a new body, adjusting the length.
 fn framed(head: &[u8], body: &[u8]) -> BytesMut {
     let length = u32::try_from(HEADER_BYTES + body.len()).expect("no longer than what was received, and a byte");
     BytesMut::from(&[&length.to_be_bytes(), &head[4..], body].concat()[..])
 }
 
-/// Length of the mandatory fields of a `deliver_sm`.
+/// Returns the length of the mandatory fields of a `deliver_sm`.
 fn deliver_sm_bytes(body: &[u8]) -> Option<usize> {
     let mut at = 0;
     let text = |at: &mut usize| {
@@ -111,7 +111,7 @@ fn deliver_sm_bytes(body: &[u8]) -> Option<usize> {
     Some(at + 1 + usize::from(*body.get(at)?))
 }
 
-/// Optional parameters one by one: tag, length, value. A last one that is cut off is none.
+/// Iterates over optional parameters (TLVs), ignoring a truncated last one.
 fn parameters_of(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let length = u16::from_be_bytes(*bytes.get(2..)?.first_chunk()?);
@@ -121,7 +121,7 @@ fn parameters_of(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// The bytes of a PDU.
+/// Encodes a PDU.
 #[must_use]
 pub fn bytes_of(command: &Command) -> Vec<u8> {
     let mut bytes = BytesMut::new();
@@ -129,47 +129,47 @@ pub fn bytes_of(command: &Command) -> Vec<u8> {
     bytes.to_vec()
 }
 
-/// A PDU of ours under a number.
+/// Wraps a PDU with a sequence number and the status `ESME_ROK`.
 #[must_use]
 pub fn command(sequence: u32, pdu: Pdu) -> Command {
     Command::new(CommandStatus::EsmeRok, sequence, pdu)
 }
 
-/// Our credentials at a centre.
+/// Our credentials and addressing parameters at an SMSC.
 #[derive(Clone)]
 pub struct Identity {
-    /// `system_id`.
+    /// The `system_id` to bind with.
     pub system_id: String,
-    /// `password`.
+    /// The `password` to bind with.
     pub password: zeroize::Zeroizing<String>,
-    /// `system_type`.
+    /// The `system_type` to bind with.
     pub system_type: String,
     /// `service_type` of every message.
     pub service_type: String,
-    /// Type of number and numbering plan of our own numbers.
+    /// Type of number (TON) and numbering plan (NPI) of our own numbers.
     pub source: (u8, u8),
-    /// The same of subscribers' numbers.
+    /// TON and NPI of subscribers' numbers.
     pub destination: (u8, u8),
-    /// Digits in front of a subscriber's number, such as the country's.
+    /// Prefix for subscribers' numbers, such as the country code.
     pub prefix: String,
-    /// Validity period of a message, in s.
+    /// Validity period of a message, in seconds.
     pub validity_s: u64,
 }
 
 impl std::fmt::Debug for Identity {
-    /// Without the password.
+    /// Omits the password.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Identity").field("system_id", &self.system_id).finish_non_exhaustive()
     }
 }
 
-/// A text field of at most `MAX` bytes with its end; longer ones are refused when settings are loaded.
+/// Builds a C-octet string of at most `MAX` bytes including the NUL. Longer settings are rejected on loading.
 fn field<const MAX: usize>(text: &str) -> COctetString<1, MAX> {
     COctetString::from_str(text).unwrap_or_else(|_| COctetString::null())
 }
 
 impl Identity {
-    /// `bind_transceiver`.
+    /// Builds a `bind_transceiver`.
     #[must_use]
     pub fn bind(&self) -> Pdu {
         let bind = BindTransceiver::builder()
@@ -181,7 +181,7 @@ impl Identity {
         bind.into()
     }
 
-    /// `submit_sm`: a receipt is asked for, whatever becomes of it.
+    /// Builds a `submit_sm` that requests a delivery receipt on both success and failure.
     #[must_use]
     pub fn submit(&self, message: &ShortMessage) -> Pdu {
         let esm_class = EsmClass::from(if message.is_part { 0x40 } else { 0 });
@@ -205,7 +205,7 @@ impl Identity {
         submit.into()
     }
 
-    /// `cancel_sm` of whatever went from one number to the other: what the centre calls it is not known.
+    /// Builds a `cancel_sm` for all messages from `source` to `to`, because the SMSC's message id is unknown.
     #[must_use]
     pub fn cancel(&self, source: &str, to: mpss_domain::Msisdn) -> Pdu {
         let cancel = CancelSm::builder()
@@ -220,7 +220,7 @@ impl Identity {
         cancel.into()
     }
 
-    /// `query_sm`.
+    /// Builds a `query_sm`.
     #[must_use]
     pub fn query(&self, source: &str, message: &str) -> Pdu {
         let query = QuerySm::builder()
@@ -237,7 +237,7 @@ impl Identity {
     }
 }
 
-/// A span of time as SMPP writes it, `YYMMDDhhmmsstnnR`; nothing for none.
+/// Formats a relative time as `YYMMDDhhmmsstnnR`, with days capped at 30. Zero gives an empty string.
 fn validity(seconds: u64) -> EmptyOrFullCOctetString<17> {
     if seconds == 0 {
         return EmptyOrFullCOctetString::empty();
@@ -247,18 +247,18 @@ fn validity(seconds: u64) -> EmptyOrFullCOctetString<17> {
     EmptyOrFullCOctetString::from_str(&text).expect("16 digits and a letter")
 }
 
-/// Words and header of a `deliver_sm`: where its message stands, long ones in a parameter behind.
+/// Returns the user data of a `deliver_sm` without its header, from `short_message` or else `message_payload`.
 #[must_use]
 pub fn message_of(deliver: &DeliverSm) -> Vec<u8> {
-    let behind = deliver.tlvs().iter().find_map(|tlv| match tlv.value() {
+    let payload_tlv = deliver.tlvs().iter().find_map(|tlv| match tlv.value() {
         Some(TlvValue::MessagePayload(payload)) => Some(payload.value.as_ref().to_vec()),
         _ => None,
     });
-    let bytes = behind.filter(|_| deliver.short_message().is_empty());
+    let bytes = payload_tlv.filter(|_| deliver.short_message().is_empty());
     let bytes = bytes.unwrap_or_else(|| deliver.short_message().as_ref().to_vec());
-    let is_headed = u8::from(deliver.esm_class) & 0x40 != 0;
+    let has_udh = u8::from(deliver.esm_class) & 0x40 != 0;
     match bytes.first() {
-        Some(header) if is_headed => bytes.get(usize::from(*header) + 1..).unwrap_or_default().to_vec(),
+        Some(header) if has_udh => bytes.get(usize::from(*header) + 1..).unwrap_or_default().to_vec(),
         _ => bytes,
     }
 }

@@ -1,131 +1,131 @@
-//! An XML document as a tree of elements, read within bounds. Of XML only elements, attributes, text, CDATA, comments
-//! (passed over), the five predefined entities and references to characters are understood.
+//! XML parser that builds an element tree within fixed limits. It supports only elements, attributes, text, CDATA,
+//! comments (skipped), the five predefined entities and character references.
 
 use quick_xml::NsReader;
 use quick_xml::XmlVersion;
 use quick_xml::events::{BytesDecl, BytesRef, BytesStart, Event};
 use quick_xml::name::{QName, ResolveResult};
 
-/// Elements inside each other at most.
+/// Maximum nesting depth of elements.
 const DEPTH_MAX: usize = 16;
-/// Elements of one document at most.
+/// Maximum number of elements in a document.
 const ELEMENTS_MAX: usize = 2_048;
-/// Attributes of one element at most, declarations of namespaces among them.
+/// Maximum number of attributes of an element, including namespace declarations.
 const ATTRIBUTES_MAX: usize = 24;
-/// Bytes of a name at most, its prefix included.
+/// Maximum length of a name including its prefix, in bytes.
 const NAME_BYTES_MAX: usize = 128;
-/// Bytes of one attribute's value at most.
+/// Maximum length of an attribute value, in bytes.
 const ATTRIBUTE_BYTES_MAX: usize = 512;
-/// Bytes of the text of one element at most.
+/// Maximum length of an element's text, in bytes.
 const TEXT_BYTES_MAX: usize = 8_192;
-/// What may stand in front of a document in UTF-8.
+/// The optional UTF-8 byte order mark.
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// Why an XML document is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotXml {
-    /// Not UTF-8, or said to be in another encoding.
+    /// The document is not UTF-8, or declares another encoding.
     #[error("only UTF-8 is read here")]
     Encoding,
-    /// It declares a document type.
+    /// The document has a document type declaration.
     #[error("a document type may not be declared")]
     DocumentType,
-    /// It refers to an entity that it would have to declare.
+    /// The document uses an entity that is not predefined, or an invalid character reference.
     #[error("only the five predefined entities may be used")]
     Entity,
-    /// It has a processing instruction.
+    /// The document has a processing instruction.
     #[error("processing instructions are not read")]
     Instruction,
-    /// More of something than is read.
+    /// The document exceeds the named limit.
     #[error("more than {0}")]
     TooMuch(&'static str),
-    /// It is not well-formed.
+    /// The document is not well-formed.
     #[error("not well-formed: {0}")]
     Malformed(String),
 }
 
-/// One element.
+/// An XML element.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Element {
-    /// The namespace; empty for none.
+    /// Namespace URI; empty if there is none.
     pub namespace: String,
-    /// The name without its prefix.
+    /// Local name.
     pub name: String,
-    /// Namespace (empty for none), name and value; without declarations of namespaces.
+    /// Attributes as (namespace, local name, value), without namespace declarations. The namespace may be empty.
     pub attributes: Vec<(String, String, String)>,
     /// Child elements, in order.
     pub children: Vec<Element>,
-    /// The text directly in it, in one piece.
+    /// The element's own text nodes, concatenated.
     pub text: String,
 }
 
 impl Element {
-    /// The children with this name, in whatever namespace.
+    /// Returns the children with this local name, in any namespace.
     pub fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Self> {
         self.children.iter().filter(move |child| child.name == name)
     }
 
-    /// The first of them.
+    /// Returns the first child with this local name, in any namespace.
     pub fn child(&self, name: &str) -> Option<&Self> {
         self.children.iter().find(|child| child.name == name)
     }
 
-    /// Its text without white space around it; `None` when that is empty.
+    /// Returns the trimmed text, or `None` if it is empty.
     pub fn word(&self) -> Option<&str> {
         let text = self.text.trim_matches([' ', '\t', '\r', '\n']);
         (!text.is_empty()).then_some(text)
     }
 
-    /// An attribute's value.
+    /// Returns the value of an attribute.
     pub fn attribute(&self, namespace: &str, name: &str) -> Option<&str> {
         let mut all = self.attributes.iter();
         all.find(|(space, known, _)| space == namespace && known == name).map(|(_, _, value)| value.as_str())
     }
 }
 
-/// Reads a whole document.
+/// Parses a document and returns its root element.
 ///
 /// # Errors
-/// See [`NotXml`]; what is refused has had no effect.
+/// Returns [`NotXml`] if the document is malformed, exceeds a limit or uses an unsupported feature.
 pub fn read(bytes: &[u8]) -> Result<Element, NotXml> {
     let text = std::str::from_utf8(bytes).map_err(|_| NotXml::Encoding)?;
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
-    let mut reading = Reading { open: Vec::new(), root: None, elements: 0, begun: false };
+    let mut parser = Parser { open: Vec::new(), root: None, elements: 0, started: false };
     let mut reader = NsReader::from_str(text);
     reader.config_mut().check_comments = true;
     loop {
         let (namespace, event) = reader.read_resolved_event().map_err(malformed)?;
-        let begun = std::mem::replace(&mut reading.begun, true);
+        let started = std::mem::replace(&mut parser.started, true);
         match event {
-            Event::Decl(declared) if begun => {
+            Event::Decl(declared) if started => {
                 return Err(NotXml::Malformed(format!("{} again", declared_name(&declared))));
             }
             Event::Decl(declared) => declaration(&declared)?,
             Event::Start(start) => {
-                let element = reading.element(namespace_of(namespace)?, &start, &reader)?;
-                reading.open.push(element);
+                let element = parser.element(namespace_of(namespace)?, &start, &reader)?;
+                parser.open.push(element);
             }
             Event::Empty(start) => {
-                let element = reading.element(namespace_of(namespace)?, &start, &reader)?;
-                reading.close(element)?;
+                let element = parser.element(namespace_of(namespace)?, &start, &reader)?;
+                parser.close(element)?;
             }
-            // That the names match is for the reader to see.
-            Event::End(_) => match reading.open.pop() {
-                Some(element) => reading.close(element)?,
+            // The reader checks that the names match.
+            Event::End(_) => match parser.open.pop() {
+                Some(element) => parser.close(element)?,
                 None => return Err(NotXml::Malformed("an end without a beginning".into())),
             },
-            Event::Text(text) => reading.text(&text.xml10_content())?,
+            Event::Text(text) => parser.text(&text.xml10_content())?,
             Event::CData(text) => {
-                if reading.open.is_empty() {
+                if parser.open.is_empty() {
                     return Err(NotXml::Malformed("text outside of the document".into()));
                 }
-                reading.text(&text.xml10_content())?;
+                parser.text(&text.xml10_content())?;
             }
             Event::GeneralRef(reference) => {
-                if reading.open.is_empty() {
+                if parser.open.is_empty() {
                     return Err(NotXml::Malformed("text outside of the document".into()));
                 }
-                reading.text(referred(&reference)?.encode_utf8(&mut [0; 4]))?;
+                parser.text(resolve_reference(&reference)?.encode_utf8(&mut [0; 4]))?;
             }
             Event::Comment(_) => {}
             Event::DocType(_) => return Err(NotXml::DocumentType),
@@ -133,21 +133,21 @@ pub fn read(bytes: &[u8]) -> Result<Element, NotXml> {
             Event::Eof => break,
         }
     }
-    match reading.root {
-        Some(root) if reading.open.is_empty() => Ok(root),
+    match parser.root {
+        Some(root) if parser.open.is_empty() => Ok(root),
         _ => Err(NotXml::Malformed("it ends before it is whole".into())),
     }
 }
 
 /// State of the parser.
-struct Reading {
+struct Parser {
     open: Vec<Element>,
     root: Option<Element>,
     elements: usize,
-    begun: bool,
+    started: bool,
 }
 
-impl Reading {
+impl Parser {
     fn element(
         &mut self,
         namespace: String,
@@ -174,9 +174,9 @@ impl Reading {
             if attribute.value.contains('<') {
                 return Err(NotXml::Malformed("< in an attribute".into()));
             }
-            // Without entities of its own nothing grows here.
+            // Only predefined entities are expanded, so the value cannot grow.
             let value = attribute.normalized_value(XmlVersion::Implicit1_0).map_err(|_| NotXml::Entity)?;
-            is_text(&value)?;
+            check_characters(&value)?;
             if attribute.key.as_namespace_binding().is_some() {
                 continue;
             }
@@ -196,7 +196,7 @@ impl Reading {
     }
 
     fn text(&mut self, text: &str) -> Result<(), NotXml> {
-        is_text(text)?;
+        check_characters(text)?;
         let Some(element) = self.open.last_mut() else {
             let blank = text.bytes().all(|byte| byte.is_ascii_whitespace());
             return if blank { Ok(()) } else { Err(NotXml::Malformed("text outside of the document".into())) };
@@ -210,7 +210,7 @@ impl Reading {
 }
 
 fn malformed(error: impl std::fmt::Display) -> NotXml {
-    // What the reader says may repeat what it read.
+    // The reader's message may quote untrusted input, so it is sanitised and truncated.
     NotXml::Malformed(error.to_string().chars().filter(|c| !c.is_control()).take(120).collect())
 }
 
@@ -255,7 +255,7 @@ fn local(name: QName<'_>) -> Result<String, NotXml> {
     Ok(local.to_owned())
 }
 
-fn referred(reference: &BytesRef<'_>) -> Result<char, NotXml> {
+fn resolve_reference(reference: &BytesRef<'_>) -> Result<char, NotXml> {
     if let Some(character) = reference.resolve_char_ref().map_err(|_| NotXml::Entity)? {
         return Ok(character);
     }
@@ -269,8 +269,8 @@ fn referred(reference: &BytesRef<'_>) -> Result<char, NotXml> {
     }
 }
 
-/// Only characters that XML 1.0 knows.
-fn is_text(text: &str) -> Result<(), NotXml> {
+/// Checks that `text` has only characters allowed in XML 1.0.
+fn check_characters(text: &str) -> Result<(), NotXml> {
     if text.chars().all(super::written::is_character) {
         Ok(())
     } else {
@@ -282,12 +282,12 @@ fn is_text(text: &str) -> Result<(), NotXml> {
 mod tests {
     use super::*;
 
-    fn refused(text: &str) -> NotXml {
+    fn parse_error(text: &str) -> NotXml {
         read(text.as_bytes()).expect_err(text)
     }
 
     #[test]
-    fn elements_attributes_and_text_are_read() {
+    fn elements_attributes_and_text_are_parsed() {
         let text = "\u{feff}<?xml version=\"1.0\" encoding=\"UTF-8\"?><!-- x --><a:b xmlns:a='urn:a' xmlns='urn:d' a:k='1 &lt; 2' l='z'>\
                     x&amp;y<![CDATA[<&>]]>&#x4e2d;&#65; <c/><d xmlns=''> 7\n</d></a:b>\n";
         let root = read(text.as_bytes()).expect("a document");
@@ -302,47 +302,47 @@ mod tests {
     }
 
     #[test]
-    fn what_could_grow_fetch_or_run_is_refused_by_name() {
+    fn dtds_entities_instructions_and_other_encodings_are_rejected() {
         let laughs = "<!DOCTYPE l [<!ENTITY a \"ha\"><!ENTITY b \"&a;&a;&a;&a;\">]><l>&b;</l>";
-        assert_eq!(refused(laughs), NotXml::DocumentType);
-        assert_eq!(refused("<!DOCTYPE l SYSTEM \"file:///etc/passwd\"><l/>"), NotXml::DocumentType);
-        assert_eq!(refused("<l>&b;</l>"), NotXml::Entity);
-        assert_eq!(refused("<l k='&b;'/>"), NotXml::Entity);
-        assert_eq!(refused("<l>&#xd800;</l>"), NotXml::Entity);
-        assert_eq!(refused("<?php x?><l/>"), NotXml::Instruction);
-        assert_eq!(refused("<?xml version='1.0' encoding='GB18030'?><l/>"), NotXml::Encoding);
+        assert_eq!(parse_error(laughs), NotXml::DocumentType);
+        assert_eq!(parse_error("<!DOCTYPE l SYSTEM \"file:///etc/passwd\"><l/>"), NotXml::DocumentType);
+        assert_eq!(parse_error("<l>&b;</l>"), NotXml::Entity);
+        assert_eq!(parse_error("<l k='&b;'/>"), NotXml::Entity);
+        assert_eq!(parse_error("<l>&#xd800;</l>"), NotXml::Entity);
+        assert_eq!(parse_error("<?php x?><l/>"), NotXml::Instruction);
+        assert_eq!(parse_error("<?xml version='1.0' encoding='GB18030'?><l/>"), NotXml::Encoding);
         assert_eq!(read(b"<l>\xd6\xd0</l>"), Err(NotXml::Encoding));
         assert_eq!(read(b"\xff\xfe<\0l\0/\0>\0"), Err(NotXml::Encoding));
     }
 
     #[test]
-    fn every_bound_holds_at_its_edge() {
+    fn limits_are_enforced_exactly() {
         let nested = |depth: usize| format!("{}{}", "<a>".repeat(depth), "</a>".repeat(depth));
         assert!(read(nested(DEPTH_MAX).as_bytes()).is_ok());
-        assert_eq!(refused(&nested(DEPTH_MAX + 1)), NotXml::TooMuch("16 elements inside each other"));
-        assert!(matches!(refused(&"<a>".repeat(100_000)), NotXml::TooMuch(_)));
+        assert_eq!(parse_error(&nested(DEPTH_MAX + 1)), NotXml::TooMuch("16 elements inside each other"));
+        assert!(matches!(parse_error(&"<a>".repeat(100_000)), NotXml::TooMuch(_)));
         let many = |count: usize| format!("<a>{}</a>", "<b/>".repeat(count - 1));
         assert!(read(many(ELEMENTS_MAX).as_bytes()).is_ok());
-        assert_eq!(refused(&many(ELEMENTS_MAX + 1)), NotXml::TooMuch("2048 elements"));
+        assert_eq!(parse_error(&many(ELEMENTS_MAX + 1)), NotXml::TooMuch("2048 elements"));
         let attributes = |count: usize| {
             let all: String = (0..count).map(|k| format!(" k{k}='v'")).collect();
             format!("<a{all}/>")
         };
         assert!(read(attributes(ATTRIBUTES_MAX).as_bytes()).is_ok());
-        assert_eq!(refused(&attributes(ATTRIBUTES_MAX + 1)), NotXml::TooMuch("24 attributes"));
+        assert_eq!(parse_error(&attributes(ATTRIBUTES_MAX + 1)), NotXml::TooMuch("24 attributes"));
         let value = |bytes: usize| format!("<a k='{}'/>", "v".repeat(bytes));
         assert!(read(value(ATTRIBUTE_BYTES_MAX).as_bytes()).is_ok());
-        assert_eq!(refused(&value(ATTRIBUTE_BYTES_MAX + 1)), NotXml::TooMuch("512 bytes of an attribute"));
+        assert_eq!(parse_error(&value(ATTRIBUTE_BYTES_MAX + 1)), NotXml::TooMuch("512 bytes of an attribute"));
         let text = |bytes: usize| format!("<a>{}</a>", "v".repeat(bytes));
         assert!(read(text(TEXT_BYTES_MAX).as_bytes()).is_ok());
-        assert_eq!(refused(&text(TEXT_BYTES_MAX + 1)), NotXml::TooMuch("8192 bytes of text"));
+        assert_eq!(parse_error(&text(TEXT_BYTES_MAX + 1)), NotXml::TooMuch("8192 bytes of text"));
         let name = |bytes: usize| format!("<{}/>", "n".repeat(bytes));
         assert!(read(name(NAME_BYTES_MAX).as_bytes()).is_ok());
-        assert_eq!(refused(&name(NAME_BYTES_MAX + 1)), NotXml::TooMuch("128 bytes of a name"));
+        assert_eq!(parse_error(&name(NAME_BYTES_MAX + 1)), NotXml::TooMuch("128 bytes of a name"));
     }
 
     #[test]
-    fn what_is_not_well_formed_is_refused() {
+    fn malformed_xml_is_rejected() {
         for text in [
             "",
             " ",

@@ -1,4 +1,4 @@
-//! The envelope of SOAP 1.1: headers in front, one element in the body.
+//! SOAP 1.1 envelopes: optional header blocks and a body with one element.
 
 use super::document::{Element, NotXml, read};
 use super::written::Written;
@@ -6,7 +6,7 @@ use super::written::Written;
 /// The namespace of SOAP 1.1.
 pub const ENVELOPE: &str = "http://schemas.xmlsoap.org/soap/envelope/";
 
-/// A message.
+/// A parsed SOAP message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Envelope {
     /// Header blocks, in order.
@@ -18,22 +18,22 @@ pub struct Envelope {
 /// Why a SOAP message is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotSoap {
-    /// It is no XML that is read here.
+    /// The message is not acceptable XML.
     #[error(transparent)]
     Xml(#[from] NotXml),
-    /// It is of another version of SOAP.
+    /// The envelope is not in the SOAP 1.1 namespace.
     #[error("only SOAP 1.1 is spoken here")]
     Version,
-    /// It is no envelope with one element in its body.
+    /// The message is not an envelope with exactly one body element.
     #[error("{0}")]
     Shape(&'static str),
 }
 
 impl Envelope {
-    /// Reads a message.
+    /// Parses a SOAP message.
     ///
     /// # Errors
-    /// See [`NotSoap`].
+    /// Returns [`NotSoap`] unless `bytes` is a SOAP 1.1 envelope with exactly one body element.
     pub fn read(bytes: &[u8]) -> Result<Self, NotSoap> {
         let root = read(bytes)?;
         if root.name != "Envelope" {
@@ -44,12 +44,12 @@ impl Envelope {
         }
         let mut headers = Vec::new();
         let mut body = None;
-        for (place, part) in root.children.into_iter().enumerate() {
+        for (index, part) in root.children.into_iter().enumerate() {
             match part.name.as_str() {
                 _ if part.namespace != ENVELOPE || body.is_some() => {
                     return Err(NotSoap::Shape("only a Header and a Body may stand in the Envelope"));
                 }
-                "Header" if place == 0 => headers = part.children,
+                "Header" if index == 0 => headers = part.children,
                 "Body" => body = Some(part.children),
                 _ => return Err(NotSoap::Shape("only a Header and a Body may stand in the Envelope")),
             }
@@ -61,7 +61,7 @@ impl Envelope {
         }
     }
 
-    /// A header that must be understood and is none of `known`.
+    /// Returns the first `mustUnderstand` header whose name is not in `known`.
     pub fn not_understood(&self, known: &[&str]) -> Option<&Element> {
         self.headers.iter().find(|header| {
             let must = header.attribute(ENVELOPE, "mustUnderstand").is_some_and(|must| matches!(must, "1" | "true"));
@@ -70,19 +70,19 @@ impl Envelope {
     }
 }
 
-/// A message with what `header` and `body` write.
+/// Builds a SOAP message whose content is written by `header` and `body`.
 pub fn in_envelope(header: Option<&dyn Fn(&mut Written)>, body: impl FnOnce(&mut Written)) -> String {
     Written::document(|root| {
         root.element("soapenv:Envelope", &[("xmlns:soapenv", ENVELOPE)], |envelope| {
             if let Some(header) = header {
-                envelope.element("soapenv:Header", &[], |inside| header(inside));
+                envelope.element("soapenv:Header", &[], |content| header(content));
             }
             envelope.element("soapenv:Body", &[], body);
         });
     })
 }
 
-/// A fault: its code, its text, and what `detail` writes.
+/// Builds a SOAP fault message; `detail` writes any further elements.
 pub fn fault_of(code: &str, text: &str, detail: impl FnOnce(&mut Written)) -> String {
     in_envelope(None, |body| {
         body.element("soapenv:Fault", &[], |fault| {
@@ -97,12 +97,12 @@ pub fn fault_of(code: &str, text: &str, detail: impl FnOnce(&mut Written)) -> St
 mod tests {
     use super::*;
 
-    fn envelope(inside: &str) -> String {
-        format!("<s:Envelope xmlns:s='{ENVELOPE}'>{inside}</s:Envelope>")
+    fn envelope(content: &str) -> String {
+        format!("<s:Envelope xmlns:s='{ENVELOPE}'>{content}</s:Envelope>")
     }
 
     #[test]
-    fn a_message_has_headers_and_one_body() {
+    fn envelope_exposes_headers_and_body() {
         let text = envelope("<s:Header><h s:mustUnderstand='1'/><k/></s:Header><s:Body><b><c>7</c></b></s:Body>");
         let read = Envelope::read(text.as_bytes()).expect("a message");
         assert_eq!((read.headers.len(), read.body.name.as_str()), (2, "b"));
@@ -112,11 +112,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_message_is_told_from_another_version() {
+    fn wrong_version_and_wrong_shape_are_distinct_errors() {
         let newer = "<s:Envelope xmlns:s='http://www.w3.org/2003/05/soap-envelope'><s:Body><b/></s:Body></s:Envelope>";
         assert_eq!(Envelope::read(newer.as_bytes()), Err(NotSoap::Version));
         assert!(matches!(Envelope::read(b"<a/>"), Err(NotSoap::Shape(_))));
-        for inside in [
+        for content in [
             "",
             "<s:Body/>",
             "<s:Header/>",
@@ -126,7 +126,7 @@ mod tests {
             "<Body><a/></Body>",
             "<s:Header/><s:Header/><s:Body><a/></s:Body>",
         ] {
-            assert!(matches!(Envelope::read(envelope(inside).as_bytes()), Err(NotSoap::Shape(_))), "{inside}");
+            assert!(matches!(Envelope::read(envelope(content).as_bytes()), Err(NotSoap::Shape(_))), "{content}");
         }
     }
 }

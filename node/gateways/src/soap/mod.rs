@@ -1,13 +1,13 @@
-//! SOAP 1.1, as the ISAG and its service providers speak it: envelopes are read within hard bounds and written in
-//! one way only.
+//! SOAP 1.1 for the ISAG and its service providers. Envelopes are parsed within fixed limits and written in one
+//! canonical form.
 //!
 //! ```text
-//!  bytes ─▶ document (XML without DTD, entities or instructions, bounded) ─▶ envelope (headers, one body) ─▶ whoever asked
-//!  whoever answers ─▶ written (escaped, nothing that is no XML) ─▶ bytes
+//!  bytes ─▶ document (size-limited XML without DTD, entities or instructions) ─▶ envelope (headers, body) ─▶ caller
+//!  caller ─▶ written (escaped, always well-formed) ─▶ bytes
 //! ```
 //!
-//! Nothing here knows of payments. What XML can do beyond elements, attributes and text is refused before it does
-//! anything: there is nothing to expand, to fetch or to nest without end.
+//! This module has no payment logic. XML features beyond elements, attributes and text are rejected, which rules out
+//! entity expansion and external entities (XXE); nesting depth is limited.
 
 mod document;
 mod envelope;

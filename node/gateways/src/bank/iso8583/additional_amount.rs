@@ -1,4 +1,4 @@
-//! Balances of field 54, and amounts as digits write them.
+//! Additional amounts (field 54): account balances.
 
 use mpss_domain::Money;
 
@@ -18,8 +18,8 @@ pub struct AdditionalAmount {
 impl AdditionalAmount {
     pub(super) const BYTES: usize = 20;
 
-    /// As it stands in the field; `None` past twelve digits.
-    pub(super) fn written(&self) -> Option<String> {
+    /// Formats the balance for field 54. Returns `None` if the amount has more than 12 digits.
+    pub(super) fn format_field(&self) -> Option<String> {
         let fen = self.amount.as_fen();
         let sign = if fen < 0 { 'D' } else { 'C' };
         let text = |digits: &[u8]| std::str::from_utf8(digits).ok().map(str::to_owned);
@@ -47,7 +47,7 @@ impl AdditionalAmount {
     }
 }
 
-/// The number that digits write; `None` past 64 bits or when they are no digits.
+/// Parses ASCII decimal digits. Returns `None` on any other character or on `u64` overflow.
 pub(super) fn decimal(digits: &[u8]) -> Option<u64> {
     digits.iter().try_fold(0_u64, |number, digit| {
         let digit = char::from(*digit).to_digit(10)?;

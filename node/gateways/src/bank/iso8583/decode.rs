@@ -1,7 +1,7 @@
-//! Decoding of messages.
+//! ISO 8583 message decoding.
 //!
-//! Only what [`encode`](super::encode()) would have written is read, and hexadecimal digits in small letters, as some banks
-//! write them. Whatever is read is written again byte for byte, so that a MAC over the bytes is a MAC over the message.
+//! The decoder accepts only what [`encode`](super::encode()) can produce, plus the lowercase hexadecimal that some
+//! banks send. A decoded message re-encodes byte for byte, so its MAC can be verified after decoding.
 
 use std::collections::BTreeSet;
 
@@ -11,54 +11,54 @@ use super::encode::{Binary, Coding, Digits, Fill};
 use super::fields::{Content, Field, FieldError, Length, Problem, field};
 use super::message::Message;
 
-/// Why a message can not be decoded.
+/// An error from decoding a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// More than any message has.
+    /// The input exceeds the maximum message size.
     #[error("{length} bytes, more than {MESSAGE_BYTES_MAX}")]
     TooLong {
         /// Length in bytes.
         length: usize,
     },
-    /// The message type can not be read.
+    /// The message type is malformed.
     #[error("message type: {0}")]
     MessageTypeDigits(#[source] Problem),
-    /// The message type is another protocol's, or another profile's.
+    /// The message type is not part of the profile.
     #[error("message type: the profile has no such type")]
     MessageTypeUnknown,
-    /// A bitmap can not be read.
+    /// A bitmap is malformed.
     #[error("bitmap {which}: {problem}")]
     Bitmap {
-        /// 1 or 2.
+        /// Number of the bitmap: 1 or 2.
         which: u8,
-        /// The error in it.
+        /// The cause.
         #[source]
         problem: Problem,
     },
-    /// Bit 1 announces a second bitmap, in which no bit is set.
+    /// Bit 1 announces a second bitmap, but that bitmap is empty.
     #[error("bitmap 2: announced by bit 1, and empty")]
     SecondBitmapEmpty,
-    /// A field is unknown or can not be read.
+    /// A field is unknown or malformed.
     #[error(transparent)]
     Field(#[from] FieldError),
     /// Bytes follow the last field.
     #[error("{count} bytes follow the last field")]
     Trailing {
-        /// Number of bytes left over.
+        /// Number of trailing bytes.
         count: usize,
     },
 }
 
-/// Reads a message.
+/// Decodes a message.
 ///
 /// # Errors
-/// The first thing that is wrong. Bits of the bitmaps are looked at before fields: one unknown field
-/// and everything after it would be read at the wrong place.
+/// Returns the first error found. The bitmaps are checked before any field, because the fields after an unknown one
+/// would be read at the wrong offset.
 pub fn decode(bytes: &[u8], coding: Coding) -> Result<Message, DecodeError> {
     if bytes.len() > MESSAGE_BYTES_MAX {
         return Err(DecodeError::TooLong { length: bytes.len() });
     }
-    let mut reader = Reader { left: bytes, coding, in_small_letters: BTreeSet::new() };
+    let mut reader = Reader { remaining: bytes, coding, lowercase_hex: BTreeSet::new() };
     let kind = reader.digits(4, Fill::Left).map_err(DecodeError::MessageTypeDigits)?;
     let kind = MessageType::from_digits(&kind).ok_or(DecodeError::MessageTypeUnknown)?;
     let numbers = reader.numbers()?;
@@ -68,28 +68,28 @@ pub fn decode(bytes: &[u8], coding: Coding) -> Result<Message, DecodeError> {
         let value = reader.field(field).map_err(|problem| field.error(problem))?;
         message.set(field.number, value)?;
     }
-    match reader.left.len() {
-        0 => Ok(message.written(reader.in_small_letters)),
+    match reader.remaining.len() {
+        0 => Ok(message.with_lowercase_hex(reader.lowercase_hex)),
         count => Err(DecodeError::Trailing { count }),
     }
 }
 
 struct Reader<'a> {
-    left: &'a [u8],
+    remaining: &'a [u8],
     coding: Coding,
-    /// Fields, and the bitmaps 0 and 1, with hexadecimal digits in small letters.
-    in_small_letters: BTreeSet<u8>,
+    /// Fields that use lowercase hexadecimal; 0 and 1 stand for the bitmaps.
+    lowercase_hex: BTreeSet<u8>,
 }
 
 impl<'a> Reader<'a> {
     fn take(&mut self, count: usize) -> Result<&'a [u8], Problem> {
-        let missing = count.saturating_sub(self.left.len());
-        let (taken, left) = self.left.split_at_checked(count).ok_or(Problem::Cut { missing })?;
-        self.left = left;
+        let missing = count.saturating_sub(self.remaining.len());
+        let (taken, remaining) = self.remaining.split_at_checked(count).ok_or(Problem::Cut { missing })?;
+        self.remaining = remaining;
         Ok(taken)
     }
 
-    /// The rows that the bitmaps announce, ascending.
+    /// Reads the bitmaps and returns the fields that they announce, in ascending order.
     fn numbers(&mut self) -> Result<Vec<&'static Field>, DecodeError> {
         let mut bits = self.bitmap(1)?;
         if bits >> 127 == 1 {
@@ -104,7 +104,7 @@ impl<'a> Reader<'a> {
             .collect()
     }
 
-    /// A bitmap, in the upper half of 128 bits.
+    /// Reads a bitmap into the upper 64 bits of the result.
     fn bitmap(&mut self, which: u8) -> Result<u128, DecodeError> {
         let bytes = self.binary(which - 1, 8).map_err(|problem| DecodeError::Bitmap { which, problem })?;
         Ok(bytes.iter().fold(0, |bits, byte| bits << 8 | u128::from(*byte)) << 64)
@@ -116,7 +116,7 @@ impl<'a> Reader<'a> {
             Length::TwoDigits(_) => (self.length(2)?, Fill::Right),
             Length::ThreeDigits(_) => (self.length(3)?, Fill::Right),
         };
-        // Before anything is taken, so that a length that lies is named as such.
+        // Checked before reading, so that a bad length is not reported as truncation.
         field.check_length(length).map_err(|error| error.problem)?;
         match field.content {
             Content::Digits | Content::Track => self.digits(length, fill),
@@ -136,25 +136,25 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// As many digits, in ASCII; which characters they may be is checked by the row.
+    /// Reads `count` digits and returns them as ASCII. `Field::check` validates the characters later.
     fn digits(&mut self, count: usize, fill: Fill) -> Result<Vec<u8>, Problem> {
         if self.coding.digits == Digits::Ascii {
             return self.take(count).map(<[u8]>::to_vec);
         }
         let taken = self.take(count.div_ceil(2))?;
-        let mut halves: Vec<u8> = taken.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).collect();
+        let mut nibbles: Vec<u8> = taken.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).collect();
         if count % 2 == 1 {
             let at = if fill == Fill::Left { 0 } else { count };
-            if halves.remove(at) != 0 {
+            if nibbles.remove(at) != 0 {
                 return Err(Problem::PackedDigit { at });
             }
         }
-        let digit = |(at, half)| match half {
-            0..=9 => Ok(b'0' + half),
+        let digit = |(at, nibble)| match nibble {
+            0..=9 => Ok(b'0' + nibble),
             0xd => Ok(b'='),
             _ => Err(Problem::PackedDigit { at }),
         };
-        halves.into_iter().enumerate().map(digit).collect()
+        nibbles.into_iter().enumerate().map(digit).collect()
     }
 
     fn binary(&mut self, number: u8, count: usize) -> Result<Vec<u8>, Problem> {
@@ -162,19 +162,19 @@ impl<'a> Reader<'a> {
             return self.take(count).map(<[u8]>::to_vec);
         }
         let digits = self.take(2 * count)?;
-        // Both in one field could not be written again as they were.
-        let small = digits.iter().any(u8::is_ascii_lowercase);
-        let half = |(at, digit): (usize, &u8)| match digit {
+        // Mixed case within a field could not be re-encoded exactly.
+        let lower = digits.iter().any(u8::is_ascii_lowercase);
+        let nibble = |(at, digit): (usize, &u8)| match digit {
             b'0'..=b'9' => Ok(digit - b'0'),
-            b'A'..=b'F' if !small => Ok(digit - b'A' + 10),
+            b'A'..=b'F' if !lower => Ok(digit - b'A' + 10),
             b'a'..=b'f' => Ok(digit - b'a' + 10),
             _ => Err(Problem::HexadecimalDigit { at }),
         };
-        let halves: Vec<u8> = digits.iter().enumerate().map(half).collect::<Result<_, _>>()?;
-        if small {
-            self.in_small_letters.insert(number);
+        let nibbles: Vec<u8> = digits.iter().enumerate().map(nibble).collect::<Result<_, _>>()?;
+        if lower {
+            self.lowercase_hex.insert(number);
         }
-        Ok(halves.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect())
+        Ok(nibbles.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect())
     }
 }
 
@@ -184,11 +184,11 @@ mod tests {
     use super::super::{MessageType, encode};
     use super::*;
 
-    fn refused(bytes: &[u8], coding: Coding) -> String {
+    fn decode_error(bytes: &[u8], coding: Coding) -> String {
         decode(bytes, coding).expect_err("refused").to_string()
     }
 
-    /// A 0800 with these bits of the first bitmap, and this after it.
+    /// Builds a 0800 message with `bits` set in the first bitmap, followed by `rest`.
     fn bare(bits: &[u8], rest: &[u8]) -> Vec<u8> {
         let mut bitmap = [0_u8; 8];
         bits.iter().for_each(|bit| bitmap[usize::from(bit - 1) / 8] |= 0x80 >> ((bit - 1) % 8));
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn each_refusal_names_the_place_and_why() {
+    fn errors_name_location_and_cause() {
         for (bytes, expected) in [
             (vec![], "message type: cut off: 4 more bytes are needed"),
             (b"080".to_vec(), "message type: cut off: 1 more bytes are needed"),
@@ -224,12 +224,12 @@ mod tests {
             ),
             (vec![b'0'; MESSAGE_BYTES_MAX + 1], "8193 bytes, more than 8192"),
         ] {
-            assert_eq!(refused(&bytes, Coding::HOST), expected);
+            assert_eq!(decode_error(&bytes, Coding::HOST), expected);
         }
     }
 
     #[test]
-    fn packed_digits_are_checked_half_by_half() {
+    fn packed_digits_are_validated_per_nibble() {
         let packed = |bits: &[u8], rest: &[u8]| [&[0x08, 0x00], &bare(bits, rest)[4..]].concat();
         for (bytes, expected) in [
             (
@@ -246,32 +246,32 @@ mod tests {
             (packed(&[32], &[0x0d]), "field 32 (acquiring institution): the length is not written in digits"),
             (packed(&[48], &[0x10, 0x01]), "field 48 (additional data, private): the length is not written in digits"),
         ] {
-            assert_eq!(refused(&bytes, Coding::PACKED), expected);
+            assert_eq!(decode_error(&bytes, Coding::PACKED), expected);
         }
-        assert_eq!(refused(&[0xa8, 0x00], Coding::PACKED), "message type: the packed digit at 0 is wrong");
+        assert_eq!(decode_error(&[0xa8, 0x00], Coding::PACKED), "message type: the packed digit at 0 is wrong");
     }
 
     #[test]
-    fn hexadecimal_digits_are_read_in_either_case_and_written_as_they_were() {
+    fn hex_round_trips_in_either_case() {
         for (bytes, expected) in [
             (b"0800002000000000000g".as_slice(), "bitmap 1: the hexadecimal digit at 15 is wrong"),
             (b"0800A02000000000000b", "bitmap 1: the hexadecimal digit at 0 is wrong"),
         ] {
-            assert_eq!(refused(bytes, Coding::TEXT), expected);
+            assert_eq!(decode_error(bytes, Coding::TEXT), expected);
         }
-        let big = encode(&golden::all().remove(0), Coding::TEXT);
-        // The bitmap of a message of this profile has letters in it.
-        let small = [&big[..4], &big[4..20].to_ascii_lowercase(), &big[20..]].concat();
-        assert_ne!(small, big);
-        let read = decode(&small, Coding::TEXT).expect("some banks write so");
-        assert_eq!(encode(&read, Coding::TEXT), small, "a MAC over its bytes is still one");
-        assert!(read.fields().eq(decode(&big, Coding::TEXT).expect("ours").fields()));
+        let upper = encode(&golden::all().remove(0), Coding::TEXT);
+        // The bitmap of this message contains hexadecimal letters.
+        let lower = [&upper[..4], &upper[4..20].to_ascii_lowercase(), &upper[20..]].concat();
+        assert_ne!(lower, upper);
+        let read = decode(&lower, Coding::TEXT).expect("some banks write so");
+        assert_eq!(encode(&read, Coding::TEXT), lower, "a MAC over its bytes is still one");
+        assert!(read.fields().eq(decode(&upper, Coding::TEXT).expect("ours").fields()));
         let message = decode(b"08000020000000000000000123", Coding::TEXT).expect("a trace number");
         assert_eq!(message.get(11), Some(&b"000123"[..]));
     }
 
     #[test]
-    fn no_message_is_read_when_a_byte_is_missing_or_left_over() {
+    fn truncated_or_trailing_bytes_are_rejected() {
         for coding in Coding::ALL {
             for message in golden::all() {
                 let bytes = encode(&message, coding);
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_without_fields_is_one() {
+    fn message_without_fields_round_trips() {
         let message = Message::new(MessageType::NetworkAdvice);
         assert_eq!(encode(&message, Coding::HOST), b"0820\0\0\0\0\0\0\0\0");
         assert_eq!(decode(b"0820\0\0\0\0\0\0\0\0", Coding::HOST), Ok(message));

@@ -1,4 +1,4 @@
-//! Encoding of messages.
+//! ISO 8583 message encoding.
 
 use super::fields::{Content, Field, Length, field};
 use super::message::Message;
@@ -6,24 +6,24 @@ use super::message::Message;
 /// Encoding of digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Digits {
-    /// One byte each, as ASCII.
+    /// One ASCII digit per byte.
     Ascii,
-    /// Two in a byte. An odd number of them is filled up with a zero: at the left where the length is
-    /// fixed, at the right where it varies (*inferred*; UnionPay's terminals fill field 22 at the right).
+    /// Packed BCD, two digits per byte. An odd count is padded with a zero: on the left in fixed-length fields, on the
+    /// right in variable-length ones (*inferred*; UnionPay's terminals pad field 22 on the right).
     Packed,
 }
 
 /// Encoding of bitmaps and binary fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Binary {
-    /// As they are.
+    /// Raw bytes.
     Raw,
-    /// As two hexadecimal digits for each byte; we write capital letters. Lengths still count bytes.
+    /// Two hexadecimal digits per byte, sent in uppercase. Length prefixes still count bytes.
     Hexadecimal,
 }
 
 impl Binary {
-    /// The bytes that so many bytes are written in.
+    /// Returns the encoded size of `count` bytes.
     pub(super) const fn bytes(self, count: usize) -> usize {
         match self {
             Self::Raw => count,
@@ -44,31 +44,31 @@ pub struct Coding {
 impl Coding {
     /// UnionPay's host interface: ASCII digits, raw bitmaps.
     pub const HOST: Self = Self { digits: Digits::Ascii, binary: Binary::Raw };
-    /// Packed digits, raw bitmaps, as terminals and some banks write.
+    /// Packed digits and raw bitmaps, as used by terminals and some banks.
     pub const PACKED: Self = Self { digits: Digits::Packed, binary: Binary::Raw };
-    /// Nothing but printable characters.
+    /// ASCII digits and hexadecimal bitmaps: printable characters only.
     pub const TEXT: Self = Self { digits: Digits::Ascii, binary: Binary::Hexadecimal };
     /// All combinations.
     pub const ALL: [Self; 4] =
         [Self::HOST, Self::PACKED, Self::TEXT, Self { digits: Digits::Packed, binary: Binary::Hexadecimal }];
 }
 
-/// The bytes of a message. They are never more than [`MESSAGE_BYTES_MAX`](super::MESSAGE_BYTES_MAX).
+/// Encodes a message. The result never exceeds [`MESSAGE_BYTES_MAX`](super::MESSAGE_BYTES_MAX).
 #[must_use]
 pub fn encode(message: &Message, coding: Coding) -> Vec<u8> {
     let mut bytes = Vec::new();
     put_digits(&mut bytes, message.kind().digits().as_bytes(), Fill::Left, coding.digits);
     for (which, bitmap) in (0_u8..).zip(bitmap(message).chunks(8)) {
-        put_binary(&mut bytes, bitmap, coding.binary, message.is_in_small_letters(which));
+        put_binary(&mut bytes, bitmap, coding.binary, message.is_lowercase_hex(which));
     }
     for (number, value) in message.fields() {
         let row = field(number).expect("a message has only fields of the table");
-        put_field(&mut bytes, row, value, coding, message.is_in_small_letters(number));
+        put_field(&mut bytes, row, value, coding, message.is_lowercase_hex(number));
     }
     bytes
 }
 
-/// Eight bytes, or sixteen when a field past 64 follows; bit 1 is the highest of the first byte.
+/// Returns the bitmap: 8 bytes, or 16 if a field above 64 is present. Bit 1 is the high bit of the first byte.
 fn bitmap(message: &Message) -> Vec<u8> {
     let mut bitmap = vec![0; if message.has_second_bitmap() { 16 } else { 8 }];
     let mut set = |number: u8| bitmap[usize::from(number - 1) / 8] |= 0x80 >> ((number - 1) % 8);
@@ -79,7 +79,7 @@ fn bitmap(message: &Message) -> Vec<u8> {
     bitmap
 }
 
-fn put_field(bytes: &mut Vec<u8>, field: &Field, value: &[u8], coding: Coding, small_letters: bool) {
+fn put_field(bytes: &mut Vec<u8>, field: &Field, value: &[u8], coding: Coding, lowercase: bool) {
     let fill = match field.length {
         Length::Fixed(_) => Fill::Left,
         Length::TwoDigits(_) => {
@@ -93,7 +93,7 @@ fn put_field(bytes: &mut Vec<u8>, field: &Field, value: &[u8], coding: Coding, s
     };
     match field.content {
         Content::Digits | Content::Track => put_digits(bytes, value, fill, coding.digits),
-        Content::Binary => put_binary(bytes, value, coding.binary, small_letters),
+        Content::Binary => put_binary(bytes, value, coding.binary, lowercase),
         Content::Signed | Content::Alphanumeric | Content::Text => bytes.extend_from_slice(value),
     }
 }
@@ -110,20 +110,20 @@ fn put_digits(bytes: &mut Vec<u8>, digits: &[u8], fill: Fill, coding: Digits) {
         bytes.extend_from_slice(digits);
         return;
     }
-    // The low half of an ASCII digit is the digit; the separator `=` has 0xD there.
-    let mut halves: Vec<u8> = digits.iter().map(|digit| digit & 0x0f).collect();
-    if halves.len() % 2 == 1 {
-        halves.insert(if fill == Fill::Left { 0 } else { halves.len() }, 0);
+    // The low nibble of an ASCII digit is its value; that of the separator `=` is 0xD.
+    let mut nibbles: Vec<u8> = digits.iter().map(|digit| digit & 0x0f).collect();
+    if nibbles.len() % 2 == 1 {
+        nibbles.insert(if fill == Fill::Left { 0 } else { nibbles.len() }, 0);
     }
-    bytes.extend(halves.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]));
+    bytes.extend(nibbles.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]));
 }
 
-fn put_binary(bytes: &mut Vec<u8>, value: &[u8], coding: Binary, small_letters: bool) {
-    let digits = if small_letters { b"0123456789abcdef" } else { b"0123456789ABCDEF" };
+fn put_binary(bytes: &mut Vec<u8>, value: &[u8], coding: Binary, lowercase: bool) {
+    let digits = if lowercase { b"0123456789abcdef" } else { b"0123456789ABCDEF" };
     match coding {
         Binary::Raw => bytes.extend_from_slice(value),
         Binary::Hexadecimal => {
-            bytes.extend(value.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).map(|half| digits[usize::from(half)]));
+            bytes.extend(value.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).map(|nibble| digits[usize::from(nibble)]));
         }
     }
 }
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_longest_message_is_not_too_long_to_be_read() {
+    fn largest_message_fits_size_limit() {
         let mut message = Message::new(MessageType::FinancialRequest);
         for field in FIELDS {
             let mut value = vec![b'1'; field.max()];
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn an_odd_number_of_packed_digits_is_filled_up() {
+    fn odd_packed_digit_count_is_padded() {
         let packed = |digits: &[u8], fill| {
             let mut bytes = Vec::new();
             put_digits(&mut bytes, digits, fill, Digits::Packed);

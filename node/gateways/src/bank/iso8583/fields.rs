@@ -1,4 +1,4 @@
-//! The table of fields: number, name, content, length, and what of it may be shown.
+//! ISO 8583 field table: number, name, character set, length and log masking of each field.
 
 use std::fmt;
 
@@ -9,9 +9,9 @@ pub enum Content {
     Digits,
     /// `x+n`: `C` for credit or `D` for debit, then digits.
     Signed,
-    /// `an`: letters and digits, filled up with blanks at the end.
+    /// `an`: letters and digits, right-padded with spaces.
     Alphanumeric,
-    /// `ans`: printable characters. Chinese text is GBK, so every byte from 0x80 to 0xFE passes.
+    /// `ans`: printable characters. Chinese text is GBK, so bytes 0x80 to 0xFE are also allowed.
     Text,
     /// `z`: digits and the separator `=`.
     Track,
@@ -22,41 +22,41 @@ pub enum Content {
 /// Length of a field, in characters; in bytes for [`Content::Binary`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Length {
-    /// Always this long.
+    /// Fixed length.
     Fixed(usize),
-    /// LLVAR: two digits say how long, up to this.
+    /// LLVAR: a two-digit length prefix, with this maximum length.
     TwoDigits(usize),
-    /// LLLVAR: three digits say how long, up to this.
+    /// LLLVAR: a three-digit length prefix, with this maximum length.
     ThreeDigits(usize),
 }
 
 /// Masking of a field in logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exposure {
-    /// All of it.
+    /// Logged in full.
     Open,
-    /// A card or account number: the first six and the last four characters (PCI DSS 4, 3.4.1).
+    /// Only the first six and last four characters are logged: card and account numbers (PCI DSS 4, 3.4.1).
     Masked,
-    /// Its length only: tracks, PIN blocks, keys, names, identity papers.
+    /// Only the length is logged: track data, PIN blocks, keys, names, identity documents.
     Hidden,
 }
 
-/// One row of the table.
+/// Definition of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Field {
-    /// 2 to 128; its bit in the bitmap.
+    /// Field number, 2 to 128, which is also its bit in the bitmap.
     pub number: u8,
-    /// Its name in ISO 8583:1987, or its use where that is private.
+    /// Name in ISO 8583:1987, or the purpose of a private-use field.
     pub name: &'static str,
     /// Character set.
     pub content: Content,
     /// Fixed or variable length.
     pub length: Length,
-    /// How it is masked in logs.
+    /// Masking in logs.
     pub exposure: Exposure,
 }
 
-/// The numbers of the fields that are named in code.
+/// Field numbers used in code.
 pub mod number {
     #![expect(missing_docs, reason = "the names are those of the table")]
     pub const PAN: u8 = 2;
@@ -101,9 +101,9 @@ use Content::{Alphanumeric, Binary, Digits, Signed, Text, Track};
 use Exposure::{Hidden, Masked, Open};
 use Length::{Fixed, ThreeDigits, TwoDigits};
 
-/// Every field of the host profile, ascending. 44, 45, 50, 51, 56, 57, 59, 104, 113, 116, 117, 122,
-/// 123, 125 and 126, and the limits of 48 and 60 to 63, are *inferred* from public descriptions of the
-/// switch's messages; 54 has the standard's limit.
+/// All fields of the host profile, in ascending order. Fields 44, 45, 50, 51, 56, 57, 59, 104, 113, 116, 117, 122, 123,
+/// 125 and 126, and the limits of 48 and 60 to 63, are *inferred* from public descriptions of the switch's messages; 54
+/// has the standard's limit.
 pub const FIELDS: &[Field] = &[
     row(2, "primary account number", Digits, TwoDigits(19), Masked),
     row(3, "processing code", Digits, Fixed(6), Open),
@@ -177,19 +177,19 @@ const fn row(number: u8, name: &'static str, content: Content, length: Length, e
     Field { number, name, content, length, exposure }
 }
 
-/// The row of a field; `None` when the profile has no such field.
+/// Returns the definition of a field, or `None` if the profile has no such field.
 #[must_use]
 pub fn field(number: u8) -> Option<&'static Field> {
     FIELDS.binary_search_by_key(&number, |field| field.number).ok().map(|at| &FIELDS[at])
 }
 
-/// Why a field was refused. It never holds what the field said.
+/// An error in one field. It never contains the field's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("field {number}{}: {problem}", Named(*number))]
+#[error("field {number}{}: {problem}", FieldName(*number))]
 pub struct FieldError {
-    /// Number of the field.
+    /// Field number.
     pub number: u8,
-    /// The error in it.
+    /// The cause.
     #[source]
     pub problem: Problem,
 }
@@ -197,10 +197,10 @@ pub struct FieldError {
 /// Why a field is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    /// It is not in the table.
+    /// The field is not in the table.
     #[error("the profile has no such field")]
     Unknown,
-    /// It is longer or shorter than it must be.
+    /// A fixed-length field has the wrong length.
     #[error("{length} long, where {expected} is expected")]
     Length {
         /// Actual length.
@@ -208,60 +208,60 @@ pub enum Problem {
         /// Required length.
         expected: usize,
     },
-    /// It is longer than it may be.
+    /// A variable-length field exceeds its maximum length.
     #[error("{length} long, more than {max}")]
     TooLong {
         /// Actual length.
         length: usize,
-        /// Largest length allowed.
+        /// Maximum length.
         max: usize,
     },
-    /// It is there and says nothing.
+    /// A numeric or track field is present but empty.
     #[error("empty")]
     Empty,
-    /// It holds a character of another kind.
+    /// A character is not in the field's character set.
     #[error("the character at {at} is not of its kind")]
     Character {
         /// Position, counting from 0.
         at: usize,
     },
-    /// Its length is not written in digits.
+    /// The length prefix is not numeric.
     #[error("the length is not written in digits")]
     LengthDigits,
-    /// Half a byte is no digit, or the half that fills up is not zero.
+    /// A nibble is not a digit, or the padding nibble is not zero.
     #[error("the packed digit at {at} is wrong")]
     PackedDigit {
-        /// Position in half bytes, counting from 0.
+        /// Position in nibbles, counting from 0.
         at: usize,
     },
-    /// A hexadecimal digit is none, or is a capital letter among small ones.
+    /// A character is not a hexadecimal digit, or the field mixes upper and lower case.
     #[error("the hexadecimal digit at {at} is wrong")]
     HexadecimalDigit {
         /// Position, counting from 0.
         at: usize,
     },
-    /// The message ends inside it.
+    /// The message ends inside the field.
     #[error("cut off: {missing} more bytes are needed")]
     Cut {
         /// Number of bytes missing.
         missing: usize,
     },
-    /// It is well-formed and means nothing.
+    /// The field is well-formed but its value is invalid.
     #[error("{0}")]
     Meaning(&'static str),
 }
 
-/// ` (name)`, for errors.
-struct Named(u8);
+/// Displays as ` (name)` in error messages.
+struct FieldName(u8);
 
-impl fmt::Display for Named {
+impl fmt::Display for FieldName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         field(self.0).map_or(Ok(()), |field| write!(f, " ({})", field.name))
     }
 }
 
 impl Field {
-    /// The longest it may be.
+    /// Returns the maximum length.
     #[must_use]
     pub const fn max(&self) -> usize {
         match self.length {
@@ -269,10 +269,10 @@ impl Field {
         }
     }
 
-    /// Does this value fit the row?
+    /// Validates `value` against the field's length and character set.
     ///
     /// # Errors
-    /// The first thing that does not.
+    /// Returns the first violation found.
     pub fn check(&self, value: &[u8]) -> Result<(), FieldError> {
         self.check_length(value.len())?;
         let fits: fn(usize, u8) -> bool = match self.content {
@@ -283,17 +283,17 @@ impl Field {
             Track => |_, byte| byte.is_ascii_digit() || byte == b'=',
             Binary => return Ok(()),
         };
-        let filled = match self.content {
+        let unpadded = match self.content {
             Alphanumeric => value.trim_ascii_end(),
             _ => value,
         };
-        match filled.iter().enumerate().position(|(at, byte)| !fits(at, *byte)) {
+        match unpadded.iter().enumerate().position(|(at, byte)| !fits(at, *byte)) {
             Some(at) => Err(self.error(Problem::Character { at })),
             None => Ok(()),
         }
     }
 
-    /// May a value be this long?
+    /// Validates the length of a value.
     pub(super) fn check_length(&self, length: usize) -> Result<(), FieldError> {
         match self.length {
             Fixed(expected) if length != expected => Err(self.error(Problem::Length { length, expected })),
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_ascend_and_their_lengths_can_be_written() {
+    fn fields_are_sorted_and_lengths_fit_prefixes() {
         assert!(FIELDS.is_sorted_by(|one, next| one.number < next.number));
         for field in FIELDS {
             assert!((2..=128).contains(&field.number) && field.number != 65, "{field:?}");
@@ -331,7 +331,7 @@ mod tests {
         }
     }
 
-    /// As the standard writes it: `n..19` is up to 19 digits behind a length of two.
+    /// Returns the standard's notation: `n..19` is up to 19 digits with a two-digit length prefix.
     fn notation(field: &Field) -> String {
         let content = match field.content {
             Digits => "n",
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rows_are_frozen() {
+    fn field_table_is_frozen() {
         assert_eq!(
             FIELDS.iter().map(notation).collect::<Vec<_>>().join(" "),
             "2:n..19 3:n6 4:n12 5:n12 6:n12 7:n10 9:n8 10:n8 11:n6 12:n6 13:n4 14:n4 15:n4 16:n4 18:n4 19:n3 22:n3 \
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_content_takes_its_own_and_nothing_else() {
+    fn character_sets_are_enforced() {
         for (number, good, bad) in [
             (3, &b"000000"[..], &b"00000A"[..]),
             (28, b"C00000100", b"X00000100"),
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_are_kept() {
+    fn lengths_are_enforced() {
         assert_eq!(problem(3, b"00000"), Some(Problem::Length { length: 5, expected: 6 }));
         assert_eq!(problem(2, &[b'1'; 20]), Some(Problem::TooLong { length: 20, max: 19 }));
         assert_eq!(problem(2, b""), Some(Problem::Empty));
@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_names_the_field_and_never_says_what_it_held() {
+    fn error_names_field_but_not_value() {
         let error = field(2).expect("known").check(b"62123456789A1232").expect_err("a letter");
         assert_eq!(error.to_string(), "field 2 (primary account number): the character at 11 is not of its kind");
         let unknown = FieldError { number: 65, problem: Problem::Unknown };

@@ -1,4 +1,4 @@
-//! Message framing. Every bank has its own way, so it is configuration.
+//! Message framing, which varies by bank and is therefore configurable.
 //!
 //! ```text
 //!  length prefix        │ header                   │ message
@@ -6,8 +6,7 @@
 //!  bytes or 4 digits    │ fixed bytes, UnionPay's  │
 //! ```
 //!
-//! A length of zero is a heartbeat: nothing follows (*inferred* for UnionPay, whose idle message is
-//! `0000`).
+//! A zero length is a heartbeat without a body (*inferred* for UnionPay, whose idle message is `0000`).
 
 use super::MESSAGE_BYTES_MAX;
 use super::unionpay_header::UnionPayHeader;
@@ -15,7 +14,7 @@ use super::unionpay_header::UnionPayHeader;
 /// Encoding of the length prefix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum LengthPrefix {
-    /// Two bytes, the higher one first.
+    /// Two bytes, big-endian.
     Binary,
     /// Four packed digits in two bytes.
     Packed,
@@ -26,21 +25,20 @@ pub enum LengthPrefix {
 /// Bytes that the length prefix counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Counts {
-    /// The bytes after it.
+    /// The bytes after the prefix.
     Rest,
-    /// The bytes after it, and itself.
+    /// The whole frame, including the prefix.
     Whole,
 }
 
 /// Header between the length and the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Header {
-    /// Nothing.
+    /// No header.
     None,
-    /// These bytes when we send; as many of any kind when we receive, since a TPDU comes back with its
-    /// two addresses exchanged.
+    /// Fixed bytes. On receipt only their count matters, because a TPDU is returned with its two addresses swapped.
     Fixed(Vec<u8>),
-    /// The switch's header of 46 bytes.
+    /// The UnionPay switch's 46-byte header.
     UnionPay(UnionPayHeader),
 }
 
@@ -62,39 +60,39 @@ pub enum Frame<'a> {
     Idle,
     /// A message.
     Message {
-        /// Its header, as it came.
+        /// The header as received.
         header: &'a [u8],
-        /// Its bytes.
+        /// The encoded message.
         message: &'a [u8],
     },
-    /// UnionPay's switch sends one of our messages back, because it can not use its header.
+    /// A message that the UnionPay switch returned because its header is invalid.
     Rejected {
-        /// Five digits that say why; they end in the number of the header's field.
+        /// Five-digit reject code, ending in the number of the invalid header field.
         code: [u8; 5],
-        /// Our message, as it was returned.
+        /// The returned message.
         message: &'a [u8],
     },
 }
 
-/// Why a connection can not go on: after any of these nobody knows where the next message begins.
+/// A framing error. The next frame boundary is then unknown, so the connection must be closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// The length is not written in digits.
+    /// The length prefix is not numeric.
     #[error("the length is not written in digits")]
     LengthDigits,
-    /// The length counts less than itself and the header have.
+    /// The length leaves no room for a message after the prefix and header.
     #[error("a length of {length}, less than itself and the header")]
     TooShort {
-        /// The length.
+        /// Value of the length prefix.
         length: usize,
     },
-    /// The message is longer than any is, or than the prefix can say.
+    /// The message exceeds the maximum message size or the range of the prefix.
     #[error("a message of {length} bytes, more than is possible")]
     TooLong {
-        /// The length of the message.
+        /// Message length in bytes.
         length: usize,
     },
-    /// UnionPay's header contradicts itself or the length.
+    /// The UnionPay header is malformed or disagrees with the length prefix.
     #[error("header: {0}")]
     Header(&'static str),
 }
@@ -133,7 +131,7 @@ impl LengthPrefix {
     }
 }
 
-/// The number that these digits write.
+/// Folds decimal digit values into a number. Returns `None` if any is above 9.
 fn decimal(mut digits: impl Iterator<Item = u8>) -> Option<usize> {
     digits.try_fold(0, |number, digit| (digit < 10).then(|| number * 10 + usize::from(digit)))
 }
@@ -149,12 +147,12 @@ impl Header {
 }
 
 impl Framing {
-    /// Puts a message into a frame.
+    /// Wraps a message in a frame.
     ///
     /// # Errors
-    /// When it is longer than the prefix can say, or than is ever read.
+    /// [`FrameError::TooLong`] if the message exceeds the maximum message size or the range of the prefix.
     pub fn frame(&self, message: &[u8]) -> Result<Vec<u8>, FrameError> {
-        let counted = message.len() + self.header.bytes() + self.own();
+        let counted = message.len() + self.header.bytes() + self.counted_prefix_bytes();
         if message.len() > MESSAGE_BYTES_MAX || counted > self.prefix.max() {
             return Err(FrameError::TooLong { length: message.len() });
         }
@@ -168,17 +166,16 @@ impl Framing {
         Ok(frame)
     }
 
-    /// A heartbeat.
+    /// Returns a heartbeat frame.
     #[must_use]
     pub fn idle(&self) -> Vec<u8> {
         self.prefix.put(0)
     }
 
-    /// Takes the first frame off what was received, with the number of bytes it has; `None` when more
-    /// must be received first.
+    /// Parses the first frame in `received` and returns it with its size in bytes, or `None` if it is incomplete.
     ///
     /// # Errors
-    /// When the connection can not go on.
+    /// Returns a [`FrameError`] if the framing is invalid; the connection must then be closed.
     pub fn take<'a>(&self, received: &'a [u8]) -> Result<Option<(Frame<'a>, usize)>, FrameError> {
         let Some((prefix, rest)) = received.split_at_checked(self.prefix.bytes()) else { return Ok(None) };
         let length = self.prefix.read(prefix).ok_or(FrameError::LengthDigits)?;
@@ -187,10 +184,10 @@ impl Framing {
         }
         let header_bytes = self.header.bytes();
         let message_bytes = length
-            .checked_sub(self.own() + header_bytes)
+            .checked_sub(self.counted_prefix_bytes() + header_bytes)
             .filter(|bytes| *bytes > 0)
             .ok_or(FrameError::TooShort { length })?;
-        // Before it is waited for: nobody makes us keep more than a message.
+        // Checked before waiting for the body, so that a peer cannot make us buffer more than one message.
         if message_bytes > MESSAGE_BYTES_MAX {
             return Err(FrameError::TooLong { length: message_bytes });
         }
@@ -198,16 +195,16 @@ impl Framing {
         let (header, message) = body.split_at(header_bytes);
         let mut frame = Frame::Message { header, message };
         if matches!(self.header, Header::UnionPay(_)) {
-            let came = UnionPayHeader::read(header, message.len()).map_err(FrameError::Header)?;
-            if came.is_rejection() {
-                frame = Frame::Rejected { code: came.reject_code, message };
+            let parsed = UnionPayHeader::read(header, message.len()).map_err(FrameError::Header)?;
+            if parsed.is_rejection() {
+                frame = Frame::Rejected { code: parsed.reject_code, message };
             }
         }
         Ok(Some((frame, prefix.len() + body.len())))
     }
 
-    /// The bytes of the prefix that it counts.
-    const fn own(&self) -> usize {
+    /// Returns the number of prefix bytes included in the length.
+    const fn counted_prefix_bytes(&self) -> usize {
         match self.counts {
             Counts::Rest => 0,
             Counts::Whole => self.prefix.bytes(),
@@ -231,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn each_way_is_written_as_its_peers_expect() {
+    fn each_framing_produces_expected_bytes() {
         use Counts::{Rest, Whole};
         use LengthPrefix::{Ascii, Binary, Packed};
         let message = [b'm'; 300];
@@ -255,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_is_taken_only_when_it_is_whole_and_leaves_the_next_one() {
+    fn take_consumes_exactly_one_complete_frame() {
         use Counts::{Rest, Whole};
         use LengthPrefix::{Ascii, Binary, Packed};
         for framing in [
@@ -279,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_that_can_not_be_ends_the_connection_at_once() {
+    fn invalid_length_fails_before_body_arrives() {
         use Counts::{Rest, Whole};
         use LengthPrefix::{Ascii, Binary, Packed};
         let tpdu = || Header::Fixed(TPDU.to_vec());
@@ -298,20 +295,20 @@ mod tests {
     }
 
     #[test]
-    fn what_no_prefix_can_say_is_not_sent() {
+    fn message_exceeding_prefix_range_is_rejected() {
         let framing = framing(LengthPrefix::Ascii, Counts::Whole, Header::Fixed(vec![0; 2000]));
         assert_eq!(framing.frame(&[0; 7996]), Err(FrameError::TooLong { length: 7996 }));
         assert!(framing.frame(&[0; 7995]).is_ok());
     }
 
     #[test]
-    fn a_message_sent_back_by_the_switch_is_told_apart() {
+    fn switch_rejection_is_recognised() {
         let framing = unionpay();
         let mut frame = framing.frame(b"message").expect("short enough");
         let reject = 4 + 41;
         frame[reject..reject + 5].copy_from_slice(b"00035");
-        let (came, _) = framing.take(&frame).expect("good").expect("whole");
-        assert_eq!(came, Frame::Rejected { code: *b"00035", message: b"message" });
+        let (parsed, _) = framing.take(&frame).expect("good").expect("whole");
+        assert_eq!(parsed, Frame::Rejected { code: *b"00035", message: b"message" });
         frame[4] = 0x2d;
         assert!(matches!(framing.take(&frame), Err(FrameError::Header(_))));
     }

@@ -1,32 +1,32 @@
-//! The readers of this module as one function, for those who search for bytes that break them.
+//! Fuzzing entry point for the ISO 8583 decoders.
 
 use super::{
     Coding, Counts, Frame, Framing, Header, LengthPrefix, MacAlgorithm, MacKey, Message, SWITCH_FIELDS, UnionPayHeader,
     bytes_before_mac, decode, encode, number, selected_fields,
 };
 
-/// Reads bytes as a message in every coding, and as a stream in several framings. True when a message was
-/// understood.
+/// Decodes `bytes` as a message in every coding and as a stream in several framings. Returns `true` if any message
+/// decoded.
 ///
 /// # Panics
-/// When a message that was understood is not written again byte for byte, or shows a card number.
+/// If a decoded message does not re-encode byte for byte, or its `Debug` output reveals a card number.
 #[must_use]
 pub fn understands(bytes: &[u8]) -> bool {
-    let mut understood = false;
+    let mut decoded = false;
     for coding in Coding::ALL {
-        understood |= message(bytes, coding);
+        decoded |= message(bytes, coding);
         for framing in framings() {
-            let mut left = bytes;
-            while let Ok(Some((frame, used))) = framing.take(left) {
-                left = &left[used..];
+            let mut remaining = bytes;
+            while let Ok(Some((frame, used))) = framing.take(remaining) {
+                remaining = &remaining[used..];
                 if let Frame::Message { message: framed, .. } | Frame::Rejected { message: framed, .. } = frame {
-                    understood |= message(framed, coding);
+                    decoded |= message(framed, coding);
                     check_frame(&framing, framed);
                 }
             }
         }
     }
-    understood
+    decoded
 }
 
 fn framings() -> [Framing; 4] {
@@ -63,7 +63,7 @@ fn message(bytes: &[u8], coding: Coding) -> bool {
     true
 }
 
-/// Calls every getter that interprets, and those whose answer can be checked.
+/// Calls every parsing getter, and checks round trips where possible.
 fn check_getters(message: &Message) {
     let shown = format!("{message:?}");
     if let Ok(Some(pan)) = message.pan() {

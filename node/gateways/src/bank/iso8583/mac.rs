@@ -1,4 +1,4 @@
-//! Message authentication codes.
+//! Message authentication codes (MAC).
 //!
 //! ```text
 //!  X9.9    block₁ → DES(K) → ⊕ block₂ → DES(K) → … → MAC                      ISO 9797-1, algorithm 1
@@ -7,8 +7,8 @@
 //!          E(K, left) ⊕ right → E(K) → hexadecimal, left half → MAC            UnionPay
 //! ```
 //!
-//! Data is filled up with zero bytes. Single DES is what old links still speak; a new one takes a key of
-//! two parts, or SM4.
+//! Data is padded with zero bytes. Single DES is for legacy links only; new links should use a double-length key or
+//! SM4.
 
 use des::cipher::{Block, BlockCipherDecrypt, BlockCipherEncrypt, KeyInit};
 use des::{Des, TdesEde2};
@@ -16,7 +16,7 @@ use sm4::Sm4;
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
-/// A message authentication code, as it stands in field 64 or 128.
+/// A message authentication code, as carried in field 64 or 128.
 pub type Mac = [u8; 8];
 
 /// MAC algorithm.
@@ -26,19 +26,19 @@ pub enum MacAlgorithm {
     X9_9,
     /// ANSI X9.19 (retail MAC), with a DES key of 16 bytes.
     X9_19,
-    /// UnionPay's, with a DES key of 8 bytes.
+    /// UnionPay's ECB algorithm, with a DES key of 8 bytes.
     EcbDes,
-    /// UnionPay's, with a triple DES key of 16 bytes.
+    /// UnionPay's ECB algorithm, with a triple DES key of 16 bytes.
     EcbTripleDes,
-    /// UnionPay's, with an SM4 key of 16 bytes. That it works on blocks of 16 bytes, and takes the first
-    /// eight of the hexadecimal result, is *inferred*.
+    /// UnionPay's ECB algorithm, with an SM4 key of 16 bytes. The 16-byte block size and the truncation of the result
+    /// to eight hexadecimal digits are *inferred*.
     EcbSm4,
 }
 
 /// Why a MAC key is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// The key is longer or shorter than the algorithm's.
+    /// The key has the wrong length for the algorithm.
     #[error("a key of {length} bytes, where {expected} are expected")]
     Length {
         /// Actual length, in bytes.
@@ -51,15 +51,17 @@ pub enum KeyError {
     Weak,
 }
 
-/// A key and what it is for. It is never shown and is wiped when dropped.
+/// A MAC key and its algorithm. The key is omitted from `Debug` output and zeroized on drop.
 pub struct MacKey {
     algorithm: MacAlgorithm,
     key: Zeroizing<Vec<u8>>,
 }
 
 impl MacKey {
+    /// Creates a key for `algorithm`.
+    ///
     /// # Errors
-    /// When the key has the wrong length or is weak.
+    /// Returns a [`KeyError`] if the key has the wrong length or is weak.
     pub fn new(algorithm: MacAlgorithm, key: &[u8]) -> Result<Self, KeyError> {
         let expected = match algorithm {
             MacAlgorithm::X9_9 | MacAlgorithm::EcbDes => 8,
@@ -74,14 +76,14 @@ impl MacKey {
         Ok(Self { algorithm, key: Zeroizing::new(key.to_vec()) })
     }
 
-    /// The MAC of these bytes.
+    /// Computes the MAC of `data`.
     #[must_use]
     pub fn mac(&self, data: &[u8]) -> Mac {
         match self.algorithm {
-            MacAlgorithm::X9_9 => chained(&des(&self.key), data).into(),
+            MacAlgorithm::X9_9 => cbc_mac(&des(&self.key), data).into(),
             MacAlgorithm::X9_19 => {
                 let (left, right) = (des(&self.key[..8]), des(&self.key[8..]));
-                let mut block = chained(&left, data);
+                let mut block = cbc_mac(&left, data);
                 right.decrypt_block(&mut block);
                 left.encrypt_block(&mut block);
                 block.into()
@@ -96,7 +98,7 @@ impl MacKey {
         }
     }
 
-    /// Is `mac` the MAC of these bytes? The time it takes says nothing of where it differs.
+    /// Returns `true` if `mac` is the MAC of `data`. The comparison is constant-time.
     #[must_use]
     pub fn is_mac_of(&self, mac: &Mac, data: &[u8]) -> bool {
         self.mac(data).ct_eq(mac).into()
@@ -109,11 +111,11 @@ impl std::fmt::Debug for MacKey {
     }
 }
 
-/// A key of one or two parts, none of them weak, and not the same part twice.
+/// Checks that no 8-byte part of a DES key is weak and that the parts differ.
 pub(super) fn check_des_key(key: &[u8]) -> Result<(), KeyError> {
     let (parts, _) = key.as_chunks::<8>();
     let weak = |part: &[u8; 8]| des::weak_key_test(part).is_err();
-    // Parity bits are no part of a key, so they do not make two parts differ.
+    // Parity bits are not key material, so the comparison ignores them.
     let same = |one: &[u8; 8], other: &[u8; 8]| one.iter().zip(other).all(|(one, other)| one >> 1 == other >> 1);
     if parts.iter().any(weak) || parts.windows(2).any(|pair| same(&pair[0], &pair[1])) {
         return Err(KeyError::Weak);
@@ -125,10 +127,10 @@ fn des(key: &[u8]) -> Des {
     Des::new_from_slice(key).expect("checked when the key was made")
 }
 
-/// CBC from zeros, the last block.
-fn chained(cipher: &Des, data: &[u8]) -> Block<Des> {
+/// Returns the last block of CBC encryption with a zero IV.
+fn cbc_mac(cipher: &Des, data: &[u8]) -> Block<Des> {
     data.chunks(8).fold(Block::<Des>::default(), |mut block, chunk| {
-        exclusive_or(&mut block, chunk);
+        xor(&mut block, chunk);
         cipher.encrypt_block(&mut block);
         block
     })
@@ -137,21 +139,21 @@ fn chained(cipher: &Des, data: &[u8]) -> Block<Des> {
 fn unionpay<C: BlockCipherEncrypt>(cipher: &C, data: &[u8]) -> Mac {
     let size = C::block_size();
     let mut folded = vec![0; size];
-    data.chunks(size).for_each(|chunk| exclusive_or(&mut folded, chunk));
+    data.chunks(size).for_each(|chunk| xor(&mut folded, chunk));
     let text = hexadecimal(&folded);
     let (left, right) = text.split_at(size);
 
     let mut block = Block::<C>::default();
     block.copy_from_slice(left);
     cipher.encrypt_block(&mut block);
-    exclusive_or(&mut block, right);
+    xor(&mut block, right);
     cipher.encrypt_block(&mut block);
 
     let text = hexadecimal(&block);
     std::array::from_fn(|at| text[at])
 }
 
-fn exclusive_or(block: &mut [u8], with: &[u8]) {
+fn xor(block: &mut [u8], with: &[u8]) {
     block.iter_mut().zip(with).for_each(|(byte, with)| *byte ^= with);
 }
 
@@ -172,24 +174,24 @@ mod tests {
 
     /// FIPS PUB 113, appendix: the data authentication algorithm, which is X9.9's.
     #[test]
-    fn x9_9_makes_the_mac_of_fips_113() {
+    fn x9_9_matches_fips_113() {
         let mac = mac(MacAlgorithm::X9_9, SINGLE, b"7654321 Now is the time for ");
         assert_eq!(hex::encode(mac), "f1d30f6849312ca4");
     }
 
-    /// ISO/IEC 9797-1:2011, annex B, algorithms 1 and 3 with filling 1.
+    /// ISO/IEC 9797-1:2011, annex B, algorithms 1 and 3 with padding method 1.
     #[test]
-    fn x9_9_and_x9_19_make_the_macs_of_iso_9797_1() {
+    fn x9_9_and_x9_19_match_iso_9797_1() {
         assert_eq!(hex::encode(mac(MacAlgorithm::X9_9, SINGLE, b"Now is the time for all ")), "70a30640cc76dd8b");
         assert_eq!(hex::encode(mac(MacAlgorithm::X9_19, DOUBLE, b"Now is the time for all ")), "a1c72e74ea3fa9b6");
         assert_eq!(hex::encode(mac(MacAlgorithm::X9_9, SINGLE, b"Now is the time for it")), "e45b3ad2b7cc0856");
         assert_eq!(hex::encode(mac(MacAlgorithm::X9_19, DOUBLE, b"Now is the time for it")), "2e2b1428cc78254f");
     }
 
-    /// Made by another implementation of the same steps over OpenSSL's ciphers. For DES that one also
-    /// makes the MAC of a terminal's message that its acquirer had accepted.
+    /// The vectors come from a second implementation built on OpenSSL's ciphers. For DES, that implementation also
+    /// reproduces the MAC of a terminal message that an acquirer accepted.
     #[test]
-    fn unionpay_makes_what_another_implementation_makes() {
+    fn unionpay_mac_matches_second_implementation() {
         let data = hex::decode("0200302004c020c09811000000000000000051001834021000063139").expect("hex");
         for (algorithm, key, expected) in [
             (MacAlgorithm::EcbDes, SINGLE, "49F267C0"),
@@ -201,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn one_changed_bit_is_noticed() {
+    fn single_bit_flip_fails_verification() {
         let data = *b"0200 6212345678901232 000000000000001000";
         for (algorithm, key) in [
             (MacAlgorithm::X9_9, SINGLE),
@@ -227,15 +229,15 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_the_wrong_length_and_weak_keys_are_refused() {
-        let refused = |algorithm, key: &[u8]| MacKey::new(algorithm, key).expect_err("refused");
-        assert_eq!(refused(MacAlgorithm::X9_19, &[1; 8]), KeyError::Length { length: 8, expected: 16 });
-        assert_eq!(refused(MacAlgorithm::X9_9, &[1; 16]), KeyError::Length { length: 16, expected: 8 });
-        assert_eq!(refused(MacAlgorithm::X9_9, &[1; 8]), KeyError::Weak);
+    fn wrong_length_and_weak_keys_are_rejected() {
+        let key_error = |algorithm, key: &[u8]| MacKey::new(algorithm, key).expect_err("refused");
+        assert_eq!(key_error(MacAlgorithm::X9_19, &[1; 8]), KeyError::Length { length: 8, expected: 16 });
+        assert_eq!(key_error(MacAlgorithm::X9_9, &[1; 16]), KeyError::Length { length: 16, expected: 8 });
+        assert_eq!(key_error(MacAlgorithm::X9_9, &[1; 8]), KeyError::Weak);
         let single = hex::decode(SINGLE).expect("hex");
-        assert_eq!(refused(MacAlgorithm::X9_19, &[&single[..], &single].concat()), KeyError::Weak);
+        assert_eq!(key_error(MacAlgorithm::X9_19, &[&single[..], &single].concat()), KeyError::Weak);
         let parity: Vec<u8> = single.iter().map(|byte| byte ^ 1).collect();
-        assert_eq!(refused(MacAlgorithm::EcbTripleDes, &[&single[..], &parity].concat()), KeyError::Weak);
+        assert_eq!(key_error(MacAlgorithm::EcbTripleDes, &[&single[..], &parity].concat()), KeyError::Weak);
     }
 
     #[test]

@@ -1,12 +1,12 @@
-//! Input of the MAC. Terminals and some banks take the bytes up to the MAC; UnionPay's hosts take selected fields as
-//! text. Which one, and which fields, belongs to the link.
+//! MAC input. Terminals and some banks authenticate all bytes before the MAC; UnionPay hosts authenticate selected
+//! fields as text. The choice is configured per link.
 
 use super::encode::{Coding, encode};
 use super::fields::{Length, field, number};
 use super::message::Message;
 
-/// The fields that UnionPay's hosts select, besides the message type. *Inferred*: the list is agreed with
-/// the switch when the link is opened.
+/// Fields that UnionPay hosts authenticate, besides the message type. *Inferred*: the list is agreed with the switch
+/// during onboarding.
 pub const SWITCH_FIELDS: &[u8] = &[
     number::PAN,
     number::PROCESSING_CODE,
@@ -25,20 +25,20 @@ pub const SWITCH_FIELDS: &[u8] = &[
     number::ORIGINAL_DATA,
 ];
 
-/// The bytes from the message type to the last field before the MAC, with the MAC's bit set.
+/// Returns the encoded message up to the MAC field, with the MAC's bitmap bit set.
 #[must_use]
 pub fn bytes_before_mac(message: &Message, coding: Coding) -> Vec<u8> {
     let mut with_mac = message.clone();
     with_mac.set_mac([0; 8]);
     let mut bytes = encode(&with_mac, coding);
-    // The MAC is the last field of whichever bitmap is the last.
+    // The MAC is always the last field.
     bytes.truncate(bytes.len() - coding.binary.bytes(8));
     bytes
 }
 
-/// The message type and the selected fields the message has, as text: parted by one blank each, in
-/// capitals, nothing kept but letters, digits, blanks, commas and full stops, never two blanks in a row.
-/// Variable fields come with their length in front (*inferred*).
+/// Returns the message type and those `selected` fields that are present, as uppercase text separated by single spaces.
+/// Only letters, digits, spaces, commas and full stops are kept, and runs of spaces are collapsed. Variable-length
+/// fields include their length prefix (*inferred*).
 #[must_use]
 pub fn selected_fields(message: &Message, selected: &[u8]) -> Vec<u8> {
     let values = selected.iter().filter_map(|number| Some((*number, message.get(*number)?)));
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bytes_are_those_in_front_of_the_mac() {
+    fn mac_input_is_encoding_up_to_mac() {
         for coding in Coding::ALL {
             for mut message in golden::all() {
                 message.remove(number::MAC);
@@ -74,14 +74,14 @@ mod tests {
                 assert!(whole.starts_with(&before), "{}", message.kind());
                 let mac = &whole[before.len()..];
                 assert!(mac == b"01234567" || mac == b"3031323334353637", "{}", message.kind());
-                // Whoever receives it finds the same bytes, MAC and all.
+                // The receiver derives the same input from the message with its MAC.
                 assert_eq!(bytes_before_mac(&decode(&whole, coding).expect("ours"), coding), before);
             }
         }
     }
 
     #[test]
-    fn selected_fields_are_parted_by_one_blank_each() {
+    fn selected_fields_are_separated_by_single_spaces() {
         let mut message = golden::purchase();
         message.set(number::TERMINAL, "a-b  c. ").expect("text");
         let text = selected_fields(&message, SWITCH_FIELDS);

@@ -1,4 +1,4 @@
-//! A message: a type and fields that fit the table.
+//! ISO 8583 messages and typed field access.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -14,49 +14,49 @@ use super::moment::{MonthDay, MonthDayTime, TimeOfDay, YearMonth};
 use super::original::OriginalData;
 use super::stan::Stan;
 
-/// A message. Digits and text are held as ASCII, binary fields as bytes, whatever the coding.
+/// An ISO 8583 message. Digits and text are stored as ASCII and binary fields as bytes, regardless of the coding.
 ///
-/// Getters answer `Ok(None)` when the field is absent, and an error when it is well-formed and still
-/// means nothing, such as a 30th of February: an answer is not thrown away whole for the date in it.
+/// Getters return `None` or `Ok(None)` if the field is absent, and an error if it is well-formed but invalid, such as
+/// 30 February. Values are parsed on access so that one bad date does not invalidate a whole response.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Message {
     kind: MessageType,
     fields: BTreeMap<u8, Vec<u8>>,
-    /// Binary fields whose hexadecimal digits somebody has written in small letters; 0 and 1 are the two bitmaps.
-    in_small_letters: BTreeSet<u8>,
+    /// Binary fields that were received in lowercase hexadecimal; 0 and 1 stand for the two bitmaps.
+    lowercase_hex: BTreeSet<u8>,
 }
 
 impl Message {
-    /// A message without fields.
+    /// Creates a message without fields.
     #[must_use]
     pub const fn new(kind: MessageType) -> Self {
-        Self { kind, fields: BTreeMap::new(), in_small_letters: BTreeSet::new() }
+        Self { kind, fields: BTreeMap::new(), lowercase_hex: BTreeSet::new() }
     }
 
-    /// The message as it was written: whoever takes a MAC over its bytes needs the same letters again.
-    pub(super) fn written(mut self, in_small_letters: BTreeSet<u8>) -> Self {
-        self.in_small_letters = in_small_letters;
+    /// Records the fields received in lowercase hexadecimal. MAC verification must re-encode them in the same case.
+    pub(super) fn with_lowercase_hex(mut self, lowercase_hex: BTreeSet<u8>) -> Self {
+        self.lowercase_hex = lowercase_hex;
         self
     }
 
-    /// True for a field, or for the bitmap 0 or 1, that was written in small letters.
-    pub(super) fn is_in_small_letters(&self, number: u8) -> bool {
-        self.in_small_letters.contains(&number)
+    /// Returns `true` if the field, or bitmap 0 or 1, was received in lowercase hexadecimal.
+    pub(super) fn is_lowercase_hex(&self, number: u8) -> bool {
+        self.lowercase_hex.contains(&number)
     }
 
-    /// Its type.
+    /// Returns the message type.
     #[must_use]
     pub const fn kind(&self) -> MessageType {
         self.kind
     }
 
-    /// The value of a field.
+    /// Returns the value of a field.
     #[must_use]
     pub fn get(&self, number: u8) -> Option<&[u8]> {
         self.fields.get(&number).map(Vec::as_slice)
     }
 
-    /// The fields it has, ascending.
+    /// Returns the fields present, in ascending order.
     pub fn fields(&self) -> impl Iterator<Item = (u8, &[u8])> {
         self.fields.iter().map(|(number, value)| (*number, value.as_slice()))
     }
@@ -64,7 +64,7 @@ impl Message {
     /// Sets a field.
     ///
     /// # Errors
-    /// When the value does not fit the table's row; the message is as it was.
+    /// Fails, leaving the message unchanged, if the field is unknown or the value violates its definition.
     pub fn set(&mut self, number: u8, value: impl Into<Vec<u8>>) -> Result<(), FieldError> {
         let value = value.into();
         let Some(field) = field(number) else {
@@ -75,12 +75,12 @@ impl Message {
         Ok(())
     }
 
-    /// Takes a field away.
+    /// Removes a field.
     pub fn remove(&mut self, number: u8) {
         self.fields.remove(&number);
     }
 
-    /// A setter whose argument's type already fits the row.
+    /// Sets a field from a type whose values are always valid for it.
     fn put(&mut self, number: u8, value: impl fmt::Display) {
         self.set(number, value.to_string()).expect("the type of the argument fits the row");
     }
@@ -96,16 +96,16 @@ impl Message {
         read(value).map(Some).ok_or(FieldError { number, problem: Problem::Meaning(otherwise) })
     }
 
-    /// A field that holds ASCII, or nothing when it holds GBK.
+    /// Returns a field as a string, or `None` if it is absent or not UTF-8 (such as GBK text).
     fn text(&self, number: u8) -> Option<&str> {
         self.get(number).and_then(|value| std::str::from_utf8(value).ok())
     }
 
-    /// An answer to this message: the fields that name the transaction are repeated, as the switch
-    /// does. `None` when it is an answer itself. The response code is for the caller to set.
+    /// Builds a response that echoes the fields identifying the transaction, as the switch does. Returns `None` if this
+    /// message is itself a response. The caller sets the response code.
     #[must_use]
     pub fn answer(&self) -> Option<Self> {
-        const REPEATED: [u8; 18] = [
+        const ECHOED: [u8; 18] = [
             number::PAN,
             number::PROCESSING_CODE,
             number::AMOUNT,
@@ -126,14 +126,14 @@ impl Message {
             number::RECEIVER,
         ];
         let mut answer = Self::new(self.kind.answer()?);
-        answer.fields.extend(REPEATED.iter().filter_map(|number| Some((*number, self.fields.get(number)?.clone()))));
+        answer.fields.extend(ECHOED.iter().filter_map(|number| Some((*number, self.fields.get(number)?.clone()))));
         Some(answer)
     }
 
-    /// The transaction it asks for, when the profile has it.
+    /// Returns the transaction type, if the profile defines it.
     #[must_use]
     pub fn transaction(&self) -> Option<Transaction> {
-        // A reversal repeats the original's codes; its type stands in the original data.
+        // A reversal repeats the original's codes; the original's MTI is in field 90.
         let kind = match self.kind {
             kind if kind.is_reversal() => self.original_data().ok()??.kind,
             kind => kind,
@@ -142,8 +142,8 @@ impl Message {
         Transaction::of(kind, self.processing_code()?, access)
     }
 
-    /// Does it answer `request`? It has the type that answers it, the same trace number and transmission
-    /// time and, where it repeats them, the same institutions, card, amount and currency.
+    /// Returns `true` if this is a response to `request`: it has the matching MTI, the same trace number and
+    /// transmission time and, where it echoes them, the same institutions, card, amount and currency.
     #[must_use]
     pub fn is_answer_to(&self, request: &Self) -> bool {
         let repeats = |number: u8| self.get(number).is_none_or(|value| request.get(number) == Some(value));
@@ -161,41 +161,41 @@ impl Message {
 
 /// Typed getters and setters, by field number.
 impl Message {
-    /// Field 2.
+    /// Returns the primary account number (field 2).
     ///
     /// # Errors
-    /// When it has fewer than 13 digits.
+    /// Fails if it has fewer than 13 digits.
     pub fn pan(&self) -> Result<Option<Pan>, FieldError> {
         self.read(number::PAN, "shorter than a card number", |value| Pan::new(std::str::from_utf8(value).ok()?))
     }
 
-    /// Field 2.
+    /// Sets the primary account number (field 2).
     pub fn set_pan(&mut self, pan: &Pan) {
         self.put(number::PAN, pan.digits());
     }
 
-    /// Field 3.
+    /// Returns the processing code (field 3).
     #[must_use]
     pub fn processing_code(&self) -> Option<ProcessingCode> {
         self.get(number::PROCESSING_CODE).and_then(ProcessingCode::new)
     }
 
-    /// Field 3.
+    /// Sets the processing code (field 3).
     pub fn set_processing_code(&mut self, code: ProcessingCode) {
         self.put(number::PROCESSING_CODE, code);
     }
 
-    /// Field 4, in fen.
+    /// Returns the transaction amount (field 4), in fen.
     #[must_use]
     pub fn amount(&self) -> Option<Money> {
         let fen = self.get(number::AMOUNT).and_then(decimal)?;
         i64::try_from(fen).ok().map(Money::fen)
     }
 
-    /// Field 4, in fen.
+    /// Sets the transaction amount (field 4), in fen.
     ///
     /// # Errors
-    /// When it is below zero or has more than twelve digits.
+    /// Fails if the amount is negative or has more than 12 digits.
     pub fn set_amount(&mut self, amount: Money) -> Result<(), FieldError> {
         const FEN_MAX: i64 = 999_999_999_999;
         if !(0..=FEN_MAX).contains(&amount.as_fen()) {
@@ -206,205 +206,205 @@ impl Message {
         Ok(())
     }
 
-    /// Field 7.
+    /// Returns the transmission date and time (field 7).
     ///
     /// # Errors
-    /// When it is no date and time.
+    /// Fails if it is not a valid date and time.
     pub fn transmission_time(&self) -> Result<Option<MonthDayTime>, FieldError> {
         self.read(number::TRANSMISSION_TIME, "no date and time", MonthDayTime::parse)
     }
 
-    /// Field 7.
+    /// Sets the transmission date and time (field 7).
     pub fn set_transmission_time(&mut self, at: MonthDayTime) {
         self.put(number::TRANSMISSION_TIME, at);
     }
 
-    /// Field 11.
+    /// Returns the system trace audit number (field 11).
     ///
     /// # Errors
-    /// When it is zero.
+    /// Fails if it is zero.
     pub fn stan(&self) -> Result<Option<Stan>, FieldError> {
         self.read(number::STAN, "zero is no trace number", |value| Stan::new(u32::try_from(decimal(value)?).ok()?))
     }
 
-    /// Field 11.
+    /// Sets the system trace audit number (field 11).
     pub fn set_stan(&mut self, stan: Stan) {
         self.put(number::STAN, stan);
     }
 
-    /// Field 12.
+    /// Returns the local transaction time (field 12).
     ///
     /// # Errors
-    /// When it is no time of day.
+    /// Fails if it is not a valid time of day.
     pub fn local_time(&self) -> Result<Option<TimeOfDay>, FieldError> {
         self.read(number::LOCAL_TIME, "no time of day", TimeOfDay::parse)
     }
 
-    /// Field 12.
+    /// Sets the local transaction time (field 12).
     pub fn set_local_time(&mut self, time: TimeOfDay) {
         self.put(number::LOCAL_TIME, time);
     }
 
-    /// Field 13.
+    /// Returns the local transaction date (field 13).
     ///
     /// # Errors
-    /// When it is no day.
+    /// Fails if it is not a valid date.
     pub fn local_date(&self) -> Result<Option<MonthDay>, FieldError> {
         self.read(number::LOCAL_DATE, "no day", MonthDay::parse)
     }
 
-    /// Field 13.
+    /// Sets the local transaction date (field 13).
     pub fn set_local_date(&mut self, date: MonthDay) {
         self.put(number::LOCAL_DATE, date);
     }
 
-    /// Field 14.
+    /// Returns the card's expiry date (field 14).
     ///
     /// # Errors
-    /// When it is no month.
+    /// Fails if the month is invalid.
     pub fn expiry(&self) -> Result<Option<YearMonth>, FieldError> {
         self.read(number::EXPIRY, "no month", YearMonth::parse)
     }
 
-    /// Field 14.
+    /// Sets the card's expiry date (field 14).
     pub fn set_expiry(&mut self, month: YearMonth) {
         self.put(number::EXPIRY, month);
     }
 
-    /// Field 15: the day on which the two sides settle it.
+    /// Returns the settlement date (field 15).
     ///
     /// # Errors
-    /// When it is no day.
+    /// Fails if it is not a valid date.
     pub fn settlement_date(&self) -> Result<Option<MonthDay>, FieldError> {
         self.read(number::SETTLEMENT_DATE, "no day", MonthDay::parse)
     }
 
-    /// Field 15.
+    /// Sets the settlement date (field 15).
     pub fn set_settlement_date(&mut self, date: MonthDay) {
         self.put(number::SETTLEMENT_DATE, date);
     }
 
-    /// Field 18.
+    /// Returns the merchant category code (field 18).
     #[must_use]
     pub fn merchant_category(&self) -> Option<&str> {
         self.text(number::MERCHANT_CATEGORY)
     }
 
-    /// Field 22.
+    /// Returns the point of service entry mode (field 22).
     #[must_use]
     pub fn entry_mode(&self) -> Option<&str> {
         self.text(number::ENTRY_MODE)
     }
 
-    /// Field 25.
+    /// Returns the point of service condition code (field 25).
     #[must_use]
     pub fn condition(&self) -> Option<&str> {
         self.text(number::CONDITION)
     }
 
-    /// Field 32.
+    /// Returns the acquiring institution (field 32).
     #[must_use]
     pub fn acquirer(&self) -> Option<Institution> {
         self.text(number::ACQUIRER).and_then(Institution::new)
     }
 
-    /// Field 32.
+    /// Sets the acquiring institution (field 32).
     pub fn set_acquirer(&mut self, institution: &Institution) {
         self.put(number::ACQUIRER, institution.digits());
     }
 
-    /// Field 33.
+    /// Returns the forwarding institution (field 33).
     #[must_use]
     pub fn forwarder(&self) -> Option<Institution> {
         self.text(number::FORWARDER).and_then(Institution::new)
     }
 
-    /// Field 33.
+    /// Sets the forwarding institution (field 33).
     pub fn set_forwarder(&mut self, institution: &Institution) {
         self.put(number::FORWARDER, institution.digits());
     }
 
-    /// Field 37.
+    /// Returns the retrieval reference number (field 37).
     #[must_use]
     pub fn retrieval_reference(&self) -> Option<&str> {
         self.text(number::RETRIEVAL_REFERENCE)
     }
 
-    /// Field 38.
+    /// Returns the authorisation code (field 38).
     #[must_use]
     pub fn authorization_code(&self) -> Option<&str> {
         self.text(number::AUTHORIZATION_CODE)
     }
 
-    /// Field 39.
+    /// Returns the response code (field 39).
     ///
     /// # Errors
-    /// When it is blank.
+    /// Fails if it contains a space.
     pub fn response_code(&self) -> Result<Option<ResponseCode>, FieldError> {
         self.read(number::RESPONSE_CODE, "blank", ResponseCode::new)
     }
 
-    /// Field 39.
+    /// Sets the response code (field 39).
     pub fn set_response_code(&mut self, code: ResponseCode) {
         self.put(number::RESPONSE_CODE, code);
     }
 
-    /// Field 41.
+    /// Returns the terminal id (field 41).
     #[must_use]
     pub fn terminal(&self) -> Option<&str> {
         self.text(number::TERMINAL)
     }
 
-    /// Field 42.
+    /// Returns the merchant id (field 42).
     #[must_use]
     pub fn merchant(&self) -> Option<&str> {
         self.text(number::MERCHANT)
     }
 
-    /// Field 43, perhaps in GBK.
+    /// Returns the merchant name and location (field 43), which may be GBK.
     #[must_use]
     pub fn merchant_name(&self) -> Option<&[u8]> {
         self.get(number::MERCHANT_NAME)
     }
 
-    /// Field 48.
+    /// Returns the private additional data (field 48).
     #[must_use]
     pub fn additional_data(&self) -> Option<&[u8]> {
         self.get(number::ADDITIONAL_DATA)
     }
 
-    /// Field 49: 156 for yuan.
+    /// Returns the currency code (field 49); 156 is yuan.
     #[must_use]
     pub fn currency(&self) -> Option<&str> {
         self.text(number::CURRENCY)
     }
 
-    /// Field 49, yuan.
+    /// Sets the currency code (field 49) to yuan.
     pub fn set_currency_yuan(&mut self) {
         self.put(number::CURRENCY, "156");
     }
 
-    /// Field 52, as it was encrypted.
+    /// Returns the encrypted PIN block (field 52).
     #[must_use]
     pub fn pin_block(&self) -> Option<[u8; 8]> {
-        self.eight(number::PIN_BLOCK)
+        self.eight_bytes(number::PIN_BLOCK)
     }
 
-    /// Field 52, encrypted.
+    /// Sets the encrypted PIN block (field 52).
     pub fn set_pin_block(&mut self, block: [u8; 8]) {
         self.fields.insert(number::PIN_BLOCK, block.to_vec());
     }
 
-    /// Field 53.
+    /// Returns the security control information (field 53).
     #[must_use]
     pub fn security_control(&self) -> Option<&str> {
         self.text(number::SECURITY_CONTROL)
     }
 
-    /// Field 54.
+    /// Returns the balances in field 54.
     ///
     /// # Errors
-    /// When it is not made of whole balances.
+    /// Fails if a balance is malformed or incomplete.
     pub fn additional_amounts(&self) -> Result<Vec<AdditionalAmount>, FieldError> {
         let amounts = self.read(number::ADDITIONAL_AMOUNTS, "not made of balances", |value| {
             value.chunks(AdditionalAmount::BYTES).map(AdditionalAmount::parse).collect()
@@ -412,119 +412,119 @@ impl Message {
         Ok(amounts.unwrap_or_default())
     }
 
-    /// Field 54, of six balances at most.
+    /// Sets the balances in field 54.
     ///
     /// # Errors
-    /// When there are more, or one has more than twelve digits.
+    /// Fails if there are more than six, or an amount has more than 12 digits.
     pub fn set_additional_amounts(&mut self, amounts: &[AdditionalAmount]) -> Result<(), FieldError> {
-        let written: Option<Vec<String>> = amounts.iter().map(AdditionalAmount::written).collect();
+        let formatted: Option<Vec<String>> = amounts.iter().map(AdditionalAmount::format_field).collect();
         let problem = Problem::Meaning("a balance has at most twelve digits");
-        let written = written.ok_or(FieldError { number: number::ADDITIONAL_AMOUNTS, problem })?;
-        self.set(number::ADDITIONAL_AMOUNTS, written.concat())
+        let formatted = formatted.ok_or(FieldError { number: number::ADDITIONAL_AMOUNTS, problem })?;
+        self.set(number::ADDITIONAL_AMOUNTS, formatted.concat())
     }
 
-    /// Field 60, its first four digits: why it is reversed.
+    /// Returns the reversal reason (the first four digits of field 60).
     ///
     /// # Errors
-    /// When the list has no such reason.
+    /// Fails if the reason is unknown.
     pub fn reversal_reason(&self) -> Result<Option<ReversalReason>, FieldError> {
         self.read(number::REASON, "no known reason", |value| ReversalReason::from_digits(value.get(..4)?))
     }
 
-    /// Field 60, nothing but its first four digits.
+    /// Replaces field 60 with the four digits of the reversal reason.
     pub fn set_reversal_reason(&mut self, reason: ReversalReason) {
         self.put(number::REASON, reason);
     }
 
-    /// Field 61.
+    /// Returns the cardholder authentication information (field 61).
     #[must_use]
     pub fn cardholder_authentication(&self) -> Option<&[u8]> {
         self.get(number::CARDHOLDER_AUTHENTICATION)
     }
 
-    /// Field 70.
+    /// Returns the network management code (field 70).
     ///
     /// # Errors
-    /// When the profile has no such code.
+    /// Fails if the code is unknown.
     pub fn network_code(&self) -> Result<Option<NetworkCode>, FieldError> {
         self.read(number::NETWORK_CODE, "no known code", NetworkCode::from_digits)
     }
 
-    /// Field 70.
+    /// Sets the network management code (field 70).
     pub fn set_network_code(&mut self, code: NetworkCode) {
         self.put(number::NETWORK_CODE, code);
     }
 
-    /// Field 90.
+    /// Returns the original data elements (field 90).
     ///
     /// # Errors
-    /// When it names no message that can have been sent.
+    /// Fails if their message type, trace number or transmission time is invalid.
     pub fn original_data(&self) -> Result<Option<OriginalData>, FieldError> {
         self.read(number::ORIGINAL_DATA, "names no message", OriginalData::parse)
     }
 
-    /// Field 90.
+    /// Sets the original data elements (field 90).
     pub fn set_original_data(&mut self, original: &OriginalData) {
         self.put(number::ORIGINAL_DATA, original);
     }
 
-    /// Field 100.
+    /// Returns the receiving institution (field 100).
     #[must_use]
     pub fn receiver(&self) -> Option<Institution> {
         self.text(number::RECEIVER).and_then(Institution::new)
     }
 
-    /// Field 100.
+    /// Sets the receiving institution (field 100).
     pub fn set_receiver(&mut self, institution: &Institution) {
         self.put(number::RECEIVER, institution.digits());
     }
 
-    /// Field 102: the account that is debited.
+    /// Returns the debited account (field 102).
     #[must_use]
     pub fn from_account(&self) -> Option<&[u8]> {
         self.get(number::FROM_ACCOUNT)
     }
 
-    /// Field 103: the account that is credited.
+    /// Returns the credited account (field 103).
     #[must_use]
     pub fn to_account(&self) -> Option<&[u8]> {
         self.get(number::TO_ACCOUNT)
     }
 
-    /// Field 121.
+    /// Returns the data reserved for the switch (field 121).
     #[must_use]
     pub fn switch_data(&self) -> Option<&[u8]> {
         self.get(number::SWITCH_DATA)
     }
 
-    /// The MAC: field 128, or 64 in a message that has none.
+    /// Returns the MAC: field 128 if present, otherwise field 64.
     #[must_use]
     pub fn mac(&self) -> Option<[u8; 8]> {
-        self.eight(number::SECOND_MAC).or_else(|| self.eight(number::MAC))
+        self.eight_bytes(number::SECOND_MAC).or_else(|| self.eight_bytes(number::MAC))
     }
 
-    /// Sets the MAC: field 128 in a message with a second bitmap, else 64.
+    /// Sets the MAC: field 128 if the message has a second bitmap, otherwise field 64.
     pub fn set_mac(&mut self, mac: [u8; 8]) {
         self.fields.insert(self.mac_field(), mac.to_vec());
     }
 
-    /// Number of the MAC field: the last one that the bitmaps have.
+    /// Returns the number of the MAC field, which is the last bit of the last bitmap.
     fn mac_field(&self) -> u8 {
         if self.has_second_bitmap() { number::SECOND_MAC } else { number::MAC }
     }
 
-    /// Is there a field past the first bitmap?
+    /// Returns `true` if a field above 64 is present.
     pub(super) fn has_second_bitmap(&self) -> bool {
         self.fields.last_key_value().is_some_and(|(number, _)| *number > 64)
     }
 
-    fn eight(&self, number: u8) -> Option<[u8; 8]> {
+    fn eight_bytes(&self, number: u8) -> Option<[u8; 8]> {
         self.get(number)?.try_into().ok()
     }
 }
 
 impl fmt::Debug for Message {
-    /// Prints fields masked by the exposure column of the field table.
+    /// Formats the fields, masked according to the field table.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let shown = |number: u8, value: &[u8]| match field(number).map(|field| field.exposure) {
             Some(Exposure::Open) => value.escape_ascii().to_string(),

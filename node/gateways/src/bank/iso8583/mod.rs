@@ -1,23 +1,22 @@
-//! ISO 8583:1987, as spoken between an acquiring host and the UnionPay switch or a bank's front.
+//! ISO 8583:1987 codec for links between an acquiring host and the UnionPay switch or a bank's front end.
 //!
 //! ```text
 //!  frame     length │ header or TPDU │ message                            framing, unionpay_header
 //!  message   MTI 0200 │ bitmap 8 or 16 bytes │ field 2 │ field 3 │ … │ field 128
 //!            ───┬────   ──────────┬─────────   ───┬───
-//!            message_type         │               └─ one row of the table each    fields
+//!            message_type         │               └─ defined in the field table   fields
 //!                                 └─ bit n: field n follows; bit 1: there are 16 bytes
 //!
 //!  bytes ──decode──▶ Message ──typed getters──▶ Pan, Money, Stan, ResponseCode, OriginalData
 //!  bytes ◀─encode─── Message ◀─typed setters──
 //! ```
 //!
-//! A [`Message`] holds only fields that fit the table, so writing one cannot fail. Reading refuses
-//! whatever the table does not know; each refusal names the field, and none repeats its content.
-//! Nothing here sends, waits or decides: which outcome an answer means is said by
-//! [`ResponseCode::outcome`], and what to do about it is decided by whoever asked.
+//! A [`Message`] holds only fields that are valid under the field table, so encoding cannot fail. Decoding rejects
+//! unknown fields; errors name the field but never include its value. This module does no I/O:
+//! [`ResponseCode::outcome`] classifies a response, and the caller decides how to handle it.
 //!
-//! What the public texts leave open is marked *inferred* at its place; it is settled with each bank
-//! when its link is opened, and it is configuration where banks are known to differ.
+//! Details that the public specifications leave open are marked *inferred*. They must be confirmed with each bank
+//! during onboarding, and are configurable where banks are known to differ.
 
 mod additional_amount;
 pub mod codes;
@@ -60,6 +59,5 @@ pub use pin_block::{Pin, PinFormat, PinKey, sealed_pin_block};
 pub use stan::Stan;
 pub use unionpay_header::UnionPayHeader;
 
-/// The longest message that is read, in bytes. It has room for every field of the table at its
-/// longest, in the widest coding.
+/// Maximum size of a decoded message, in bytes. It fits every field at its maximum length in the widest coding.
 pub const MESSAGE_BYTES_MAX: usize = 8192;

@@ -1,10 +1,9 @@
-//! Dates and times as ISO 8583 writes them: digits without a year or a zone. UnionPay's are Beijing time
-//! (*inferred*: the standard has transmission times in GMT). Which year is meant is for the caller to
-//! say, who has a clock.
+//! ISO 8583 dates and times, which carry no year or time zone. UnionPay uses Beijing time (*inferred*: the standard
+//! specifies GMT for transmission times). The caller must infer the year from its clock.
 
 use std::fmt;
 
-/// A day of some year (`MMDD`).
+/// A date without a year (`MMDD`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MonthDay {
     month: u8,
@@ -19,16 +18,16 @@ pub struct TimeOfDay {
     second: u8,
 }
 
-/// A moment of some year (`MMDDhhmmss`): transmission date and time.
+/// A date and time without a year (`MMDDhhmmss`), as in the transmission time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MonthDayTime {
-    /// The day.
+    /// Month and day.
     pub date: MonthDay,
-    /// The time of that day.
+    /// Time of day.
     pub time: TimeOfDay,
 }
 
-/// A month of some century (`YYMM`): when a card expires.
+/// A two-digit year and a month (`YYMM`), as in a card's expiry date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct YearMonth {
     year: u8,
@@ -36,7 +35,7 @@ pub struct YearMonth {
 }
 
 impl MonthDay {
-    /// `None` when no year has such a day.
+    /// Creates a date. Returns `None` if it exists in no year; 29 February is valid.
     #[must_use]
     pub const fn new(month: u8, day: u8) -> Option<Self> {
         let days = match month {
@@ -48,13 +47,13 @@ impl MonthDay {
         if day >= 1 && day <= days { Some(Self { month, day }) } else { None }
     }
 
-    /// The month: 1 to 12.
+    /// Returns the month, 1 to 12.
     #[must_use]
     pub const fn month(self) -> u8 {
         self.month
     }
 
-    /// The day of the month: 1 to 31.
+    /// Returns the day of the month, 1 to 31.
     #[must_use]
     pub const fn day(self) -> u8 {
         self.day
@@ -67,7 +66,7 @@ impl MonthDay {
 }
 
 impl TimeOfDay {
-    /// `None` when no day has such a time.
+    /// Creates a time of day. Returns `None` if a component is out of range.
     #[must_use]
     pub const fn new(hour: u8, minute: u8, second: u8) -> Option<Self> {
         if hour < 24 && minute < 60 && second < 60 { Some(Self { hour, minute, second }) } else { None }
@@ -87,7 +86,7 @@ impl MonthDayTime {
 }
 
 impl YearMonth {
-    /// Year 0 to 99, month 1 to 12.
+    /// Creates an expiry date. Returns `None` unless `year` is 0 to 99 and `month` is 1 to 12.
     #[must_use]
     pub const fn new(year: u8, month: u8) -> Option<Self> {
         if year < 100 && month >= 1 && month <= 12 { Some(Self { year, month }) } else { None }
@@ -123,7 +122,7 @@ impl fmt::Display for YearMonth {
     }
 }
 
-/// `N` numbers of two digits each.
+/// Parses exactly `N` two-digit numbers.
 fn pairs<const N: usize>(digits: &[u8]) -> Option<[u8; N]> {
     let valid = digits.len() == 2 * N && digits.iter().all(u8::is_ascii_digit);
     valid.then(|| std::array::from_fn(|at| (digits[2 * at] - b'0') * 10 + digits[2 * at + 1] - b'0'))
@@ -134,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_read_is_written_again() {
+    fn dates_and_times_round_trip() {
         for digits in ["0722101500", "0229000000", "1231235959"] {
             assert_eq!(MonthDayTime::parse(digits.as_bytes()).expect(digits).to_string(), digits);
         }
@@ -142,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_calendar_or_clock_has_is_none() {
+    fn invalid_dates_and_times_are_rejected() {
         for digits in [
             "0000000000",
             "1301000000",

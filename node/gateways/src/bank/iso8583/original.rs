@@ -1,11 +1,10 @@
-//! Original data elements (field 90): which message a reversal, a void or an advice is about.
+//! Original data elements (field 90), which identify the message that a reversal, void or advice refers to.
 //!
 //! ```text
 //!  type 4 │ trace number 6 │ transmission time 10 │ acquirer 11 │ forwarder 11     42 digits
 //! ```
 //!
-//! Institutions stand at the right, filled up with zeros; one that the original did not name is all
-//! zeros.
+//! Institution codes are left-padded with zeros; an absent one is all zeros.
 
 use std::fmt;
 
@@ -19,46 +18,46 @@ use super::stan::Stan;
 /// The key of the original message.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OriginalData {
-    /// Its type.
+    /// Message type of the original.
     pub kind: MessageType,
-    /// Its trace number.
+    /// Trace number of the original.
     pub stan: Stan,
-    /// Its transmission time.
+    /// Transmission time of the original.
     pub transmission_time: MonthDayTime,
     acquirer: [u8; 11],
     forwarder: [u8; 11],
 }
 
 impl OriginalData {
-    /// The key of `message`; `None` when it has no usable trace number or transmission time.
+    /// Returns the key of `message`, or `None` if it lacks a valid trace number or transmission time.
     #[must_use]
     pub fn of(message: &Message) -> Option<Self> {
         Some(Self {
             kind: message.kind(),
             stan: message.stan().ok()??,
             transmission_time: message.transmission_time().ok()??,
-            acquirer: filled(message.get(number::ACQUIRER)),
-            forwarder: filled(message.get(number::FORWARDER)),
+            acquirer: padded(message.get(number::ACQUIRER)),
+            forwarder: padded(message.get(number::FORWARDER)),
         })
     }
 
-    /// Is `message` the original? Its institutions are compared as the field writes them, because
-    /// leading zeros that belong to one can not be told from those that fill up.
+    /// Returns `true` if `message` is the original. Institutions are compared in padded form, because their own leading
+    /// zeros are indistinguishable from padding.
     #[must_use]
     pub fn is_of(&self, message: &Message) -> bool {
         Self::of(message).as_ref() == Some(self)
     }
 
-    /// The acquirer, without the zeros that fill up; `None` when the original named none.
+    /// Returns the acquirer without leading zeros, or `None` if the original had none.
     #[must_use]
     pub fn acquirer(&self) -> Option<Institution> {
-        significant(&self.acquirer)
+        unpadded(&self.acquirer)
     }
 
-    /// The forwarder, without the zeros that fill up; `None` when the original named none.
+    /// Returns the forwarder without leading zeros, or `None` if the original had none.
     #[must_use]
     pub fn forwarder(&self) -> Option<Institution> {
-        significant(&self.forwarder)
+        unpadded(&self.forwarder)
     }
 
     pub(super) fn parse(digits: &[u8]) -> Option<Self> {
@@ -76,22 +75,22 @@ impl OriginalData {
 }
 
 impl fmt::Display for OriginalData {
-    /// The 42 digits.
+    /// Formats the 42 digits of field 90.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}{}", self.kind, self.stan, self.transmission_time)?;
         self.acquirer.iter().chain(&self.forwarder).try_for_each(|digit| write!(f, "{}", char::from(*digit)))
     }
 }
 
-fn filled(institution: Option<&[u8]>) -> [u8; 11] {
+fn padded(institution: Option<&[u8]>) -> [u8; 11] {
     let digits = institution.unwrap_or_default();
-    let mut filled = [b'0'; 11];
-    filled[11 - digits.len()..].copy_from_slice(digits);
-    filled
+    let mut padded = [b'0'; 11];
+    padded[11 - digits.len()..].copy_from_slice(digits);
+    padded
 }
 
-fn significant(filled: &[u8; 11]) -> Option<Institution> {
-    let digits = std::str::from_utf8(filled).ok()?.trim_start_matches('0');
+fn unpadded(padded: &[u8; 11]) -> Option<Institution> {
+    let digits = std::str::from_utf8(padded).ok()?.trim_start_matches('0');
     Institution::new(digits)
 }
 
@@ -101,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_42_digits_made_from_the_original() {
+    fn original_data_round_trips_as_42_digits() {
         let mut original = golden::purchase();
         let data = OriginalData::of(&original).expect("a key");
         assert_eq!(data.to_string(), "020000012307221015000000001000000000000000");
@@ -116,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn digits_that_can_not_have_been_a_message_are_none() {
+    fn invalid_original_data_is_rejected() {
         for digits in [
             "999900012307221015000000801000000000000000",
             "020000000007221015000000801000000000000000",

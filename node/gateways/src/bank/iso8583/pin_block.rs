@@ -1,13 +1,13 @@
 //! PIN blocks (ISO 9564-1), formats 0 and 3.
 //!
 //! ```text
-//!  PIN      format │ length │ digits … │ F F F (format 0) or A to F at random (format 3)     16 halves
+//!  PIN      format │ length │ digits … │ F F F (format 0) or A to F at random (format 3)     16 nibbles
 //!  account  0 0 0 0 │ the last twelve digits of the card number before its check digit
 //!  block    PIN ⊕ account, then encrypted
 //! ```
 //!
-//! Only a card's PIN makes one, and only between whoever took it and here. What a subscriber types into
-//! SMS or IVR is a payment password and never comes this way. Nothing here opens a block.
+//! PIN blocks are for bank card PINs only. The payment password that a subscriber enters by SMS or IVR is never put in
+//! one. This module only encrypts; it never decrypts a block.
 
 use des::TdesEde2;
 use des::cipher::{Block, BlockCipherEncrypt, KeyInit};
@@ -16,7 +16,7 @@ use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
 use super::mac::{KeyError, check_des_key};
 
-/// A PIN of 4 to 12 digits. It is never shown and is wiped when dropped.
+/// A PIN of 4 to 12 digits. It is omitted from `Debug` output and zeroized on drop.
 #[derive(Zeroize, ZeroizeOnDrop)]
 pub struct Pin {
     digits: [u8; 12],
@@ -24,7 +24,7 @@ pub struct Pin {
 }
 
 impl Pin {
-    /// `None` unless it is 4 to 12 digits.
+    /// Creates a PIN. Returns `None` unless it is 4 to 12 digits.
     #[must_use]
     pub fn new(digits: &[u8]) -> Option<Self> {
         if !(4..=12).contains(&digits.len()) || !digits.iter().all(u8::is_ascii_digit) {
@@ -45,21 +45,23 @@ impl std::fmt::Debug for Pin {
 /// PIN block format (ISO 9564).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PinFormat {
-    /// Format 0: the same PIN of the same card always makes the same block.
+    /// Format 0: deterministic for a given PIN and card.
     Iso0,
-    /// Format 3: filled up at random, so it does not. One random byte for each half that may be filled.
+    /// Format 3: randomly padded, with one random byte per padding nibble.
     Iso3 {
         /// Ten random bytes, used once.
         random: [u8; 10],
     },
 }
 
-/// A triple DES key of 16 bytes for PINs. It is never shown and is wiped when dropped.
+/// A 16-byte triple DES key for PIN blocks. It is omitted from `Debug` output and zeroized on drop.
 pub struct PinKey(Zeroizing<[u8; 16]>);
 
 impl PinKey {
+    /// Creates a PIN encryption key.
+    ///
     /// # Errors
-    /// When the key has another length or is weak.
+    /// Returns a [`KeyError`] if the key is not 16 bytes long or is weak.
     pub fn new(key: &[u8]) -> Result<Self, KeyError> {
         let bytes = key.try_into().map_err(|_| KeyError::Length { length: key.len(), expected: 16 })?;
         check_des_key(key)?;
@@ -73,22 +75,22 @@ impl std::fmt::Debug for PinKey {
     }
 }
 
-/// The encrypted block for field 52.
+/// Returns the encrypted PIN block for field 52.
 #[must_use]
 pub fn sealed_pin_block(pin: &Pin, pan: &Pan, format: PinFormat, key: &PinKey) -> [u8; 8] {
-    let clear = clear_block(pin, pan, format);
-    let mut block: Block<TdesEde2> = (*clear).into();
+    let plaintext = plaintext_block(pin, pan, format);
+    let mut block: Block<TdesEde2> = (*plaintext).into();
     TdesEde2::new_from_slice(&*key.0).expect("sixteen bytes").encrypt_block(&mut block);
     block.into()
 }
 
-fn clear_block(pin: &Pin, pan: &Pan, format: PinFormat) -> Zeroizing<[u8; 8]> {
-    let mut halves = Zeroizing::new([0_u8; 16]);
-    halves[0] = if format == PinFormat::Iso0 { 0 } else { 3 };
-    halves[1] = pin.length;
+fn plaintext_block(pin: &Pin, pan: &Pan, format: PinFormat) -> Zeroizing<[u8; 8]> {
+    let mut nibbles = Zeroizing::new([0_u8; 16]);
+    nibbles[0] = if format == PinFormat::Iso0 { 0 } else { 3 };
+    nibbles[1] = pin.length;
     let length = usize::from(pin.length);
     for at in 0..14 {
-        halves[2 + at] = match format {
+        nibbles[2 + at] = match format {
             _ if at < length => pin.digits[at],
             PinFormat::Iso0 => 0xf,
             // A PIN has at least four digits, so ten bytes are enough.
@@ -97,8 +99,8 @@ fn clear_block(pin: &Pin, pan: &Pan, format: PinFormat) -> Zeroizing<[u8; 8]> {
     }
     let pan = pan.digits().as_bytes();
     let account = &pan[pan.len() - 13..pan.len() - 1];
-    halves[4..].iter_mut().zip(account).for_each(|(half, digit)| *half ^= digit - b'0');
-    Zeroizing::new(std::array::from_fn(|at| halves[2 * at] << 4 | halves[2 * at + 1]))
+    nibbles[4..].iter_mut().zip(account).for_each(|(nibble, digit)| *nibble ^= digit - b'0');
+    Zeroizing::new(std::array::from_fn(|at| nibbles[2 * at] << 4 | nibbles[2 * at + 1]))
 }
 
 #[cfg(test)]
@@ -115,39 +117,39 @@ mod tests {
         Pan::new(digits).expect("a card number")
     }
 
-    /// The first by hand; the others by `psec`, a library nobody here wrote.
+    /// The first vector was computed by hand, the others by the third-party library `psec`.
     #[test]
-    fn format_0_is_the_pin_and_the_account() {
+    fn format_0_xors_pin_with_account() {
         for (digits, card, expected) in [
             ("123456", "6212345678901232", "061217139876fedc"),
             ("1234", "5555555555551234", "041261aaaaaaaedc"),
             ("123456789012", "6212345678901234567", "0c12622ee88226a9"),
         ] {
-            let block = clear_block(&pin(digits), &pan(card), PinFormat::Iso0);
+            let block = plaintext_block(&pin(digits), &pan(card), PinFormat::Iso0);
             assert_eq!(hex::encode(*block), expected, "{card}");
         }
     }
 
     #[test]
-    fn format_3_differs_in_what_fills_it_up() {
-        let block = clear_block(&pin("1234"), &pan("5555555555551234"), PinFormat::Iso3 { random: RANDOM });
-        // Filled up with A B C D E F A B C D; from the fifth half on ⊕ 555555555123.
+    fn format_3_pads_randomly() {
+        let block = plaintext_block(&pin("1234"), &pan("5555555555551234"), PinFormat::Iso3 { random: RANDOM });
+        // Padded with A B C D E F A B C D, then ⊕ 555555555123 from the fifth nibble on.
         assert_eq!(hex::encode(*block), "341261fe98bafaee");
-        let longest = clear_block(&pin("123456789012"), &pan("5555555555551234"), PinFormat::Iso3 { random: RANDOM });
-        // Two halves are left, filled up with C and D: 8 % 6 and 255 % 6.
+        let longest = plaintext_block(&pin("123456789012"), &pan("5555555555551234"), PinFormat::Iso3 { random: RANDOM });
+        // The two remaining nibbles are padded with C and D: 8 % 6 and 255 % 6.
         assert_eq!(hex::encode(*longest), "3c1261032dc543ee");
     }
 
-    /// Encrypted by OpenSSL's triple DES.
+    /// The expected value comes from OpenSSL's triple DES.
     #[test]
-    fn a_block_is_sealed_with_its_key() {
+    fn encrypted_block_matches_openssl() {
         let key = PinKey::new(&hex::decode("0123456789abcdeffedcba9876543210").expect("hex")).expect("a key");
         let block = sealed_pin_block(&pin("123456"), &pan("6212345678901232"), PinFormat::Iso0, &key);
         assert_eq!(hex::encode(block), "b91d020c871dffc1");
     }
 
     #[test]
-    fn only_4_to_12_digits_are_a_pin_and_none_is_shown() {
+    fn pin_and_key_are_validated_and_redacted() {
         for digits in ["123", "1234567890123", "12a4", ""] {
             assert!(Pin::new(digits.as_bytes()).is_none(), "{digits}");
         }
@@ -158,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pin_is_wiped() {
+    fn pin_is_zeroized() {
         let mut wiped = pin("123456");
         wiped.zeroize();
         assert_eq!((wiped.digits, wiped.length), ([0; 12], 0));

@@ -1,4 +1,4 @@
-//! Properties that hold for every message and for arbitrary bytes.
+//! Property tests of the ISO 8583 codec.
 
 use proptest::prelude::*;
 
@@ -45,7 +45,7 @@ fn message() -> impl Strategy<Value = Message> {
     })
 }
 
-/// Bytes of a message with a few of them changed, so that reading gets past the bitmap.
+/// Generates an encoded message with a few corrupted bytes, so that decoding usually gets past the bitmap.
 fn damaged() -> impl Strategy<Value = Vec<u8>> {
     let change = (any::<prop::sample::Index>(), any::<u8>());
     (message(), prop::sample::select(Coding::ALL.to_vec()), prop::collection::vec(change, 1..4)).prop_map(
@@ -61,7 +61,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_written_is_read(message in message()) {
+    fn encode_then_decode_round_trips(message in message()) {
         for coding in Coding::ALL {
             let read = decode(&encode(&message, coding), coding);
             prop_assert_eq!(read.as_ref(), Ok(&message));
@@ -69,7 +69,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_read_is_written_byte_for_byte(bytes in damaged()) {
+    fn decode_then_encode_is_byte_exact(bytes in damaged()) {
         for coding in Coding::ALL {
             if let Ok(message) = decode(&bytes, coding) {
                 prop_assert_eq!(&encode(&message, coding), &bytes);
@@ -78,14 +78,14 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_a_reader_panic(bytes in prop::collection::vec(any::<u8>(), 0..400), damaged in damaged()) {
+    fn decoders_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..400), damaged in damaged()) {
         let _ = fuzz::understands(&bytes);
         let _ = fuzz::understands(&damaged);
     }
 }
 
 #[test]
-fn whoever_searches_for_faults_starts_from_what_is_understood() {
+fn fuzz_entry_point_accepts_golden_messages() {
     for message in golden::all() {
         for coding in Coding::ALL {
             assert!(fuzz::understands(&encode(&message, coding)), "{}", message.kind());

@@ -1,43 +1,43 @@
-//! The header in front of each message between a member's host and UnionPay's switch.
+//! The header that precedes each message between a member's host and the UnionPay switch.
 //!
 //! ```text
 //!  0 length 0x2E │ 1 flag and version │ 2 total length 4 digits │ 6 destination 11 │ 17 source 11
 //!  28 reserved 3 zeros │ 31 batch │ 32 transaction information 8 │ 40 user information │ 41 reject code 5 digits
 //! ```
 //!
-//! *Inferred* from public descriptions that agree on widths and order; the bits of the version, and
-//! blanks after institution codes, come from one of them.
+//! *Inferred* from public descriptions that agree on widths and order. The version bits and the space padding of
+//! institution codes come from only one of them.
 
-/// What of it is ours to say. The rest is zeros until the switch fills it.
+/// The header fields that a member sets. The others are sent as zeros and filled in by the switch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnionPayHeader {
-    /// Highest bit: a test message. Below it: the version, 2.
+    /// The high bit marks a test message; the other bits are the version, 2.
     version: u8,
     destination: [u8; 11],
     source: [u8; 11],
-    /// `00000`, or why the switch sends our message back.
+    /// `00000`, or the reason why the switch rejected the message.
     pub(super) reject_code: [u8; 5],
 }
 
 impl UnionPayHeader {
-    /// Its length in bytes; also what its first byte says.
+    /// Header length in bytes, which is also the value of its first byte.
     pub const BYTES: usize = 46;
     const VERSION: u8 = 2;
     const TEST: u8 = 0x80;
     const ACCEPTED: [u8; 5] = *b"00000";
 
-    /// From `source` to `destination`, both institution codes of up to 11 digits.
+    /// Creates a header. Returns `None` unless both institution codes are 1 to 11 digits.
     #[must_use]
     pub fn new(destination: &str, source: &str) -> Option<Self> {
         Some(Self {
             version: Self::VERSION,
-            destination: blank_filled(destination)?,
-            source: blank_filled(source)?,
+            destination: space_padded(destination)?,
+            source: space_padded(source)?,
             reject_code: Self::ACCEPTED,
         })
     }
 
-    /// The same, for messages that are only a test.
+    /// Marks the header as belonging to test messages.
     #[must_use]
     pub const fn for_test(mut self) -> Self {
         self.version |= Self::TEST;
@@ -45,11 +45,11 @@ impl UnionPayHeader {
     }
 
     pub(super) const fn is_rejection(&self) -> bool {
-        // Arrays can not be compared in a constant.
+        // `==` on arrays is not available in a `const fn`.
         !matches!(&self.reject_code, b"00000")
     }
 
-    /// The header of a message of `message_bytes`, which must leave the total at four digits.
+    /// Encodes the header for a message of `message_bytes`. The total length must fit in four digits.
     pub(super) fn put(&self, message_bytes: usize) -> [u8; Self::BYTES] {
         let mut bytes = [0; Self::BYTES];
         bytes[0] = Self::BYTES as u8;
@@ -62,7 +62,7 @@ impl UnionPayHeader {
         bytes
     }
 
-    /// Reads the header of a message of `message_bytes`.
+    /// Decodes the header of a message of `message_bytes`.
     pub(super) fn read(bytes: &[u8], message_bytes: usize) -> Result<Self, &'static str> {
         let bytes: &[u8; Self::BYTES] = bytes.try_into().map_err(|_| "not 46 bytes")?;
         if usize::from(bytes[0]) != Self::BYTES {
@@ -80,7 +80,7 @@ impl UnionPayHeader {
     }
 }
 
-fn blank_filled(institution: &str) -> Option<[u8; 11]> {
+fn space_padded(institution: &str) -> Option<[u8; 11]> {
     let digits = institution.as_bytes();
     let valid = (1..=11).contains(&digits.len()) && digits.iter().all(u8::is_ascii_digit);
     valid.then(|| std::array::from_fn(|at| digits.get(at).copied().unwrap_or(b' ')))
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn what_contradicts_itself_is_refused() {
+    fn inconsistent_header_is_rejected() {
         let bytes = UnionPayHeader::new("00010000", "48020000").expect("valid").put(300);
         let changed = |at: usize, to: u8| {
             let mut bytes = bytes;

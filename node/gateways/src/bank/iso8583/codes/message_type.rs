@@ -1,4 +1,4 @@
-//! Message types.
+//! Message type indicators (MTI).
 
 use std::fmt;
 
@@ -7,36 +7,36 @@ use std::fmt;
 pub enum MessageType {
     /// 0100: pre-authorisation, its void, entrust relations, account verification.
     AuthorizationRequest,
-    /// 0110.
+    /// 0110: response to 0100.
     AuthorizationAnswer,
     /// 0200: purchase, void, completion, payout, balance.
     FinancialRequest,
-    /// 0210.
+    /// 0210: response to 0200.
     FinancialAnswer,
-    /// 0220: refund, completion and settlement advice, payout confirmation. It happened; it is not asked.
+    /// 0220: refund, completion and settlement advice, payout confirmation. An advice reports a completed transaction.
     FinancialAdvice,
-    /// 0221: the same advice again.
+    /// 0221: repeat of 0220.
     FinancialAdviceRepeat,
-    /// 0230.
+    /// 0230: response to 0220 or 0221.
     FinancialAdviceAnswer,
-    /// 0420: reversal. It is sent until it is answered.
+    /// 0420: reversal advice, repeated until a response arrives.
     ReversalAdvice,
-    /// 0421: the same reversal again, for peers that tell repeats apart.
+    /// 0421: repeat of 0420, for peers that distinguish repeats.
     ReversalAdviceRepeat,
-    /// 0430.
+    /// 0430: response to 0420 or 0421.
     ReversalAdviceAnswer,
-    /// 0800: key reset asked for.
+    /// 0800: key reset request.
     NetworkRequest,
-    /// 0810.
+    /// 0810: response to 0800.
     NetworkAnswer,
-    /// 0820: sign-on, sign-off, line test, day-cut.
+    /// 0820: sign-on, sign-off, echo test, day cut.
     NetworkAdvice,
-    /// 0830.
+    /// 0830: response to 0820.
     NetworkAdviceAnswer,
 }
 
 impl MessageType {
-    /// All of them, ascending.
+    /// All message types, in ascending order.
     pub const ALL: [Self; 14] = [
         Self::AuthorizationRequest,
         Self::AuthorizationAnswer,
@@ -54,7 +54,7 @@ impl MessageType {
         Self::NetworkAdviceAnswer,
     ];
 
-    /// Its four digits.
+    /// Returns the four-digit MTI.
     #[must_use]
     pub const fn digits(self) -> &'static str {
         match self {
@@ -75,13 +75,13 @@ impl MessageType {
         }
     }
 
-    /// The type with these digits; `None` when the profile does not use it.
+    /// Parses a four-digit MTI. Returns `None` if the profile does not use it.
     #[must_use]
     pub fn from_digits(digits: &[u8]) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.digits().as_bytes() == digits)
     }
 
-    /// The type that answers it; `None` when it is an answer itself.
+    /// Returns the type of the response, or `None` if this is a response type.
     #[must_use]
     pub const fn answer(self) -> Option<Self> {
         Some(match self {
@@ -95,13 +95,13 @@ impl MessageType {
         })
     }
 
-    /// Is it a reversal, of whatever?
+    /// Returns `true` for a reversal advice or its repeat.
     #[must_use]
     pub const fn is_reversal(self) -> bool {
         matches!(self, Self::ReversalAdvice | Self::ReversalAdviceRepeat)
     }
 
-    /// The type that says the same again; itself where the profile has none.
+    /// Returns the type used for retransmission, or `self` if the profile has no repeat type.
     #[must_use]
     pub const fn repeat(self) -> Self {
         match self {
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_its_own_digits_and_answers_differ_in_the_third() {
+    fn mtis_are_unique_and_responses_differ_in_third_digit() {
         assert!(MessageType::ALL.is_sorted_by(|one, next| one.digits() < next.digits()));
         for kind in MessageType::ALL {
             assert_eq!(MessageType::from_digits(kind.digits().as_bytes()), Some(kind));

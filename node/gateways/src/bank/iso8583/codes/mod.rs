@@ -1,4 +1,4 @@
-//! Codes of ISO 8583 messages: processing codes, response codes, reasons.
+//! ISO 8583 code tables: message types, processing, response and network management codes, and reversal reasons.
 
 mod message_type;
 mod network;

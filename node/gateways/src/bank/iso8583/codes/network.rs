@@ -1,30 +1,30 @@
-//! Network management.
+//! Network management codes (field 70).
 
 use std::fmt;
 
 /// Network management code (field 70): sign-on, sign-off, echo test …
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum NetworkCode {
-    /// 001: the link is opened.
+    /// 001: sign-on.
     SignOn,
-    /// 002: the link is closed.
+    /// 002: sign-off.
     SignOff,
-    /// 101: keys are reset.
+    /// 101: key reset.
     KeyReset,
-    /// 201: the day is cut; what comes now belongs to the next one.
+    /// 201: start of the day cut; later messages belong to the next business day.
     DayCutStart,
-    /// 202: the day has been cut.
+    /// 202: end of the day cut.
     DayCutEnd,
-    /// 301: is anybody there?
+    /// 301: echo test.
     LineTest,
 }
 
 impl NetworkCode {
-    /// All of them.
+    /// All network management codes.
     pub const ALL: [Self; 6] =
         [Self::SignOn, Self::SignOff, Self::KeyReset, Self::DayCutStart, Self::DayCutEnd, Self::LineTest];
 
-    /// Its three digits.
+    /// Returns the three-digit code.
     #[must_use]
     pub const fn digits(self) -> &'static str {
         match self {
@@ -37,7 +37,7 @@ impl NetworkCode {
         }
     }
 
-    /// The code with these digits.
+    /// Parses a three-digit code. Returns `None` if it is unknown.
     #[must_use]
     pub fn from_digits(digits: &[u8]) -> Option<Self> {
         Self::ALL.into_iter().find(|code| code.digits().as_bytes() == digits)

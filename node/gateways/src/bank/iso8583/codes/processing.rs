@@ -1,11 +1,11 @@
-//! Processing codes, and the transaction they make with message type and condition.
+//! Processing codes (field 3) and transaction types.
 
 use std::fmt;
 
 use super::MessageType::{self, AuthorizationRequest, FinancialAdvice, FinancialAdviceRepeat, FinancialRequest};
 
-/// A processing code (field 3): two digits for the transaction, two for each account. Only the first two
-/// decide; the others are advice.
+/// A processing code (field 3): two digits for the transaction type and two for each account type. Only the first two
+/// identify the transaction; the others are informational.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ProcessingCode([u8; 6]);
 
@@ -22,26 +22,26 @@ impl ProcessingCode {
     pub const BALANCE: Self = Self(*b"300000");
     /// Account verification.
     pub const ACCOUNT_VERIFICATION: Self = Self(*b"330000");
-    /// An entrust relation is built.
+    /// Creation of a direct debit mandate (建立委托).
     pub const ENTRUST: Self = Self(*b"890000");
-    /// An entrust relation is cancelled.
+    /// Cancellation of a direct debit mandate (解除委托).
     pub const ENTRUST_CANCEL: Self = Self(*b"920000");
 
-    /// `None` unless it is six digits.
+    /// Parses a processing code. Returns `None` unless it is six digits.
     #[must_use]
     pub fn new(digits: &[u8]) -> Option<Self> {
         let digits: [u8; 6] = digits.try_into().ok()?;
         digits.iter().all(u8::is_ascii_digit).then_some(Self(digits))
     }
 
-    /// The same with another type of the account that is debited, 0 to 9.
+    /// Returns the code with the type of the debited account set to `kind`, or `None` if `kind` is above 9.
     #[must_use]
     pub fn from_account(mut self, kind: u8) -> Option<Self> {
         self.0[2] = char::from_digit(kind.into(), 10)? as u8;
         Some(self)
     }
 
-    /// The two digits that decide.
+    /// Returns the two digits of the transaction type.
     #[must_use]
     pub fn transaction(&self) -> &[u8] {
         &self.0[..2]
@@ -54,59 +54,59 @@ impl fmt::Display for ProcessingCode {
     }
 }
 
-/// How the card or account is used; it tells transactions apart that share a processing code (field 25).
+/// Class of the condition code (field 25), which distinguishes transactions that share a processing code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Access {
-    /// 00, 08, 28, 64 and the like: money moves at once.
+    /// 00, 08, 28, 64 and similar: funds move in one step.
     Immediate,
-    /// 06, and 18 for mail and telephone orders: it moves in two steps.
+    /// 06, or 18 for mail and telephone orders: pre-authorisation followed by completion.
     PreAuthorized,
 }
 
 impl Access {
-    /// The access channel that a condition code stands for.
+    /// Classifies a condition code.
     #[must_use]
     pub fn of_condition(condition: &str) -> Self {
         if matches!(condition, "06" | "18") { Self::PreAuthorized } else { Self::Immediate }
     }
 }
 
-/// A transaction between acquirer and switch. A reversal is no row of its own: it is the reversal of one
-/// of these, found through the message type in its original data.
+/// A transaction type between acquirer and switch. A reversal has no variant: it takes the type of the transaction that
+/// it reverses, identified by the message type in its original data elements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Transaction {
-    /// 余额查询
+    /// Balance query (余额查询).
     BalanceQuery,
-    /// 消费, with instalments and collection (代收)
+    /// Purchase (消费), including instalments and collection (代收).
     Purchase,
-    /// 消费撤销
+    /// Void of a purchase (消费撤销).
     PurchaseVoid,
-    /// 退货
+    /// Refund (退货).
     Refund,
-    /// 预授权
+    /// Pre-authorisation (预授权).
     PreAuthorization,
-    /// 预授权撤销
+    /// Void of a pre-authorisation (预授权撤销).
     PreAuthorizationVoid,
-    /// 预授权完成 (request)
+    /// Completion request (预授权完成).
     Completion,
-    /// 预授权完成通知, 结算通知
+    /// Completion or settlement advice (预授权完成通知, 结算通知).
     CompletionAdvice,
-    /// 预授权完成撤销
+    /// Void of a completion (预授权完成撤销).
     CompletionVoid,
-    /// 代付
+    /// Payout (代付).
     Payout,
-    /// 代付确认
+    /// Payout confirmation (代付确认).
     PayoutConfirmation,
-    /// 建立委托
+    /// Creation of a direct debit mandate (建立委托).
     Entrust,
-    /// 解除委托
+    /// Cancellation of a direct debit mandate (解除委托).
     EntrustCancel,
-    /// 账户验证
+    /// Account verification (账户验证).
     AccountVerification,
 }
 
 impl Transaction {
-    /// What these make together; `None` when the profile has no such transaction.
+    /// Identifies the transaction type. Returns `None` if the profile does not define the combination.
     #[must_use]
     pub fn of(kind: MessageType, processing: ProcessingCode, access: Access) -> Option<Self> {
         use Access::{Immediate, PreAuthorized};
@@ -129,8 +129,8 @@ impl Transaction {
         })
     }
 
-    /// Is a reversal sent when its answer does not come? Queries move nothing, and advices are sent
-    /// until they are answered.
+    /// Returns `true` if the transaction is reversed when no response arrives. Queries move no funds, and advices are
+    /// repeated until acknowledged, so neither is reversed.
     #[must_use]
     pub const fn is_reversed_when_unanswered(self) -> bool {
         matches!(
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn message_type_processing_code_and_condition_make_a_transaction() {
+    fn transaction_is_identified_by_mti_processing_code_and_condition() {
         for (kind, digits, condition, expected) in [
             (FinancialRequest, b"300000", "00", Some(Transaction::BalanceQuery)),
             (FinancialRequest, b"001000", "00", Some(Transaction::Purchase)),
@@ -174,13 +174,13 @@ mod tests {
             (MessageType::ReversalAdvice, b"000000", "00", None),
         ] {
             let processing = ProcessingCode::new(digits).expect("six digits");
-            let made = Transaction::of(kind, processing, Access::of_condition(condition));
-            assert_eq!(made, expected, "{kind} {processing} {condition}");
+            let actual = Transaction::of(kind, processing, Access::of_condition(condition));
+            assert_eq!(actual, expected, "{kind} {processing} {condition}");
         }
     }
 
     #[test]
-    fn the_debited_account_is_the_third_digit() {
+    fn from_account_sets_third_digit() {
         assert_eq!(ProcessingCode::PURCHASE.from_account(3).expect("a digit").to_string(), "003000");
         assert_eq!(ProcessingCode::PURCHASE.from_account(10), None);
     }

@@ -9,19 +9,19 @@ pub struct ResponseCode([u8; 2]);
 /// Financial outcome that a response code stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Outcome {
-    /// It moved. After 10 only a part of it did: the answer's amount says how much.
+    /// Funds moved. With code 10 only part did, and the response carries the approved amount.
     Approved,
-    /// It did not move, and asking again will not help.
+    /// No funds moved, and a retry will not succeed.
     Declined,
-    /// Nobody can say whether it moved: it is reversed, or queried where it can not be. No answer at
-    /// all, one that can not be read, and one whose MAC is wrong mean the same.
+    /// Funds may have moved: the transaction must be reversed, or queried if it cannot be reversed. A missing or
+    /// malformed response and a wrong MAC have the same outcome.
     Unknown,
-    /// It did not move; a new request later may succeed.
+    /// No funds moved; a new request may succeed later.
     AskAgain,
 }
 
-/// What 96 means on a link. Banks differ; [`SwitchFailure::Unknown`] is right unless the bank's own
-/// text says that nothing was executed.
+/// Meaning of response code 96, which varies by bank. Use [`SwitchFailure::Unknown`] unless the bank's specification
+/// states that nothing was executed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub enum SwitchFailure {
     /// The request may have been executed.
@@ -33,9 +33,9 @@ pub enum SwitchFailure {
 
 use Outcome::{Approved, AskAgain, Declined, Unknown};
 
-/// Code, outcome, meaning; ascending. Most are UnionPay's list of 2014; those marked † are only in older
-/// lists, and their outcome is *inferred* from their meaning. A duplicate (94) is unknown: the one it
-/// repeats may have been executed. D1 to DC and F1 to F5 answer files only.
+/// Code, outcome and description, sorted by code. Most are from UnionPay's 2014 list; those marked † appear only in
+/// older lists, and their outcome is *inferred* from the description. A duplicate (94) is unknown because the original
+/// may have been executed. D1 to DC and F1 to F5 apply only to file transfers and are omitted.
 const CODES: &[([u8; 2], Outcome, &str)] = &[
     (*b"00", Approved, "approved"),
     (*b"01", Declined, "refer to card issuer"),
@@ -123,12 +123,12 @@ const CODES: &[([u8; 2], Outcome, &str)] = &[
 ];
 
 impl ResponseCode {
-    /// 00.
+    /// 00: approved.
     pub const APPROVED: Self = Self(*b"00");
-    /// 77: the line is not signed on.
+    /// 77: the connection is not signed on.
     pub const SIGN_ON_NEEDED: Self = Self(*b"77");
 
-    /// `None` unless it is two letters or digits.
+    /// Parses a response code. Returns `None` unless it is two letters or digits.
     #[must_use]
     pub fn new(code: &[u8]) -> Option<Self> {
         let code: [u8; 2] = code.try_into().ok()?;
@@ -139,14 +139,14 @@ impl ResponseCode {
         CODES.binary_search_by_key(&self.0, |row| row.0).ok().map(|at| &CODES[at])
     }
 
-    /// Description of the code; `None` for unlisted codes.
+    /// Returns the description of the code, or `None` if it is unlisted.
     #[must_use]
     pub fn meaning(self) -> Option<&'static str> {
         self.row().map(|row| row.2)
     }
 
-    /// What it says about the money. A code that no list has is [`Outcome::Unknown`]: a decline that is
-    /// taken for unknown costs a reversal, the other way round it costs somebody's money.
+    /// Returns the financial outcome. An unlisted code is [`Outcome::Unknown`]: treating a decline as unknown costs
+    /// only a reversal, whereas the opposite mistake loses money.
     #[must_use]
     pub fn outcome(self, switch_failure: SwitchFailure) -> Outcome {
         if self.0 == *b"96" && switch_failure == SwitchFailure::NotExecuted {
@@ -155,20 +155,20 @@ impl ResponseCode {
         self.row().map_or(Unknown, |row| row.1)
     }
 
-    /// Approved, but the books of the two sides may differ: look at it in reconciliation.
+    /// Returns `true` if the transaction was approved but the two sides' records may differ and need reconciliation.
     #[must_use]
     pub fn is_defective(self) -> bool {
         matches!(&self.0, b"A2" | b"A4" | b"A5" | b"A6")
     }
 
-    /// True when it declines who asks and not what is asked: the line is not signed on, our keys, terminal or merchant are not
-    /// known. What has to be done is sent again, because the bank has not judged it.
+    /// Returns `true` if the code rejects the sender rather than the transaction: not signed on, or unknown keys,
+    /// terminal or merchant. The bank has not evaluated the transaction, so a mandatory step must be sent again.
     #[must_use]
     pub fn is_about_us(self) -> bool {
         self == Self::SIGN_ON_NEEDED || matches!(&self.0, b"03" | b"97" | b"A0" | b"A7" | b"C1")
     }
 
-    /// Do keys have to be reset before anything else is asked? A machine and not a person is at fault.
+    /// Returns `true` if keys must be reset before further requests. The fault is the system's, not the cardholder's.
     #[must_use]
     pub fn is_security_alarm(self) -> bool {
         matches!(&self.0, b"99" | b"A0" | b"A7")
@@ -196,12 +196,12 @@ mod tests {
     }
 
     #[test]
-    fn rows_ascend() {
+    fn codes_are_sorted() {
         assert!(CODES.is_sorted_by(|one, next| one.0 < next.0));
     }
 
     #[test]
-    fn each_class_has_exactly_its_codes() {
+    fn each_outcome_has_expected_codes() {
         let of = |wanted: Outcome| -> Vec<String> {
             CODES.iter().filter(|row| row.1 == wanted).map(|row| ResponseCode(row.0).to_string()).collect()
         };
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_has_heard_of_is_unknown() {
+    fn unlisted_code_has_unknown_outcome() {
         for code in ["ZZ", "08", "D9", "a0"] {
             assert_eq!(outcome(code), Unknown, "{code}");
         }
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failing_switch_executed_nothing_only_where_its_bank_says_so() {
+    fn code_96_is_retryable_only_if_configured() {
         let failing = ResponseCode::new(b"96").expect("valid");
         assert_eq!(failing.outcome(SwitchFailure::default()), Unknown);
         assert_eq!(failing.outcome(SwitchFailure::NotExecuted), AskAgain);
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_defect_is_approved_and_an_alarm_is_not() {
+    fn defective_codes_are_approved_and_security_alarms_declined() {
         for row in CODES {
             let code = ResponseCode(row.0);
             assert!(!code.is_defective() || row.1 == Approved, "{code}");

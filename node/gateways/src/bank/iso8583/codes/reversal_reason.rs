@@ -5,50 +5,50 @@ use std::fmt;
 /// Reversal reason: the first four digits of field 60.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ReversalReason {
-    /// 4003
+    /// 4003: format error.
     FormatError,
-    /// 4004: only a part is reversed.
+    /// 4004: partial reversal.
     Partial,
-    /// 4005
+    /// 4005: incorrect amount.
     AmountIncorrect,
-    /// 4006: the answer came too late.
+    /// 4006: the response arrived too late.
     AnswerTooLate,
-    /// 4007
+    /// 4007: the device cannot complete the transaction.
     DeviceUnable,
-    /// 4013
+    /// 4013: the response cannot be delivered to the terminal.
     CannotDeliverToTerminal,
-    /// 4020: the answer can not be understood.
+    /// 4020: invalid response.
     AnswerInvalid,
-    /// 4021: no answer came.
+    /// 4021: response timeout.
     TimedOut,
-    /// 4351: the terminal reverses all of it.
+    /// 4351: full reversal by the terminal.
     TerminalFull,
-    /// 4352: the terminal reverses a part.
+    /// 4352: partial reversal by the terminal.
     TerminalPartial,
-    /// 4353: the switch's answer reached the acquirer too late.
+    /// 4353: the switch's response reached the acquirer too late.
     AcquirerAnswerTooLate,
-    /// 4354: no answer of the switch reached the acquirer.
+    /// 4354: the acquirer timed out waiting for the switch.
     AcquirerTimedOut,
-    /// 4355: the MAC of the switch's answer is wrong.
+    /// 4355: the switch's response has a wrong MAC.
     AcquirerAnswerMac,
-    /// 4356
+    /// 4356: the acquirer cannot send a command to the terminal.
     CannotCommandTerminal,
-    /// 4360: the issuer's answer reached the switch too late.
+    /// 4360: the issuer's response reached the switch too late.
     SwitchAnswerTooLate,
-    /// 4361: no answer of the issuer reached the switch.
+    /// 4361: the switch timed out waiting for the issuer.
     SwitchTimedOut,
-    /// 4362: the MAC of the issuer's answer is wrong.
+    /// 4362: the issuer's response has a wrong MAC.
     SwitchAnswerMac,
-    /// 4363: the switch can not pass the answer on to the acquirer.
+    /// 4363: the switch cannot forward the response to the acquirer.
     CannotForwardToAcquirer,
-    /// 4364: the switch can not pass it on to whoever is to be credited.
+    /// 4364: the switch cannot forward the request to the credited party.
     CannotForwardToCredited,
-    /// 4366: whoever was to be credited refused.
+    /// 4366: the credited party declined.
     CreditedRefused,
 }
 
 impl ReversalReason {
-    /// All of them, ascending.
+    /// All reversal reasons, in ascending order.
     pub const ALL: [Self; 20] = [
         Self::FormatError,
         Self::Partial,
@@ -72,7 +72,7 @@ impl ReversalReason {
         Self::CreditedRefused,
     ];
 
-    /// Its four digits.
+    /// Returns the four-digit code.
     #[must_use]
     pub const fn digits(self) -> &'static str {
         match self {
@@ -99,13 +99,13 @@ impl ReversalReason {
         }
     }
 
-    /// The reason with these digits.
+    /// Parses a four-digit code. Returns `None` if it is unknown.
     #[must_use]
     pub fn from_digits(digits: &[u8]) -> Option<Self> {
         Self::ALL.into_iter().find(|reason| reason.digits().as_bytes() == digits)
     }
 
-    /// May the amount of the reversal be less than the original's?
+    /// Returns `true` if the reversal may be for less than the original amount.
     #[must_use]
     pub const fn is_partial(self) -> bool {
         matches!(self, Self::Partial | Self::TerminalPartial)
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_its_own_digits() {
+    fn reason_codes_are_unique() {
         assert!(ReversalReason::ALL.is_sorted_by(|one, next| one.digits() < next.digits()));
         for reason in ReversalReason::ALL {
             assert_eq!(ReversalReason::from_digits(reason.digits().as_bytes()), Some(reason));

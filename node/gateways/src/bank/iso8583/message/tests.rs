@@ -7,7 +7,7 @@ fn purchase() -> Message {
 }
 
 #[test]
-fn what_does_not_fit_leaves_the_message_as_it_was() {
+fn invalid_value_leaves_message_unchanged() {
     let mut message = purchase();
     let before = message.clone();
     assert_eq!(message.set(65, "1").expect_err("unknown").problem, Problem::Unknown);
@@ -20,7 +20,7 @@ fn what_does_not_fit_leaves_the_message_as_it_was() {
 }
 
 #[test]
-fn nothing_secret_is_shown() {
+fn debug_output_masks_sensitive_fields() {
     let mut message = purchase();
     message.set_pin_block(*b"PINPINPI");
     message.set(35, "6212345678901232=25121010000").expect("track 2");
@@ -36,7 +36,7 @@ fn nothing_secret_is_shown() {
 }
 
 #[test]
-fn a_well_formed_field_that_means_nothing_is_named_and_spoils_nothing_else() {
+fn invalid_field_value_fails_only_its_getter() {
     let mut message = purchase();
     for (number, value) in [(7, "0230000000"), (11, "000000"), (12, "240000"), (15, "0000"), (39, "  "), (90, "")] {
         let value = if number == 90 { "9".repeat(42) } else { value.to_owned() };
@@ -65,7 +65,7 @@ fn a_well_formed_field_that_means_nothing_is_named_and_spoils_nothing_else() {
 }
 
 #[test]
-fn an_answer_answers_its_request_and_no_other() {
+fn response_matches_only_its_request() {
     let request = purchase();
     let mut answer = request.answer().expect("a request");
     answer.set_response_code(ResponseCode::APPROVED);
@@ -100,7 +100,7 @@ fn an_answer_answers_its_request_and_no_other() {
 }
 
 #[test]
-fn balances_are_read() {
+fn balances_are_parsed() {
     let mut message = Message::new(MessageType::FinancialAnswer);
     assert_eq!(message.additional_amounts(), Ok(vec![]));
     message.set(54, "1001156C0000000123451002156D000000000099").expect("text");
@@ -114,7 +114,7 @@ fn balances_are_read() {
 }
 
 #[test]
-fn the_mac_stands_in_the_last_field_of_the_last_bitmap() {
+fn mac_uses_last_field_of_last_bitmap() {
     let mut message = purchase();
     message.set_mac([1; 8]);
     assert_eq!(message.get(64), Some(&[1; 8][..]));
@@ -124,7 +124,7 @@ fn the_mac_stands_in_the_last_field_of_the_last_bitmap() {
 }
 
 #[test]
-fn a_reversal_is_of_the_transaction_it_names() {
+fn reversal_has_transaction_type_of_original() {
     assert_eq!(crate::bank::iso8583::golden::reversal().transaction(), Some(Transaction::Purchase));
     assert_eq!(purchase().transaction(), Some(Transaction::Purchase));
     let mut nameless = crate::bank::iso8583::golden::reversal();
