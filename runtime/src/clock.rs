@@ -1,4 +1,4 @@
-//! Time.
+//! The clock abstraction: monotonic time, wall time and timers.
 
 use std::time::Duration;
 
@@ -6,26 +6,26 @@ use tokio::sync::watch;
 
 use crate::BoxFuture;
 
-/// Time as a node sees it.
+/// A node's source of time.
 pub trait Clock: Send + Sync + 'static {
-    /// Time since some fixed moment; never goes back. For deadlines and durations.
+    /// Returns the time since an arbitrary origin. It never decreases; use it for timeouts and durations.
     fn monotonic(&self) -> Duration;
 
-    /// Milliseconds since 1970 as the wall clock says; may jump. For stamping log entries only.
+    /// Returns business time in ms since the Unix epoch. It may jump; use it only to timestamp log entries.
     fn wall_ms(&self) -> u64;
 
-    /// Milliseconds since 1970 on the clocks of whoever calls: for signatures, certificates, one-time codes and sessions.
-    /// It differs from [`Clock::wall_ms`] only where a tester moves business time: see [`crate::MovableClock`].
+    /// Returns real time in ms since the Unix epoch, for signatures, certificates, one-time codes and sessions. It
+    /// differs from [`Clock::wall_ms`] only when a test shifts business time with a [`crate::MovableClock`].
     fn real_ms(&self) -> u64 {
         self.wall_ms()
     }
 
-    /// A time of [`Clock::real_ms`] as [`Clock::wall_ms`] would show it, so that it can be compared with log time.
+    /// Converts a [`Clock::real_ms`] timestamp to business time, so that it can be compared with log time.
     fn wall_ms_of(&self, real_ms: u64) -> u64 {
         real_ms
     }
 
-    /// Changes whenever a tester moves business time; `None` from a clock that nobody can move.
+    /// Returns a channel that changes whenever business time is shifted, or `None` if this clock cannot be shifted.
     fn moves(&self) -> Option<watch::Receiver<u64>> {
         None
     }

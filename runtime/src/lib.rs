@@ -1,6 +1,6 @@
-//! Abstraction of clock, randomness, tasks, disk and network: the seams to the world. Clock, randomness, tasks, disk
-//! and network reach the rest of MPSS only through these traits, handed through every constructor as one [`Seams`]
-//! value, so that the simulator can own all of them. The real ones are in [`real`].
+//! Abstractions over all sources of nondeterminism: clock, randomness, tasks, disk and network. The rest of MPSS uses
+//! them only through these traits, injected as one [`Seams`] value, so that the simulator can control them. The
+//! production implementations are in [`real`].
 
 pub mod clock;
 pub mod disk;
@@ -25,5 +25,5 @@ pub use seams::Seams;
 pub use spawn::{Spawner, TaskHandle};
 pub use transport::{CallError, Handler, Transport};
 
-/// A boxed future that may move between threads.
+/// A boxed `Send` future.
 pub type BoxFuture<'a, T> = std::pin::Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -1,19 +1,19 @@
-//! Deliberate faults of the seams, compiled in only with the feature `mutants`: what a simulation must find.
+//! Deliberate bugs in the runtime that the simulations must detect. Compiled only with the `mutants` feature.
 
 use std::sync::OnceLock;
 
-/// One deliberate fault.
+/// A deliberate bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
-    /// A message between replicas is taken as it comes, whatever its checksum says.
+    /// Frames between replicas are accepted even if their checksum is wrong.
     ChangedMessageTaken,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Self; 1] = [Self::ChangedMessageTaken];
 
-    /// The word for it on a command line.
+    /// Returns the mutant's command-line name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -21,7 +21,7 @@ impl Mutant {
         }
     }
 
-    /// True when this fault is planted.
+    /// Returns `true` if this mutant is enabled.
     #[must_use]
     pub fn is_planted(self) -> bool {
         PLANTED.get() == Some(&self)
@@ -30,7 +30,7 @@ impl Mutant {
 
 static PLANTED: OnceLock<Mutant> = OnceLock::new();
 
-/// Plants a fault in every node of this process. The first call decides.
+/// Enables a mutant for all nodes in this process. Only the first call has an effect.
 pub fn plant(mutant: Mutant) {
     let _ = PLANTED.set(mutant);
 }

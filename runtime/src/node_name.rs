@@ -1,21 +1,21 @@
-//! The name of a node, as its certificate has it.
+//! Node names, as they appear in certificates.
 
 use std::fmt;
 
-/// DNS domain of all names. They identify and are never resolved: a machine that moves keeps its name.
+/// DNS suffix of all node names. The names are identities and are never resolved, so they survive address changes.
 pub const DOMAIN: &str = "mpss.internal";
 
-/// One replica of one province: `n1.44.mpss.internal`.
+/// The name of one replica of a province, such as `n1.44.mpss.internal`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NodeName {
-    /// Code of GB/T 2260; 0 for the national platform.
+    /// GB/T 2260 province code; 0 for the national platform.
     pub province: u8,
-    /// Number of the replica inside its province.
+    /// Replica number within the province.
     pub number: u64,
 }
 
 impl NodeName {
-    /// Reads a name in its one spelling; `None` for every other name, wildcards included.
+    /// Parses a name in canonical form. Returns `None` for any other form, including wildcards.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let mut labels = text.strip_prefix('n')?.split('.');
@@ -35,9 +35,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_has_one_spelling() {
+    fn only_canonical_node_names_parse() {
         assert_eq!(NodeName::parse("n12.00.mpss.internal"), Some(NodeName { province: 0, number: 12 }));
-        // The CA of 44 may issue the first of them.
+        // The first of these satisfies the name constraint of province 44's CA.
         for other in ["n1.51.44", "n01.44", "n+1.44", "n1.044", "n1.0", "*.44", "N1.44", "n1.channel.44", "44"] {
             assert_eq!(NodeName::parse(&format!("{other}.{DOMAIN}")), None, "{other}");
         }

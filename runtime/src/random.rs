@@ -1,20 +1,20 @@
-//! Randomness.
+//! The randomness abstraction.
 
 use std::sync::Arc;
 
-/// A source of random bytes. Good enough for salts in production, seeded in the simulator.
+/// A source of random bytes: cryptographically secure in production, seeded in the simulator.
 pub trait Random: Send + Sync + 'static {
-    /// Fills `bytes`.
+    /// Fills `bytes` with random data.
     fn fill(&self, bytes: &mut [u8]);
 
-    /// A source of its own for `label`, so that one consumer's draws do not shift another's.
+    /// Returns an independent source for `label`, so that one consumer's draws do not affect another's sequence.
     fn fork(&self, label: &str) -> Arc<dyn Random>;
 
-    /// A number below `bound`; 0 when `bound` is 0.
-    fn below(&self, bound: u64) -> u64 {
+    /// Returns a random number below `limit`, or 0 if `limit` is 0.
+    fn below(&self, limit: u64) -> u64 {
         let mut bytes = [0_u8; 8];
         self.fill(&mut bytes);
-        // A bias of bound / 2^64 does not matter to jitter.
-        u64::from_le_bytes(bytes).checked_rem(bound).unwrap_or(0)
+        // The modulo bias of limit / 2^64 is negligible for jitter.
+        u64::from_le_bytes(bytes).checked_rem(limit).unwrap_or(0)
     }
 }

@@ -1,19 +1,19 @@
-//! Clock, randomness, tasks, disk and network of one node in one value.
+//! The bundle of a node's clock, randomness, tasks, disk and network.
 
 use std::sync::Arc;
 
 use crate::{Clock, Disk, Random, Spawner, Transport};
 
-/// Everything nondeterministic one node may touch.
+/// All of a node's sources of nondeterminism, injected so that the simulator can replace them.
 #[derive(Clone)]
 pub struct Seams {
-    /// Time.
+    /// Source of time and timers.
     pub clock: Arc<dyn Clock>,
-    /// Randomness.
+    /// Source of randomness.
     pub random: Arc<dyn Random>,
-    /// Tasks.
+    /// Spawner of the node's tasks.
     pub spawner: Arc<dyn Spawner>,
-    /// The node's folder.
+    /// The node's data directory.
     pub disk: Arc<dyn Disk>,
     /// The network between replicas.
     pub transport: Arc<dyn Transport>,

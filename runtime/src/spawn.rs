@@ -1,4 +1,4 @@
-//! Task spawning. Every task of a node is tracked, so that a crash in the simulator ends all of them.
+//! Task spawning. All tasks of a node are tracked, so that a simulated crash can abort them.
 
 use std::sync::Arc;
 
@@ -6,25 +6,24 @@ use tokio::sync::oneshot;
 
 use crate::BoxFuture;
 
-/// Starts tasks for one node.
+/// Spawns the tasks of one node.
 pub trait Spawner: Send + Sync + 'static {
-    /// Runs `task` beside the others.
+    /// Runs `task` concurrently.
     fn spawn(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle;
 
-    /// Runs `task` on a thread of its own, because it blocks (on disk, say). The simulator runs it
-    /// like any other task.
+    /// Runs a blocking `task`, such as disk I/O, on its own thread. The simulator runs it like any other task.
     fn spawn_dedicated(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle;
 
-    /// Runs `task`, which computes for long, on a thread of the lowest priority, after earlier ones of its name. Where
-    /// there are no threads, as in the simulator, it is a dedicated task.
+    /// Runs a CPU-heavy `task` on a lowest-priority thread, never concurrently with another of the same name.
+    /// Implementations without threads, such as the simulator, run it as a dedicated task.
     fn spawn_low_priority(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
         self.spawn_dedicated(name, task)
     }
 }
 
 impl dyn Spawner {
-    /// Computes `work` with the processor time that requests leave, one piece of each name at a time (decision 0500). It is not
-    /// begun when its caller has gone away before its turn. `None` when it panics or the node ends first.
+    /// Runs `work` at the lowest priority, one job per name at a time (decision 0500). The job is skipped if the caller
+    /// is cancelled before it starts. Returns `None` if it panics or the node stops first.
     pub async fn long_work<R: Send + 'static>(
         &self,
         name: &'static str,
@@ -40,33 +39,33 @@ impl dyn Spawner {
         finished.await.ok()
     }
 
-    /// Runs `work`, which blocks (on disk, say), beside the caller and to its end. `None` when it panics or the node ends
-    /// first.
+    /// Runs blocking `work`, such as disk I/O, to completion on its own thread. Returns `None` if it panics or the node
+    /// stops first.
     pub async fn blocking<R: Send + 'static>(
         &self,
         name: &'static str,
         work: impl Future<Output = R> + Send + 'static,
     ) -> Option<R> {
         let (done, finished) = oneshot::channel();
-        // Whoever waited may have been ended.
+        // The caller may have been cancelled.
         self.spawn_dedicated(name, Box::pin(async move { drop(done.send(work.await)) }));
         finished.await.ok()
     }
 }
 
-/// A running task. Dropping the handle leaves the task running.
+/// Handle to a spawned task. Dropping it leaves the task running.
 #[derive(Clone)]
 pub struct TaskHandle {
     abort: Arc<dyn Fn() + Send + Sync>,
 }
 
 impl TaskHandle {
-    /// A handle that calls `abort` to end its task.
+    /// Creates a handle that calls `abort` to stop its task.
     pub fn new(abort: impl Fn() + Send + Sync + 'static) -> Self {
         Self { abort: Arc::new(abort) }
     }
 
-    /// Ends the task at its next await; a dedicated thread ends when its future is next polled.
+    /// Aborts the task at its next await point. A dedicated thread exits when its future is next polled.
     pub fn abort(&self) {
         (self.abort)();
     }

@@ -1,4 +1,4 @@
-//! A disk in memory that forgets what was not synced, tears writes, is slow, and fails when told to.
+//! An in-memory disk with fault injection: loss of unsynced data, torn writes, latency and I/O errors.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,42 +11,42 @@ use tokio::sync::watch;
 
 use crate::{BoxFuture, Disk, DiskFile};
 
-/// Fate of writes that were not synced.
+/// Effect of a crash on unsynced writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Crash {
-    /// All of them are lost: power is gone, nothing had reached the device.
+    /// All are lost, as in a power failure.
     Lost,
-    /// All of them are kept: only the process is gone.
+    /// All are kept, as in a process crash.
     Kept,
-    /// Of each file's unsynced writes, in order, this many bytes are kept.
+    /// The first this many bytes of each file's unsynced writes are kept, in write order.
     Torn(usize),
 }
 
-/// Told of every write that has become durable: folder, the file's name when it was made, the bytes.
+/// Callback for each synced write, with the directory, the file's original name and the bytes.
 pub type Onlooker = Arc<dyn Fn(&str, &str, &[u8]) + Send + Sync>;
 
 #[derive(Default)]
 struct FileState {
-    /// Where it was made, and as what; files stay in their folder.
-    folder: String,
+    /// Directory and name at creation; files never move between directories.
+    dir: String,
     name: String,
     durable: Vec<u8>,
     current: Vec<u8>,
-    /// Not synced yet.
+    /// Unsynced writes, as (offset, bytes).
     writes: Vec<(usize, Vec<u8>)>,
     resized: bool,
 }
 
 #[derive(Default)]
-struct FolderState {
+struct DirState {
     durable: BTreeMap<String, u64>,
     current: BTreeMap<String, u64>,
 }
 
 #[derive(Default)]
-struct World {
+struct DeviceState {
     files: BTreeMap<u64, FileState>,
-    folders: BTreeMap<String, FolderState>,
+    dirs: BTreeMap<String, DirState>,
     next_file: u64,
     incarnation: u64,
     syncs: u64,
@@ -55,17 +55,17 @@ struct World {
     pace: Option<Pace>,
     onlooker: Option<Onlooker>,
     stand_in: Option<crate::disk::StandIn>,
-    /// Rises with every change of names.
+    /// Counter of renames and removals.
     names: watch::Sender<u64>,
 }
 
-/// Latency of the next sync: a future that passes the time.
+/// Latency model: returns a future that each file sync waits for.
 pub type Pace = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
-/// The device. Outlives the processes that use it.
+/// A simulated storage device, which outlives the simulated processes that use it.
 #[derive(Clone, Default)]
 pub struct Device {
-    world: Arc<Mutex<World>>,
+    device: Arc<Mutex<DeviceState>>,
 }
 
 impl std::fmt::Debug for Device {
@@ -75,24 +75,24 @@ impl std::fmt::Debug for Device {
 }
 
 impl Device {
-    /// The root folder, as the present process has it.
+    /// Opens the root directory for the current process incarnation.
     #[must_use]
     pub fn open(&self) -> Arc<dyn Disk> {
-        let mut world = self.world.lock();
-        world.folders.entry(String::new()).or_default();
-        Arc::new(FaultDisk { world: self.world.clone(), folder: String::new(), incarnation: world.incarnation })
+        let mut device = self.device.lock();
+        device.dirs.entry(String::new()).or_default();
+        Arc::new(FaultDisk { device: self.device.clone(), dir: String::new(), incarnation: device.incarnation })
     }
 
-    /// Ends the process: its handles are void, and what it did not sync is lost, kept or torn.
+    /// Simulates a crash: invalidates all open handles, and drops, keeps or tears unsynced writes.
     pub fn crash(&self, crash: Crash) {
-        let mut world = self.world.lock();
-        world.incarnation += 1;
-        world.fail_sync_after = None;
-        for file in world.files.values_mut() {
+        let mut device = self.device.lock();
+        device.incarnation += 1;
+        device.fail_sync_after = None;
+        for file in device.files.values_mut() {
             let writes = std::mem::take(&mut file.writes);
             let resized = std::mem::take(&mut file.resized);
             if crash == Crash::Kept {
-                file.settle(&writes, resized);
+                file.persist(&writes, resized);
             } else if !writes.is_empty() || resized {
                 let mut kept = if let Crash::Torn(bytes) = crash { bytes } else { 0 };
                 for (offset, bytes) in &writes {
@@ -103,98 +103,98 @@ impl Device {
                 file.current = file.durable.clone();
             }
         }
-        for folder in world.folders.values_mut() {
+        for dir in device.dirs.values_mut() {
             if crash == Crash::Kept {
-                folder.durable = folder.current.clone();
+                dir.durable = dir.current.clone();
             } else {
-                folder.current = folder.durable.clone();
+                dir.current = dir.durable.clone();
             }
         }
     }
 
-    /// Gives the device a [`Disk::stand_in`]. No crash takes anything from it.
+    /// Enables [`Disk::stand_in`] storage, which crashes do not affect.
     pub fn keep_stand_in(&self) {
-        self.world.lock().stand_in.get_or_insert_default();
+        self.device.lock().stand_in.get_or_insert_default();
     }
 
-    /// The next `after` syncs succeed, the one behind them fails.
+    /// Lets the next `after` file syncs succeed, and fails all later ones until the next crash.
     pub fn fail_sync_after(&self, after: u64) {
-        self.world.lock().fail_sync_after = Some(after);
+        self.device.lock().fail_sync_after = Some(after);
     }
 
-    /// Every sync takes the time that `pace` gives; none when it was never set.
+    /// Sets the latency of file syncs. By default they complete immediately.
     pub fn set_pace(&self, pace: Pace) {
-        self.world.lock().pace = Some(pace);
+        self.device.lock().pace = Some(pace);
     }
 
-    /// Every write that has become durable is told from now on.
+    /// Sets the callback that is invoked for each synced write.
     pub fn set_onlooker(&self, onlooker: Onlooker) {
-        self.world.lock().onlooker = Some(onlooker);
+        self.device.lock().onlooker = Some(onlooker);
     }
 
-    /// Bytes written and not synced, over all files.
+    /// Returns the number of unsynced bytes in all files.
     #[must_use]
     pub fn unsynced_bytes(&self) -> u64 {
-        let world = self.world.lock();
-        world.files.values().flat_map(|file| &file.writes).map(|(_, bytes)| bytes.len() as u64).sum()
+        let device = self.device.lock();
+        device.files.values().flat_map(|file| &file.writes).map(|(_, bytes)| bytes.len() as u64).sum()
     }
 
-    /// Bytes the device can hold.
+    /// Sets the capacity in bytes; `None` means unlimited.
     pub fn set_capacity(&self, bytes: Option<u64>) {
-        self.world.lock().capacity = bytes;
+        self.device.lock().capacity = bytes;
     }
 
-    /// Bytes all files have together.
+    /// Returns the total size of all files, in bytes.
     #[must_use]
     pub fn used(&self) -> u64 {
-        self.world.lock().used()
+        self.device.lock().used()
     }
 
-    /// Number of syncs.
+    /// Returns the number of successful file syncs.
     #[must_use]
     pub fn syncs(&self) -> u64 {
-        self.world.lock().syncs
+        self.device.lock().syncs
     }
 
-    /// Names of the files in a folder, sorted; none when there is no such folder.
+    /// Returns the sorted file names in a directory; empty if it does not exist.
     #[must_use]
-    pub fn names(&self, folder: &str) -> Vec<String> {
-        self.world.lock().folders.get(folder).map(|folder| folder.current.keys().cloned().collect()).unwrap_or_default()
+    pub fn names(&self, dir: &str) -> Vec<String> {
+        self.device.lock().dirs.get(dir).map(|dir| dir.current.keys().cloned().collect()).unwrap_or_default()
     }
 
-    /// Rises whenever a file has got another name, or none.
+    /// Returns a counter that increases whenever a file is renamed or removed.
     #[must_use]
     pub fn names_changed(&self) -> watch::Receiver<u64> {
-        self.world.lock().names.subscribe()
+        self.device.lock().names.subscribe()
     }
 
-    /// Names in a folder that a crash would leave, sorted.
+    /// Returns the sorted file names in a directory that would survive a power failure.
     #[must_use]
-    pub fn durable_names(&self, folder: &str) -> Vec<String> {
-        self.world.lock().folders.get(folder).map(|folder| folder.durable.keys().cloned().collect()).unwrap_or_default()
+    pub fn durable_names(&self, dir: &str) -> Vec<String> {
+        self.device.lock().dirs.get(dir).map(|dir| dir.durable.keys().cloned().collect()).unwrap_or_default()
     }
 
-    /// The bytes of a file, to be looked at or damaged.
+    /// Lets a test inspect or corrupt a file's bytes. The result becomes durable.
     ///
     /// # Panics
-    /// When there is no such file.
-    pub fn edit<T>(&self, folder: &str, name: &str, edit: impl FnOnce(&mut Vec<u8>) -> T) -> T {
-        let mut world = self.world.lock();
-        let file = world.folders[folder].current[name];
-        let file = world.files.get_mut(&file).expect("a named file exists");
+    /// If the file does not exist.
+    pub fn edit<T>(&self, dir: &str, name: &str, edit: impl FnOnce(&mut Vec<u8>) -> T) -> T {
+        let mut device = self.device.lock();
+        let file = device.dirs[dir].current[name];
+        let file = device.files.get_mut(&file).expect("a named file exists");
         let result = edit(&mut file.current);
         file.durable = file.current.clone();
         result
     }
 
-    /// A device of its own that holds the same.
+    /// Returns an independent device with the same files.
     #[must_use]
     pub fn copy(&self) -> Self {
-        let world = self.world.lock();
-        let mut copy = World { next_file: world.next_file, ..World::default() };
-        for (id, file) in &world.files {
+        let device = self.device.lock();
+        let mut copy = DeviceState { next_file: device.next_file, ..DeviceState::default() };
+        for (id, file) in &device.files {
             let state = FileState {
-                folder: file.folder.clone(),
+                dir: file.dir.clone(),
                 name: file.name.clone(),
                 durable: file.durable.clone(),
                 current: file.current.clone(),
@@ -202,11 +202,11 @@ impl Device {
             };
             copy.files.insert(*id, state);
         }
-        for (name, folder) in &world.folders {
-            let state = FolderState { durable: folder.durable.clone(), current: folder.current.clone() };
-            copy.folders.insert(name.clone(), state);
+        for (name, dir) in &device.dirs {
+            let state = DirState { durable: dir.durable.clone(), current: dir.current.clone() };
+            copy.dirs.insert(name.clone(), state);
         }
-        Self { world: Arc::new(Mutex::new(copy)) }
+        Self { device: Arc::new(Mutex::new(copy)) }
     }
 }
 
@@ -221,9 +221,8 @@ fn put(target: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
 }
 
 impl FileState {
-    /// What was written since the last sync is durable now. Only that is copied: files are large and
-    /// writes are small.
-    fn settle(&mut self, writes: &[(usize, Vec<u8>)], resized: bool) {
+    /// Makes the unsynced writes durable. Copies only the written ranges, because files are large and writes small.
+    fn persist(&mut self, writes: &[(usize, Vec<u8>)], resized: bool) {
         if resized {
             self.durable = self.current.clone();
             return;
@@ -234,126 +233,126 @@ impl FileState {
     }
 }
 
-impl World {
+impl DeviceState {
     fn used(&self) -> u64 {
         self.files.values().map(|file| file.current.len() as u64).sum()
     }
 }
 
 struct FaultDisk {
-    world: Arc<Mutex<World>>,
-    folder: String,
+    device: Arc<Mutex<DeviceState>>,
+    dir: String,
     incarnation: u64,
 }
 
 struct FaultFile {
-    world: Arc<Mutex<World>>,
+    device: Arc<Mutex<DeviceState>>,
     file: u64,
     incarnation: u64,
 }
 
-fn done<'a, T: Send + 'a>(result: io::Result<T>) -> BoxFuture<'a, io::Result<T>> {
+fn completed<'a, T: Send + 'a>(result: io::Result<T>) -> BoxFuture<'a, io::Result<T>> {
     Box::pin(ready(result))
 }
 
-fn dead() -> io::Error {
+fn stale_handle() -> io::Error {
     io::Error::other("the process that opened this is gone")
 }
 
 impl FaultDisk {
-    fn with<T>(&self, work: impl FnOnce(&mut World) -> io::Result<T>) -> io::Result<T> {
-        let mut world = self.world.lock();
-        if world.incarnation != self.incarnation {
-            return Err(dead());
+    fn with<T>(&self, work: impl FnOnce(&mut DeviceState) -> io::Result<T>) -> io::Result<T> {
+        let mut device = self.device.lock();
+        if device.incarnation != self.incarnation {
+            return Err(stale_handle());
         }
-        work(&mut world)
+        work(&mut device)
     }
 
-    fn sub(&self, name: &str) -> String {
-        if self.folder.is_empty() { name.to_owned() } else { format!("{}/{name}", self.folder) }
+    fn subdir_path(&self, name: &str) -> String {
+        if self.dir.is_empty() { name.to_owned() } else { format!("{}/{name}", self.dir) }
     }
 }
 
-fn missing() -> io::Error {
+fn not_found() -> io::Error {
     io::Error::from(io::ErrorKind::NotFound)
 }
 
 impl Disk for FaultDisk {
     fn open<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
-        done(self.with(|world| {
-            let next = world.next_file;
-            let folder = world.folders.get_mut(&self.folder).ok_or_else(missing)?;
-            let file = *folder.current.entry(name.to_owned()).or_insert(next);
+        completed(self.with(|device| {
+            let next = device.next_file;
+            let dir = device.dirs.get_mut(&self.dir).ok_or_else(not_found)?;
+            let file = *dir.current.entry(name.to_owned()).or_insert(next);
             if file == next {
-                world.next_file += 1;
-                let made = FileState { folder: self.folder.clone(), name: name.to_owned(), ..FileState::default() };
-                world.files.insert(file, made);
+                device.next_file += 1;
+                let created = FileState { dir: self.dir.clone(), name: name.to_owned(), ..FileState::default() };
+                device.files.insert(file, created);
             }
-            let opened = FaultFile { world: self.world.clone(), file, incarnation: self.incarnation };
+            let opened = FaultFile { device: self.device.clone(), file, incarnation: self.incarnation };
             Ok(Arc::new(opened) as Arc<dyn DiskFile>)
         }))
     }
 
     fn open_existing<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
-        match self.with(|world| world.folders[&self.folder].current.get(name).copied().ok_or_else(missing)) {
+        match self.with(|device| device.dirs[&self.dir].current.get(name).copied().ok_or_else(not_found)) {
             Ok(_) => self.open(name),
-            Err(error) => done(Err(error)),
+            Err(error) => completed(Err(error)),
         }
     }
 
     fn create<'a>(&'a self, name: &'a str, _mode: u32) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
         Box::pin(async move {
-            self.with(|world| Ok(world.folders.get_mut(&self.folder).ok_or_else(missing)?.current.remove(name)))?;
+            self.with(|device| Ok(device.dirs.get_mut(&self.dir).ok_or_else(not_found)?.current.remove(name)))?;
             self.open(name).await
         })
     }
 
     fn list(&self) -> BoxFuture<'_, io::Result<Vec<String>>> {
-        done(self.with(|world| Ok(world.folders[&self.folder].current.keys().cloned().collect())))
+        completed(self.with(|device| Ok(device.dirs[&self.dir].current.keys().cloned().collect())))
     }
 
     fn rename<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, io::Result<()>> {
-        done(self.with(|world| {
-            let folder = world.folders.get_mut(&self.folder).ok_or_else(missing)?;
-            let file = folder.current.remove(from).ok_or_else(missing)?;
-            folder.current.insert(to.to_owned(), file);
-            world.names.send_modify(|changes| *changes += 1);
+        completed(self.with(|device| {
+            let dir = device.dirs.get_mut(&self.dir).ok_or_else(not_found)?;
+            let file = dir.current.remove(from).ok_or_else(not_found)?;
+            dir.current.insert(to.to_owned(), file);
+            device.names.send_modify(|changes| *changes += 1);
             Ok(())
         }))
     }
 
     fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<()>> {
-        done(self.with(|world| {
-            let folder = world.folders.get_mut(&self.folder).ok_or_else(missing)?;
-            folder.current.remove(name).map(|_| ()).ok_or_else(missing)?;
-            world.names.send_modify(|changes| *changes += 1);
+        completed(self.with(|device| {
+            let dir = device.dirs.get_mut(&self.dir).ok_or_else(not_found)?;
+            dir.current.remove(name).map(|_| ()).ok_or_else(not_found)?;
+            device.names.send_modify(|changes| *changes += 1);
             Ok(())
         }))
     }
 
     fn sync_dir(&self) -> BoxFuture<'_, io::Result<()>> {
-        done(self.with(|world| {
-            let folder = world.folders.get_mut(&self.folder).ok_or_else(missing)?;
-            folder.durable = folder.current.clone();
-            let alive: std::collections::BTreeSet<u64> = world
-                .folders
+        completed(self.with(|device| {
+            let dir = device.dirs.get_mut(&self.dir).ok_or_else(not_found)?;
+            dir.durable = dir.current.clone();
+            let alive: std::collections::BTreeSet<u64> = device
+                .dirs
                 .values()
-                .flat_map(|folder| folder.current.values().chain(folder.durable.values()).copied())
+                .flat_map(|dir| dir.current.values().chain(dir.durable.values()).copied())
                 .collect();
-            world.files.retain(|id, _| alive.contains(id));
+            device.files.retain(|id, _| alive.contains(id));
             Ok(())
         }))
     }
 
     fn free_bytes(&self) -> BoxFuture<'_, io::Result<u64>> {
-        done(self.with(|world| Ok(world.capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(world.used())))))
+        completed(self.with(|device| Ok(device.capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(device.used())))))
     }
 
     fn folder<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
-        done(self.with(|world| {
-            let folder = self.sub(name);
-            world.folders.entry(folder.clone()).or_default();
-            let opened = FaultDisk { world: self.world.clone(), folder, incarnation: self.incarnation };
+        completed(self.with(|device| {
+            let dir = self.subdir_path(name);
+            device.dirs.entry(dir.clone()).or_default();
+            let opened = FaultDisk { device: self.device.clone(), dir, incarnation: self.incarnation };
             Ok(Arc::new(opened) as Arc<dyn Disk>)
         }))
     }
@@ -367,28 +366,28 @@ impl Disk for FaultDisk {
     }
 
     fn stand_in(&self) -> Option<crate::disk::StandIn> {
-        self.world.lock().stand_in.clone()
+        self.device.lock().stand_in.clone()
     }
 }
 
 impl FaultFile {
-    fn with<T>(&self, work: impl FnOnce(&mut World) -> io::Result<T>) -> io::Result<T> {
-        let mut world = self.world.lock();
-        if world.incarnation != self.incarnation {
-            return Err(dead());
+    fn with<T>(&self, work: impl FnOnce(&mut DeviceState) -> io::Result<T>) -> io::Result<T> {
+        let mut device = self.device.lock();
+        if device.incarnation != self.incarnation {
+            return Err(stale_handle());
         }
-        work(&mut world)
+        work(&mut device)
     }
 }
 
 impl DiskFile for FaultFile {
     fn len(&self) -> BoxFuture<'_, io::Result<u64>> {
-        done(self.with(|world| Ok(world.files.get(&self.file).ok_or_else(missing)?.current.len() as u64)))
+        completed(self.with(|device| Ok(device.files.get(&self.file).ok_or_else(not_found)?.current.len() as u64)))
     }
 
     fn read_at<'a>(&'a self, offset: u64, buffer: &'a mut [u8]) -> BoxFuture<'a, io::Result<()>> {
-        done(self.with(|world| {
-            let file = world.files.get(&self.file).ok_or_else(missing)?;
+        completed(self.with(|device| {
+            let file = device.files.get(&self.file).ok_or_else(not_found)?;
             let from = usize::try_from(offset).expect("small");
             let part = file.current.get(from..from + buffer.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
             buffer.copy_from_slice(part);
@@ -397,14 +396,14 @@ impl DiskFile for FaultFile {
     }
 
     fn write_at<'a>(&'a self, offset: u64, bytes: &'a [u8]) -> BoxFuture<'a, io::Result<()>> {
-        done(self.with(|world| {
+        completed(self.with(|device| {
             let offset = usize::try_from(offset).expect("small");
-            let length = world.files.get(&self.file).ok_or_else(missing)?.current.len();
+            let length = device.files.get(&self.file).ok_or_else(not_found)?.current.len();
             let grown = (offset + bytes.len()).saturating_sub(length) as u64;
-            if world.capacity.is_some_and(|capacity| world.used() + grown > capacity) {
+            if device.capacity.is_some_and(|capacity| device.used() + grown > capacity) {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            let file = world.files.get_mut(&self.file).expect("looked up above");
+            let file = device.files.get_mut(&self.file).expect("looked up above");
             put(&mut file.current, offset, bytes);
             file.writes.push((offset, bytes.to_vec()));
             Ok(())
@@ -412,8 +411,8 @@ impl DiskFile for FaultFile {
     }
 
     fn set_len(&self, bytes: u64) -> BoxFuture<'_, io::Result<()>> {
-        done(self.with(|world| {
-            let file = world.files.get_mut(&self.file).ok_or_else(missing)?;
+        completed(self.with(|device| {
+            let file = device.files.get_mut(&self.file).ok_or_else(not_found)?;
             file.current.resize(usize::try_from(bytes).expect("small"), 0);
             file.resized = true;
             Ok(())
@@ -421,27 +420,27 @@ impl DiskFile for FaultFile {
     }
 
     fn sync(&self) -> BoxFuture<'_, io::Result<()>> {
-        let pace = self.world.lock().pace.clone();
+        let pace = self.device.lock().pace.clone();
         Box::pin(async move {
             if let Some(pace) = pace {
                 pace().await;
             }
-            self.with(|world| {
-                if let Some(after) = &mut world.fail_sync_after {
+            self.with(|device| {
+                if let Some(after) = &mut device.fail_sync_after {
                     if *after == 0 {
                         return Err(io::Error::other("the device says EIO"));
                     }
                     *after -= 1;
                 }
-                world.syncs += 1;
-                let onlooker = world.onlooker.clone();
-                let file = world.files.get_mut(&self.file).ok_or_else(missing)?;
+                device.syncs += 1;
+                let onlooker = device.onlooker.clone();
+                let file = device.files.get_mut(&self.file).ok_or_else(not_found)?;
                 let writes = std::mem::take(&mut file.writes);
                 let resized = std::mem::take(&mut file.resized);
-                file.settle(&writes, resized);
+                file.persist(&writes, resized);
                 if let Some(onlooker) = onlooker {
                     for (_, bytes) in &writes {
-                        onlooker(&file.folder, &file.name, bytes);
+                        onlooker(&file.dir, &file.name, bytes);
                     }
                 }
                 Ok(())

@@ -1,4 +1,4 @@
-//! Seams in memory, for tests and for the simulator.
+//! In-memory implementations of the runtime traits, for tests and the simulator.
 
 pub mod disk;
 

@@ -1,4 +1,4 @@
-//! Time from the machine.
+//! The system clock, with tokio timers.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -7,8 +7,7 @@ use tokio::time::Instant;
 
 use crate::{BoxFuture, Clock};
 
-/// The machine's clocks. Sleeping works from any thread, because the runtime it was made in is
-/// remembered.
+/// The system clock. It keeps a handle to the tokio runtime that created it, so any thread can sleep on it.
 #[derive(Debug, Clone)]
 pub struct TokioClock {
     start: Instant,
@@ -16,10 +15,10 @@ pub struct TokioClock {
 }
 
 impl TokioClock {
-    /// A clock whose monotonic time starts now.
+    /// Creates a clock whose monotonic time starts now.
     ///
     /// # Panics
-    /// Outside a tokio runtime.
+    /// If called outside a tokio runtime.
     #[must_use]
     pub fn new() -> Self {
         Self { start: Instant::now(), runtime: Handle::current() }
@@ -38,15 +37,14 @@ impl Clock for TokioClock {
     }
 
     fn wall_ms(&self) -> u64 {
-        // A clock before 1970 is no clock; zero makes log time stand still instead of jumping.
+        // A time before 1970 maps to zero, so that log time stands still instead of jumping.
         SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
     }
 
     fn sleep_until(&self, deadline: Duration) -> BoxFuture<'static, ()> {
-        // Timers are registered with the runtime that is entered when they are made; dedicated
-        // threads are in none.
+        // A timer registers with the current runtime, and dedicated threads may have none.
         let _entered = self.runtime.enter();
         Box::pin(tokio::time::sleep_until(self.start + deadline))
     }
@@ -57,7 +55,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn sleeping_ends_at_the_deadline_and_not_before() {
+    async fn sleep_until_does_not_return_early() {
         let clock = TokioClock::new();
         let deadline = clock.monotonic() + Duration::from_millis(5);
         clock.sleep_until(deadline).await;
@@ -66,7 +64,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_thread_without_a_runtime_can_sleep() {
+    async fn sleep_works_outside_tokio_runtime() {
         let clock = TokioClock::new();
         tokio::task::spawn_blocking(move || {
             std::thread::spawn(move || futures::executor::block_on(clock.sleep(Duration::from_millis(1))))

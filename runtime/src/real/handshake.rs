@@ -1,4 +1,4 @@
-//! The step from a socket to a connection whose other end is known.
+//! Connection handshakes: the hook through which TLS authenticates the peer of a socket.
 
 use std::collections::VecDeque;
 use std::io;
@@ -12,56 +12,56 @@ use tokio::task::{AbortHandle, JoinSet};
 
 use crate::{BoxFuture, NodeName};
 
-/// Bytes in both directions. Written bytes may wait for a flush.
+/// A bidirectional byte stream. Writes may be buffered until flushed.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for S {}
 
-/// An incoming connection, and the node that its certificate names; `None` in the clear.
+/// An accepted connection and the identity in its client certificate, or `None` if it has no certificate.
 pub type Greeted = (Box<dyn Stream>, Option<Certified>);
 
-/// The holder of a client certificate.
+/// The subject of a client certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Certified {
-    /// A node.
+    /// A replica of some province.
     Node(NodeName),
-    /// A person or a channel of this province; a door takes one of the two kinds.
+    /// A staff user or a channel of this province; each listener accepts only one of the two kinds.
     Client(Client),
 }
 
-/// A person or a channel, by its certificate.
+/// The certificate identity of a staff user or a channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Client {
-    /// Its name.
+    /// Name in the certificate.
     pub name: Arc<str>,
-    /// End of the second in which the certificate was issued, in ms since 1970.
+    /// End of the second in which the certificate was issued, in ms since the Unix epoch.
     pub issued_ms: u64,
 }
 
 /// Authenticates and encrypts connections.
 pub trait Handshake: Send + Sync + 'static {
-    /// Takes an incoming connection; fails when the other end is refused.
+    /// Performs the server side of the handshake. Fails if the peer is rejected.
     fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<Greeted>>;
 
-    /// Begins an outgoing one; fails unless the other end is this replica of the own province.
+    /// Performs the client side of the handshake. Fails unless the peer is `replica` of our own province.
     fn connect(&self, socket: TcpStream, replica: u64) -> BoxFuture<'_, io::Result<Box<dyn Stream>>>;
 
-    /// Bounds for incoming connections that have proved nothing yet.
+    /// Returns the limits for incoming connections that are not yet authenticated.
     fn bounds(&self) -> HandshakeBounds {
         HandshakeBounds { deadline: Duration::from_secs(5), pending_max: 256 }
     }
 }
 
-/// Bounds of a [`Greeter`].
+/// Limits on the handshakes of a [`Greeter`].
 #[derive(Debug, Clone, Copy)]
 pub struct HandshakeBounds {
-    /// Time for one handshake.
+    /// Timeout of one handshake.
     pub deadline: Duration,
-    /// Handshakes under way at most; the oldest makes room for one more.
+    /// Maximum number of concurrent handshakes. At the limit, the oldest is aborted to admit a new one.
     pub pending_max: usize,
 }
 
-/// No handshake: connections stay in the clear.
+/// The null handshake: connections are plaintext and unauthenticated.
 #[derive(Debug)]
 pub struct Clear;
 
@@ -75,8 +75,8 @@ impl Handshake for Clear {
     }
 }
 
-/// A listener that yields connections after their handshake. Each handshake has its own task, so silent strangers hold
-/// up nobody, and take none of the places behind the listener.
+/// A listener that yields connections after their handshake. Each handshake runs in its own task, so a stalled peer
+/// neither delays others nor counts against the server's connection limit.
 pub struct Greeter {
     listener: TcpListener,
     handshake: Arc<dyn Handshake>,
@@ -85,39 +85,39 @@ pub struct Greeter {
 }
 
 impl Greeter {
-    /// Greets the connections of `listener`.
+    /// Wraps `listener`, running `handshake` on each connection.
     #[must_use]
     pub fn new(listener: TcpListener, handshake: Arc<dyn Handshake>) -> Self {
         Self { listener, handshake, pending: JoinSet::new(), oldest_first: VecDeque::new() }
     }
 
-    /// The next connection that was admitted. Dropping the future loses none.
+    /// Returns the next connection that completes its handshake. Cancel-safe.
     ///
     /// # Errors
-    /// Those of the listener; a failed handshake is none.
+    /// Returns the listener's errors. Failed handshakes are skipped silently.
     pub async fn accept(&mut self) -> io::Result<Greeted> {
         Ok(self.accept_from().await?.0)
     }
 
-    /// The same, with the address of the other end.
+    /// Like [`Self::accept`], but also returns the peer's address.
     ///
     /// # Errors
-    /// As of [`Self::accept`].
+    /// Returns the listener's errors.
     pub async fn accept_from(&mut self) -> io::Result<(Greeted, SocketAddr)> {
         loop {
             tokio::select! {
                 biased;
-                Some(ended) = self.pending.join_next() => {
-                    if let Ok(Some(greeted)) = ended {
-                        return Ok(greeted);
+                Some(finished) = self.pending.join_next() => {
+                    if let Ok(Some(connection)) = finished {
+                        return Ok(connection);
                     }
                 }
-                accepted = self.listener.accept() => self.begin(accepted?),
+                accepted = self.listener.accept() => self.start_handshake(accepted?),
             }
         }
     }
 
-    fn begin(&mut self, (socket, address): (TcpStream, SocketAddr)) {
+    fn start_handshake(&mut self, (socket, address): (TcpStream, SocketAddr)) {
         let handshake = self.handshake.clone();
         let bounds = handshake.bounds();
         self.oldest_first.retain(|task| !task.is_finished());
@@ -127,7 +127,7 @@ impl Greeter {
             oldest.abort();
         }
         self.oldest_first.push_back(self.pending.spawn(async move {
-            // Small writes wait up to 40 ms for company otherwise.
+            // Nagle's algorithm would delay small writes by up to 40 ms.
             socket.set_nodelay(true).ok()?;
             tokio::time::timeout(bounds.deadline, handshake.accept(socket)).await.ok()?.ok().zip(Some(address))
         }));

@@ -1,6 +1,5 @@
-//! The seams as they are in production: the machine's clock, entropy, threads, disk and network.
-//! Everything else reaches the world through the traits alone; the names here appear where a node
-//! is put together and in tests of real files and sockets.
+//! Production implementations of the runtime traits: system clock, OS entropy, threads, files and TCP. They should be
+//! named only where a node is assembled and in tests of real files and sockets; all other code uses the traits.
 
 pub mod clock;
 pub mod disk;
@@ -20,11 +19,11 @@ use std::sync::Arc;
 
 use crate::{Seams, Spawner, Transport};
 
-/// The seams of a process over this folder, with a transport and a spawner made by the caller: who holds the spawner can
-/// end all tasks at once.
+/// Builds the production [`Seams`] for `data_dir`. The caller supplies the transport and the spawner, and can use the
+/// spawner to abort all tasks at once.
 ///
 /// # Errors
-/// When the folder is in use or can not be opened.
+/// Fails if the directory is locked or cannot be opened.
 pub fn seams_over(data_dir: &Path, transport: Arc<dyn Transport>, spawner: Arc<dyn Spawner>) -> std::io::Result<Seams> {
     let disk = FileDisk::open(data_dir)?;
     Ok(Seams {

@@ -6,7 +6,7 @@ use rand::Rng;
 
 use crate::Random;
 
-/// The thread's generator, which is seeded by the operating system and good enough for salts.
+/// The thread-local cryptographically secure generator, seeded by the operating system.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct OsRandom;
 
@@ -16,7 +16,7 @@ impl Random for OsRandom {
     }
 
     fn fork(&self, _label: &str) -> Arc<dyn Random> {
-        // Labels keep seeded sources apart; entropy needs no keeping apart.
+        // Labels only matter for seeded sources.
         Arc::new(*self)
     }
 }

@@ -1,4 +1,4 @@
-//! Tasks on tokio, dedicated work on threads of its own.
+//! Spawner that runs tasks on tokio and dedicated tasks on their own threads.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -9,33 +9,33 @@ use tokio::task::JoinSet;
 
 use crate::{BoxFuture, Spawner, TaskHandle};
 
-/// Starts and tracks the tasks of one node. Dropping it ends all of them.
+/// Spawns and tracks the tasks of one node. Dropping it aborts all of them.
 #[derive(Debug)]
 pub struct TokioSpawner {
     runtime: Handle,
     tasks: Mutex<JoinSet<()>>,
-    /// Each with a mark that goes when its thread ends.
+    /// Dedicated threads, each with a token that expires when the thread exits.
     threads: Mutex<Vec<(AbortHandle, Weak<()>)>>,
-    /// By name, what the task of low priority that runs holds.
-    turns: Mutex<BTreeMap<&'static str, Arc<tokio::sync::Mutex<()>>>>,
+    /// Per-name locks that serialise low-priority tasks.
+    locks: Mutex<BTreeMap<&'static str, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 impl TokioSpawner {
-    /// A spawner on the present runtime.
+    /// Creates a spawner on the current tokio runtime.
     ///
     /// # Panics
-    /// Outside a tokio runtime.
+    /// If called outside a tokio runtime.
     #[must_use]
     pub fn new() -> Self {
         Self {
             runtime: Handle::current(),
             tasks: Mutex::new(JoinSet::new()),
             threads: Mutex::new(Vec::new()),
-            turns: Mutex::default(),
+            locks: Mutex::default(),
         }
     }
 
-    /// Ends every task at its next await. Dedicated threads end when their future is next polled.
+    /// Aborts every task at its next await point. Dedicated threads exit when their future is next polled.
     pub fn abort_all(&self) {
         self.tasks.lock().unwrap_or_else(PoisonError::into_inner).abort_all();
         for (thread, _) in self.threads.lock().unwrap_or_else(PoisonError::into_inner).drain(..) {
@@ -43,11 +43,11 @@ impl TokioSpawner {
         }
     }
 
-    fn turn_of(&self, name: &'static str) -> Arc<tokio::sync::Mutex<()>> {
-        self.turns.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_default().clone()
+    fn lock_for(&self, name: &'static str) -> Arc<tokio::sync::Mutex<()>> {
+        self.locks.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_default().clone()
     }
 
-    /// Number of tasks still running.
+    /// Returns the number of running tasks, excluding dedicated threads.
     #[must_use]
     pub fn running(&self) -> usize {
         let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
@@ -68,7 +68,7 @@ impl Drop for TokioSpawner {
     }
 }
 
-/// Gives the calling thread the lowest priority. On Linux alone: elsewhere the call would lower the whole process.
+/// Gives the calling thread the lowest priority. Linux only: elsewhere the call would affect the whole process.
 fn lower_priority() {
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::process::setpriority_process(None, 19) {
@@ -79,7 +79,7 @@ fn lower_priority() {
 impl Spawner for TokioSpawner {
     fn spawn(&self, _name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
         let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
-        // Ended tasks are let go here, so the set stays as large as what runs.
+        // Reap finished tasks so that the set does not grow.
         while tasks.try_join_next().is_some() {}
         let handle = tasks.spawn_on(task, &self.runtime);
         TaskHandle::new(move || handle.abort())
@@ -90,29 +90,29 @@ impl Spawner for TokioSpawner {
         let runtime = self.runtime.clone();
         let task = Abortable::new(task, registration);
         let running = Arc::new(());
-        let mark = Arc::downgrade(&running);
+        let liveness = Arc::downgrade(&running);
         let started = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
-            // Entered so that timers made by the task find their runtime.
+            // Timers created by the task need a current runtime.
             let _entered = runtime.enter();
-            // Aborted or done: nothing is waiting for the difference.
+            // The result only says whether the task was aborted.
             let _ = futures::executor::block_on(task);
             drop(running);
         });
         if let Err(source) = started {
-            // Without the thread its work would silently never be done.
+            // Otherwise the task would silently never run.
             panic!("no thread could be started for {name}: {source}");
         }
         let mut threads = self.threads.lock().unwrap_or_else(PoisonError::into_inner);
         threads.retain(|(_, running)| running.strong_count() > 0);
-        threads.push((abort.clone(), mark));
+        threads.push((abort.clone(), liveness));
         let abort = Arc::new(abort);
         TaskHandle::new(move || abort.abort())
     }
 
     fn spawn_low_priority(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
-        let turn = self.turn_of(name);
+        let lock = self.lock_for(name);
         let lowered = async move {
-            let _turn = turn.lock().await;
+            let _guard = lock.lock().await;
             lower_priority();
             task.await;
         };
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn dropping_the_spawner_ends_its_tasks_and_threads() {
+    async fn dropping_spawner_aborts_tasks_and_threads() {
         let spawner = TokioSpawner::new();
         let (ended, task_ended) = oneshot::channel();
         let guard = OnDrop(Some(ended));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_dedicated_task_may_block_and_still_use_timers() {
+    async fn dedicated_task_has_own_thread_and_timers() {
         let spawner = TokioSpawner::new();
         let (done, finished) = oneshot::channel();
         let blocked = Arc::new(AtomicBool::new(false));
@@ -183,13 +183,13 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[tokio::test]
-    async fn long_work_runs_alone_at_the_lowest_priority_and_a_panic_ends_only_itself() {
+    async fn long_work_is_serialised_at_lowest_priority_and_contains_panics() {
         let priority = || rustix::process::getpriority_process(None).expect("a priority");
         let (before, real) = (priority(), TokioSpawner::new());
-        let (spawner, turn): (&dyn Spawner, _) = (&real, real.turn_of("looks"));
+        let (spawner, lock): (&dyn Spawner, _) = (&real, real.lock_for("looks"));
         assert_eq!(spawner.long_work("fails", || -> u8 { panic!("on purpose") }).await, None);
-        let seen = spawner.long_work("looks", move || (priority(), turn.try_lock().is_err())).await;
-        assert_eq!(seen, Some((19, true)));
+        let observed = spawner.long_work("looks", move || (priority(), lock.try_lock().is_err())).await;
+        assert_eq!(observed, Some((19, true)));
         assert_eq!(priority(), before, "of the caller");
     }
 }

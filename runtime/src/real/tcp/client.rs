@@ -1,4 +1,4 @@
-//! TCP client to one peer: one connection, reconnected when a call needs it.
+//! TCP client for one peer: a single connection, re-established on demand.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
@@ -16,28 +16,29 @@ use super::frame::{self, FRAME_BYTES_MAX, Frame, FrameReader, Kind};
 use crate::real::handshake::{Handshake, Stream};
 use crate::{BoxFuture, CallError};
 
-/// Calls that wait to be written at most, for one peer.
+/// Maximum number of calls queued for one peer.
 const QUEUE_CALLS_MAX: usize = 16_384;
-/// Time to open a connection.
-const CONNECT_DEADLINE: Duration = Duration::from_millis(1_000);
-/// Pause after a connection that could not be opened, or the second without an answer: first, and at most.
+/// Timeout for connecting, including the handshake.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
+/// Initial and maximum backoff. It applies after a failed connect, or after two connections in a row without a
+/// response.
 const BACK_OFF_MIN: Duration = Duration::from_millis(20);
 const BACK_OFF_MAX: Duration = Duration::from_millis(1_000);
 
-/// State of a call. Decides what its caller is told when there is no answer.
+/// States of a call, which determine the error if no response arrives.
 const QUEUED: u8 = 0;
 const SENT: u8 = 1;
-const GIVEN_UP: u8 = 2;
+const ABANDONED: u8 = 2;
 
 struct Call {
     id: u32,
     request: Bytes,
     deadline_ms: u32,
-    place: Arc<AtomicU8>,
+    state: Arc<AtomicU8>,
     answer: oneshot::Sender<Bytes>,
 }
 
-/// One peer.
+/// The client side of the connection to one peer.
 pub(super) struct Peer {
     number: u64,
     address: String,
@@ -48,7 +49,7 @@ pub(super) struct Peer {
     link: Mutex<Link>,
 }
 
-/// The connection, or when the next may be tried.
+/// The current connection, or the backoff state while disconnected.
 struct Link {
     queue: Option<mpsc::Sender<Call>>,
     task: Option<AbortHandle>,
@@ -69,7 +70,7 @@ impl Peer {
         })
     }
 
-    /// Breaks the connection for good.
+    /// Closes the connection permanently.
     pub(super) fn close(&self) {
         self.closed.store(true, Ordering::Release);
         let mut link = self.link.lock().unwrap_or_else(PoisonError::into_inner);
@@ -79,11 +80,11 @@ impl Peer {
         }
     }
 
-    /// Hands `request` over now and returns what waits for the answer.
+    /// Queues `request` immediately and returns a future for its response.
     pub(super) fn call(
         self: &Arc<Self>,
         request: Bytes,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'static, Result<Bytes, CallError>> {
         if request.len() > FRAME_BYTES_MAX {
             let refusal =
@@ -91,21 +92,21 @@ impl Peer {
             return Box::pin(std::future::ready(Err(CallError::Unreachable(refusal))));
         }
         let (answer, answered) = oneshot::channel();
-        let place = Arc::new(AtomicU8::new(QUEUED));
+        let state = Arc::new(AtomicU8::new(QUEUED));
         let call = Call {
             id: self.next_id.fetch_add(1, Ordering::Relaxed),
             request,
-            deadline_ms: u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX),
-            place: place.clone(),
+            deadline_ms: u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
+            state: state.clone(),
             answer,
         };
-        if let Err(refusal) = self.hand_over(call) {
+        if let Err(refusal) = self.enqueue(call) {
             return Box::pin(std::future::ready(Err(refusal)));
         }
         let peer = self.clone();
         let timer = {
             let _entered = self.runtime.enter();
-            tokio::time::sleep(deadline)
+            tokio::time::sleep(timeout)
         };
         Box::pin(async move {
             let outcome = tokio::select! {
@@ -114,16 +115,16 @@ impl Peer {
                 () = timer => None,
             };
             outcome.ok_or_else(|| {
-                // Whoever is first decides: the writer that sends it or this caller that gives up.
-                match place.compare_exchange(QUEUED, GIVEN_UP, Ordering::AcqRel, Ordering::Acquire) {
-                    Ok(_) | Err(GIVEN_UP) => CallError::Unreachable(peer.address.clone()),
+                // Races with the writer: either it marks the call as sent, or we abandon it first.
+                match state.compare_exchange(QUEUED, ABANDONED, Ordering::AcqRel, Ordering::Acquire) {
+                    Ok(_) | Err(ABANDONED) => CallError::Unreachable(peer.address.clone()),
                     Err(_) => CallError::Unknown(peer.address.clone()),
                 }
             })
         })
     }
 
-    fn hand_over(self: &Arc<Self>, call: Call) -> Result<(), CallError> {
+    fn enqueue(self: &Arc<Self>, call: Call) -> Result<(), CallError> {
         let unreachable = || CallError::Unreachable(self.address.clone());
         if self.closed.load(Ordering::Acquire) {
             return Err(unreachable());
@@ -154,24 +155,25 @@ impl Peer {
 
     async fn connect(&self) -> std::io::Result<Box<dyn Stream>> {
         let socket = TcpStream::connect(&self.address).await?;
-        // Small frames wait up to 40 ms for company otherwise.
+        // Nagle's algorithm would delay small frames by up to 40 ms.
         socket.set_nodelay(true)?;
         self.handshake.connect(socket, self.number).await
     }
 
-    /// Connects and carries calls until the connection breaks.
+    /// Connects and runs calls until the connection breaks.
     async fn run(self: Arc<Self>, mut calls: mpsc::Receiver<Call>) {
-        let connected = tokio::time::timeout(CONNECT_DEADLINE, self.connect()).await;
-        // In TLS 1.3 a client is connected before the server has judged it, so only an answer shows that the peer is there.
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, self.connect()).await;
+        // In TLS 1.3 the client finishes before the server verifies its certificate, so only a response proves that the
+        // peer accepted us.
         let (was_open, was_answered) = match connected {
             Ok(Ok(stream)) => (true, carry(stream, &mut calls).await),
             Ok(Err(_)) | Err(_) => (false, false),
         };
         let mut link = self.link.lock().unwrap_or_else(PoisonError::into_inner);
-        // Dropping `calls` tells every caller in the queue; none was sent.
+        // Dropping `calls` fails all queued calls as not sent.
         link.queue = None;
-        let is_mishap = was_answered || was_open && link.back_off == BACK_OFF_MIN;
-        link.retry_at = (!is_mishap).then(|| Instant::now() + link.back_off);
+        let retry_immediately = was_answered || was_open && link.back_off == BACK_OFF_MIN;
+        link.retry_at = (!retry_immediately).then(|| Instant::now() + link.back_off);
         link.back_off = if was_answered { BACK_OFF_MIN } else { (link.back_off * 2).min(BACK_OFF_MAX) };
     }
 }
@@ -183,7 +185,7 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
     let waiting: Mutex<HashMap<u32, oneshot::Sender<Bytes>>> = Mutex::new(HashMap::new());
     let (reader, writer) = tokio::io::split(stream);
     let admit = |call: Call| {
-        if call.place.compare_exchange(QUEUED, SENT, Ordering::AcqRel, Ordering::Acquire).is_err() {
+        if call.state.compare_exchange(QUEUED, SENT, Ordering::AcqRel, Ordering::Acquire).is_err() {
             return None;
         }
         let (kind, payload) = (Kind::Request, call.request);

@@ -13,26 +13,26 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
 
-/// Bytes before the payload.
+/// Size of the frame header, in bytes.
 pub(super) const HEADER_BYTES: usize = 17;
-/// Largest payload of one frame.
+/// Maximum payload of a frame, in bytes.
 pub const FRAME_BYTES_MAX: usize = 32 << 20;
-/// Payloads from this size on are written as they are instead of being copied together.
+/// Payloads of at least this size are written directly instead of being copied into the write buffer.
 const COPY_BYTES_MAX: usize = 16 << 10;
-/// Small frames are copied together up to this size before they are written.
+/// Size at which the write buffer of coalesced frames is written out.
 const WRITE_BYTES_MAX: usize = 256 << 10;
-/// Bytes asked of the socket at once.
+/// Read buffer space reserved before each read, in bytes.
 const READ_BYTES: usize = 64 << 10;
-/// Payloads up to this size are copied out of the read buffer: a slice of it that someone keeps, as the
-/// log does, would keep all of the buffer.
+/// Payloads up to this size are copied out of the read buffer, because a retained slice (as in the log) would keep the
+/// whole buffer alive.
 const COPY_OUT_BYTES_MAX: usize = READ_BYTES / 2;
 
 /// Frame type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// Asks.
+    /// A request.
     Request,
-    /// Answers the request with the same id.
+    /// The response to the request with the same id.
     Response,
 }
 
@@ -43,7 +43,7 @@ pub(super) struct Frame {
     pub(super) id: u32,
     /// Checksum of the rest.
     pub(super) sum: u32,
-    /// Deadline of the request, in milliseconds; zero in a response.
+    /// Timeout of the request, in ms; zero in a response.
     pub(super) deadline_ms: u32,
     pub(super) payload: Bytes,
 }
@@ -61,15 +61,17 @@ impl Frame {
         buffer.put_u32_le(self.deadline_ms);
     }
 
-    /// The sum that this frame must have.
+    /// Computes the checksum that this frame should carry.
     pub(super) fn right_sum(&self) -> u32 {
         let mut header = [0; HEADER_BYTES];
         self.put_header(0, &mut header.as_mut_slice());
         crc32c::crc32c_append(crc32c::crc32c(&header), &self.payload)
     }
 
+    /// Verifies the checksum.
+    ///
     /// # Errors
-    /// When the frame is not as it was sent: the connection can not go on.
+    /// Fails if the frame is corrupt; the connection must then be closed.
     pub(super) fn check(&self) -> io::Result<()> {
         if self.sum == self.right_sum() {
             return Ok(());
@@ -84,10 +86,10 @@ impl Frame {
     }
 }
 
-/// A request as it is on the wire, for a network that turns its bits.
+/// Encodes a request frame, so that a simulated network can flip its bits.
 ///
 /// # Panics
-/// When `payload` has more than [`FRAME_BYTES_MAX`].
+/// If `payload` is larger than [`FRAME_BYTES_MAX`].
 #[must_use]
 pub fn framed(payload: &Bytes) -> BytesMut {
     let frame = Frame { kind: Kind::Request, id: 1, sum: 0, deadline_ms: 0, payload: payload.clone() };
@@ -97,20 +99,20 @@ pub fn framed(payload: &Bytes) -> BytesMut {
     bytes
 }
 
-/// The request in a frame that [`framed`] has made.
+/// Decodes a frame built by [`framed`] and returns its payload.
 ///
 /// # Errors
-/// When they are not one whole frame as it was sent.
+/// Fails if the frame is incomplete or corrupt.
 pub fn unframed(mut bytes: BytesMut) -> io::Result<Bytes> {
     let frame = take(&mut bytes)?.ok_or(io::ErrorKind::UnexpectedEof)?;
     frame.check()?;
     Ok(frame.payload)
 }
 
-/// Takes the next whole frame off the front of `buffer`, if there is one.
+/// Removes the next complete frame from the front of `buffer`, if there is one.
 ///
 /// # Errors
-/// When the bytes are no frame or the frame is too large: the connection can not go on.
+/// Fails if the frame is malformed or too large; the connection must then be closed.
 pub(super) fn take(buffer: &mut BytesMut) -> io::Result<Option<Frame>> {
     if buffer.len() < HEADER_BYTES {
         return Ok(None);
@@ -130,7 +132,7 @@ pub(super) fn take(buffer: &mut BytesMut) -> io::Result<Option<Frame>> {
     };
     let (id, sum, deadline_ms) = (header.get_u32_le(), header.get_u32_le(), header.get_u32_le());
     if buffer.len() < HEADER_BYTES + length {
-        // Room for the rest, so that a large frame is read in few steps.
+        // Reserve the rest up front, so that a large frame needs few reads.
         buffer.reserve(HEADER_BYTES + length - buffer.len());
         return Ok(None);
     }
@@ -145,7 +147,7 @@ pub(super) fn take(buffer: &mut BytesMut) -> io::Result<Option<Frame>> {
     Ok(Some(Frame { kind, id, sum, deadline_ms, payload }))
 }
 
-/// Reads frames off a connection.
+/// Reads frames from a connection.
 pub(super) struct FrameReader<R> {
     reader: R,
     buffer: BytesMut,
@@ -156,7 +158,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         Self { reader, buffer: BytesMut::with_capacity(READ_BYTES) }
     }
 
-    /// The next frame, or `None` when the connection ended.
+    /// Returns the next frame, or `None` at the end of the stream.
     pub(super) async fn next(&mut self) -> io::Result<Option<Frame>> {
         loop {
             if let Some(frame) = take(&mut self.buffer)? {
@@ -170,8 +172,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 }
 
-/// Writes what `frames` yields: takes all that waits, writes once. `admit` may drop a frame in the
-/// last moment. Ends when the channel closes.
+/// Writes the items of `frames` until the channel closes, coalescing all queued ones. `admit` turns an item into a
+/// frame, or drops it at the last moment.
 pub(super) async fn write_all<W, T, F>(mut writer: W, frames: &mut mpsc::Receiver<T>, mut admit: F) -> io::Result<()>
 where
     W: AsyncWrite + Unpin,
@@ -201,7 +203,7 @@ where
             writer.write_all(&buffer).await?;
             buffer.clear();
         }
-        // TLS keeps back what the socket did not take at once.
+        // TLS buffers any data that the socket did not accept immediately.
         writer.flush().await?;
     }
     Ok(())
@@ -225,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_comes_out_as_it_went_in_whatever_the_pieces() {
+    fn frame_round_trips_when_read_byte_by_byte() {
         let frame = hello();
         let whole = written(&frame);
         let mut buffer = BytesMut::new();
@@ -243,21 +245,21 @@ mod tests {
     }
 
     #[test]
-    fn no_turned_bit_passes() {
+    fn every_bit_flip_is_detected() {
         let whole = written(&hello());
         for bit in 0..whole.len() * 8 {
-            let mut turned = whole.clone();
-            turned[bit / 8] ^= 1 << (bit % 8);
-            // A longer length waits for what comes behind.
-            turned.put_bytes(0, 1 << 10);
-            if let Ok(Some(frame)) = take(&mut turned) {
+            let mut corrupted = whole.clone();
+            corrupted[bit / 8] ^= 1 << (bit % 8);
+            // A corrupted length may be larger, so supply extra bytes.
+            corrupted.put_bytes(0, 1 << 10);
+            if let Ok(Some(frame)) = take(&mut corrupted) {
                 assert!(frame.check().is_err(), "bit {bit}");
             }
         }
     }
 
     #[test]
-    fn a_frame_that_is_too_large_or_no_frame_ends_the_connection() {
+    fn oversized_or_malformed_frame_is_an_error() {
         let mut large = BytesMut::new();
         large.put_u32_le(u32::try_from(FRAME_BYTES_MAX).expect("fits") + 1);
         large.put_bytes(1, HEADER_BYTES - 4);

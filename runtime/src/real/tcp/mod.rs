@@ -1,13 +1,13 @@
-//! Multiplexed TCP transport between replicas: one connection to each peer, many calls on it at once.
+//! Multiplexed TCP transport between replicas: one connection per peer, with many concurrent calls.
 //!
 //! ```text
 //!  call ─▶ queue ─▶ writer task ══ connection ══▶ reader ─▶ Handler::handle, in order of arrival
-//!   ▲                                                            │ answers in any order
+//!   ▲                                                            │ responses in any order
 //!   └────────────── reader task ◀══ connection ══ writer task ◀──┘
 //! ```
 //!
-//! A call that never reached the socket is [`CallError::Unreachable`]; one that did and has no
-//! answer is [`CallError::Unknown`], because the peer may have acted on it.
+//! A call that never reached the socket fails with [`CallError::Unreachable`]. One that did but got no response fails
+//! with [`CallError::Unknown`], because the peer may have executed it.
 
 mod client;
 mod frame;
@@ -30,49 +30,49 @@ use super::handshake::{Clear, Greeter, Handshake};
 use crate::transport::ServeGuard;
 use crate::{BoxFuture, CallError, Handler, Transport};
 
-/// Calls over TCP. Dropping it breaks its connections.
+/// The TCP transport. Dropping it closes its outgoing connections.
 pub struct TcpTransport {
     runtime: Handle,
     local: SocketAddr,
-    /// Bound when the transport is made, so that a port chosen by the machine can be told to the
-    /// others before anything is served; taken by the first `serve`.
+    /// Bound at construction, so that an OS-assigned port can be advertised before serving starts. The first `serve`
+    /// takes it.
     listener: Mutex<Option<TcpListener>>,
-    /// Listeners at the address: one at most.
+    /// Number of active listeners: 0 or 1.
     listening: watch::Sender<u32>,
     handshake: Arc<dyn Handshake>,
-    /// By number and address: a replica that replaces another at its address has another name to prove.
+    /// Keyed by replica number and address: a replacement at the same address authenticates with another name.
     peers: Mutex<HashMap<(u64, String), Arc<client::Peer>>>,
 }
 
-/// Listens, until it is dropped.
-struct Listening(watch::Sender<u32>);
+/// Guard that counts as an active listener until dropped.
+struct ListenerGuard(watch::Sender<u32>);
 
-impl Listening {
-    fn begin(listening: &watch::Sender<u32>) -> Self {
-        listening.send_modify(|many| *many += 1);
+impl ListenerGuard {
+    fn new(listening: &watch::Sender<u32>) -> Self {
+        listening.send_modify(|count| *count += 1);
         Self(listening.clone())
     }
 }
 
-impl Drop for Listening {
+impl Drop for ListenerGuard {
     fn drop(&mut self) {
-        self.0.send_modify(|many| *many -= 1);
+        self.0.send_modify(|count| *count -= 1);
     }
 }
 
 impl TcpTransport {
-    /// Binds `address`, for calls in the clear; port 0 lets the machine choose one.
+    /// Binds a plaintext transport to `address`. Port 0 lets the OS choose a port.
     ///
     /// # Errors
-    /// When the address can not be listened on.
+    /// Fails if the address cannot be bound.
     pub async fn bind(address: &str) -> io::Result<Self> {
         Self::bind_with(address, Arc::new(Clear)).await
     }
 
-    /// The same, with `handshake` at the start of every connection.
+    /// Like [`Self::bind`], but runs `handshake` at the start of every connection.
     ///
     /// # Errors
-    /// When the address can not be listened on.
+    /// Fails if the address cannot be bound.
     pub async fn bind_with(address: &str, handshake: Arc<dyn Handshake>) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         Ok(Self {
@@ -85,19 +85,19 @@ impl TcpTransport {
         })
     }
 
-    /// The address that is served.
+    /// Returns the bound address.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.local
     }
 
-    /// Waits until what was served here is served no more, so that the address can be bound again. Holds
-    /// nothing of this transport.
+    /// Waits until serving has stopped and the address can be bound again. The future does not keep the transport
+    /// alive.
     pub fn closed(&self) -> impl Future<Output = ()> + Send + 'static {
         let mut listening = self.listening.subscribe();
         async move {
-            // Nobody is left to listen when nobody is left to say so.
-            let _ = listening.wait_for(|many| *many == 0).await;
+            // An error means that all senders are gone, and so is the listener.
+            let _ = listening.wait_for(|count| *count == 0).await;
         }
     }
 
@@ -111,7 +111,7 @@ impl TcpTransport {
         let bound = self.listener.lock().unwrap_or_else(PoisonError::into_inner).take();
         match bound {
             Some(listener) => Ok(listener),
-            // Served before and ended; the address is the same again.
+            // An earlier `serve` took the listener; bind the same address again.
             None => {
                 self.closed().await;
                 TcpListener::bind(self.local).await
@@ -140,18 +140,18 @@ impl Transport for TcpTransport {
         to: u64,
         address: &str,
         request: Bytes,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        self.peer(to, address).call(request, deadline)
+        self.peer(to, address).call(request, timeout)
     }
 
     fn serve(&self, handler: Arc<dyn Handler>) -> BoxFuture<'_, io::Result<ServeGuard>> {
         Box::pin(async move {
             let listener = Greeter::new(self.listen().await?, self.handshake.clone());
-            let listening = Listening::begin(&self.listening);
+            let listening = ListenerGuard::new(&self.listening);
             let serving = self.runtime.spawn(async move {
-                // Told after the listener is gone: this goes last.
-                let _told = listening;
+                // Dropped last, so that `closed` completes only after the listener is gone.
+                let _guard = listening;
                 server::accept(listener, handler).await;
             });
             Ok(ServeGuard::new(move || serving.abort()))

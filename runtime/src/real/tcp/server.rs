@@ -1,4 +1,4 @@
-//! TCP server for the peers' calls.
+//! TCP server for calls from peers.
 
 use std::io;
 use std::sync::Arc;
@@ -11,14 +11,14 @@ use super::frame::{self, Frame, FrameReader, Kind};
 use crate::Handler;
 use crate::real::handshake::{Certified, Greeted, Greeter};
 
-/// Connections at most.
+/// Maximum number of connections.
 const CONNECTIONS_MAX: usize = 256;
-/// Requests under way on one connection at most; reading waits for one to end.
+/// Maximum number of requests in flight per connection; at the limit, reading pauses.
 const IN_FLIGHT_MAX: usize = 4_096;
-/// Pause after a failed accept, which is mostly a lack of file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// Backoff after a failed accept, which usually means that file descriptors ran out.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
-/// Accepts connections until it is aborted, which ends them too.
+/// Accepts connections until aborted. Aborting also closes all of them.
 pub(super) async fn accept(mut listener: Greeter, handler: Arc<dyn Handler>) {
     let mut connections = JoinSet::new();
     loop {
@@ -31,26 +31,26 @@ pub(super) async fn accept(mut listener: Greeter, handler: Arc<dyn Handler>) {
             Ok(greeted) => {
                 let handler = handler.clone();
                 connections.spawn(async move {
-                    // A broken connection is the caller's to notice.
-                    let _ = answer(greeted, handler).await;
+                    // The client detects and handles a broken connection.
+                    let _ = serve_connection(greeted, handler).await;
                 });
             }
-            Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
+            Err(_) => tokio::time::sleep(ACCEPT_BACKOFF).await,
         }
     }
 }
 
-async fn answer((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Result<()> {
+async fn serve_connection((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Result<()> {
     let from = match from {
         Some(Certified::Node(node)) => Some(node),
         Some(Certified::Client(_)) => return Err(io::ErrorKind::PermissionDenied.into()),
         None => None,
     };
     let (reader, writer) = tokio::io::split(stream);
-    let (answers, mut answered) = mpsc::channel::<Frame>(IN_FLIGHT_MAX);
+    let (responses, mut outgoing) = mpsc::channel::<Frame>(IN_FLIGHT_MAX);
     let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let mut tasks = JoinSet::new();
-    let writing = frame::write_all(writer, &mut answered, Some);
+    let writing = frame::write_all(writer, &mut outgoing, Some);
     let reading = async {
         let mut frames = FrameReader::new(reader);
         while let Some(frame) = frames.next().await? {
@@ -59,16 +59,16 @@ async fn answer((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Resul
             }
             frame.check()?;
             let permit = in_flight.clone().acquire_owned().await.map_err(io::Error::other)?;
-            // The order of arrival is kept by calling `handle` here and only waiting elsewhere.
+            // Calling `handle` here preserves arrival order; only the waiting moves to a task.
             let work = handler.handle(from, frame.payload).ok_or(io::ErrorKind::PermissionDenied)?;
-            let answers = answers.clone();
+            let responses = responses.clone();
             while tasks.try_join_next().is_some() {}
             tasks.spawn(async move {
                 let payload = work.await;
                 let mut response = Frame { kind: Kind::Response, id: frame.id, sum: 0, deadline_ms: 0, payload };
                 response.sum = response.right_sum();
                 // The connection may be gone.
-                let _ = answers.send(response).await;
+                let _ = responses.send(response).await;
                 drop(permit);
             });
         }

@@ -25,13 +25,13 @@ async fn transport() -> (Arc<TcpTransport>, String) {
 }
 
 #[tokio::test]
-async fn calls_are_answered_many_at_once() {
+async fn concurrent_calls_get_their_responses() {
     let (server, address) = transport().await;
     let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
     let (client, _) = transport().await;
     let calls: Vec<_> = (0..500_u32)
         .map(|number| {
-            // Every tenth is large, so both ways of writing are used.
+            // Every tenth request is large, to cover both write paths.
             let size = if number % 10 == 0 { 100_000 } else { 4 };
             let mut request = vec![0_u8; size];
             request[..4].copy_from_slice(&number.to_le_bytes());
@@ -43,7 +43,7 @@ async fn calls_are_answered_many_at_once() {
     }
 }
 
-/// Answers the first request only when the last has arrived, and tells the order of arrival.
+/// Holds back the first response until released, and reports the order of arrival.
 struct Overtaking {
     arrived: mpsc::UnboundedSender<u8>,
     release: Mutex<Option<oneshot::Receiver<()>>>,
@@ -63,7 +63,7 @@ impl Handler for Overtaking {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn requests_start_in_order_and_answers_may_overtake() {
+async fn requests_start_in_order_and_responses_may_reorder() {
     let (server, address) = transport().await;
     let (arrived, mut arrivals) = mpsc::unbounded_channel();
     let (release, held) = oneshot::channel();
@@ -84,7 +84,7 @@ async fn requests_start_in_order_and_answers_may_overtake() {
 }
 
 #[tokio::test]
-async fn nobody_there_is_unreachable_and_the_peer_is_found_when_it_comes() {
+async fn absent_peer_is_unreachable_until_it_starts() {
     let port = ReservedPort::new().expect("a free port");
     let address = port.address().to_string();
     let (client, _) = transport().await;
@@ -94,7 +94,7 @@ async fn nobody_there_is_unreachable_and_the_peer_is_found_when_it_comes() {
     loop {
         match client.call(1, &address, Bytes::from_static(b"x"), LONG).await {
             Ok(answer) => break assert_eq!(answer, "x"),
-            // Refused while it backs off, which is bounded.
+            // Calls fail during the backoff, which is finite.
             Err(CallError::Unreachable(_)) => tokio::time::sleep(Duration::from_millis(1)).await,
             Err(other) => panic!("{other}"),
         }
@@ -102,7 +102,7 @@ async fn nobody_there_is_unreachable_and_the_peer_is_found_when_it_comes() {
 }
 
 #[tokio::test]
-async fn a_connection_that_breaks_after_sending_is_unknown() {
+async fn disconnect_after_sending_is_unknown() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
     let (client, _) = transport().await;
@@ -115,18 +115,18 @@ async fn a_connection_that_breaks_after_sending_is_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_peer_is_unknown_at_the_deadline() {
+async fn unresponsive_peer_times_out_as_unknown() {
     advance_in_steps();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
     let (client, _) = transport().await;
-    // The first call makes sure the connection stands, so the second is surely written.
+    // The first call establishes the connection, so the second is certain to be written.
     let first = client.call(1, &address, Bytes::from_static(b"1"), Duration::from_millis(300));
     let (mut stream, _) = listener.accept().await.expect("connects");
     let mut request = [0_u8; frame::HEADER_BYTES + 1];
     stream.read_exact(&mut request).await.expect("the request arrives");
     assert!(matches!(first.await, Err(CallError::Unknown(_))));
-    // An answer nobody waits for is dropped without harm.
+    // A late response is dropped harmlessly.
     request[4] = 2;
     let response = frame::take(&mut request[..].into()).expect("a frame").expect("a whole frame");
     request[9..13].copy_from_slice(&response.right_sum().to_le_bytes());
@@ -136,7 +136,7 @@ async fn a_silent_peer_is_unknown_at_the_deadline() {
 }
 
 #[tokio::test]
-async fn a_request_that_is_too_large_is_refused_before_it_is_sent() {
+async fn oversized_request_is_rejected_before_sending() {
     let (server, address) = transport().await;
     let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
     let (client, _) = transport().await;
@@ -146,13 +146,13 @@ async fn a_request_that_is_too_large_is_refused_before_it_is_sent() {
 }
 
 #[tokio::test]
-async fn rubbish_ends_its_connection_and_no_other() {
+async fn garbage_closes_only_its_own_connection() {
     let (server, address) = transport().await;
     let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
     let mut stream = TcpStream::connect(&address).await.expect("connects");
     stream.write_all(&[0xff; 64]).await.expect("sent");
     let mut rest = Vec::new();
-    // Closed or reset, both are an end.
+    // A close and a reset are both acceptable.
     let _ = stream.read_to_end(&mut rest).await;
     assert!(rest.is_empty());
     let (client, _) = transport().await;
@@ -169,7 +169,7 @@ impl Handler for Counting {
 }
 
 #[tokio::test(start_paused = true)]
-async fn serving_ends_with_its_guard_and_can_begin_again() {
+async fn serving_stops_with_guard_and_can_restart() {
     advance_in_steps();
     let port = ReservedPort::new().expect("a free port");
     let address = port.address().to_string();
@@ -198,8 +198,8 @@ async fn request_with_zero_checksum_closes_the_connection() {
     stream.read_u8().await.expect_err("no response");
 }
 
-/// Carries one connection and turns one bit behind the header of the first frame that comes back, or goes there.
-async fn turns_a_bit(to: String, of_the_request: bool) -> String {
+/// Proxies one connection and flips one payload bit in the first request or the first response.
+async fn corrupting_proxy(to: String, corrupt_request: bool) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
     tokio::spawn(async move {
@@ -207,10 +207,10 @@ async fn turns_a_bit(to: String, of_the_request: bool) -> String {
         let mut server = TcpStream::connect(to).await.expect("connects");
         let mut frame = [0_u8; frame::HEADER_BYTES + 5];
         caller.read_exact(&mut frame).await.expect("a request");
-        frame[frame::HEADER_BYTES + 2] ^= u8::from(of_the_request);
+        frame[frame::HEADER_BYTES + 2] ^= u8::from(corrupt_request);
         server.write_all(&frame).await.expect("goes on");
         if server.read_exact(&mut frame).await.is_ok() {
-            frame[frame::HEADER_BYTES + 2] ^= u8::from(!of_the_request);
+            frame[frame::HEADER_BYTES + 2] ^= u8::from(!corrupt_request);
             let _ = caller.write_all(&frame).await;
             let _ = caller.read_exact(&mut frame).await;
         }
@@ -219,19 +219,19 @@ async fn turns_a_bit(to: String, of_the_request: bool) -> String {
 }
 
 #[tokio::test]
-async fn a_message_that_was_changed_on_its_way_reaches_nobody() {
-    for of_the_request in [true, false] {
+async fn corrupted_frame_is_not_delivered() {
+    for corrupt_request in [true, false] {
         let (server, address) = transport().await;
         let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
         let (client, _) = transport().await;
-        let address = turns_a_bit(address, of_the_request).await;
-        let told = client.call(1, &address, Bytes::from_static(b"debit"), LONG).await;
-        assert!(matches!(told, Err(CallError::Unknown(_))), "{told:?}");
+        let address = corrupting_proxy(address, corrupt_request).await;
+        let result = client.call(1, &address, Bytes::from_static(b"debit"), LONG).await;
+        assert!(matches!(result, Err(CallError::Unknown(_))), "{result:?}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_hangs_up_on_every_call_is_left_alone_for_a_while() {
+async fn repeated_disconnects_trigger_backoff() {
     advance_in_steps();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address = listener.local_addr().expect("bound").to_string();
