@@ -56,10 +56,7 @@ pub trait Disk: Send + Sync + 'static {
 }
 
 /// An open file.
-#[expect(
-    clippy::len_without_is_empty,
-    reason = "callers need the length to read a file, never to test for emptiness"
-)]
+#[expect(clippy::len_without_is_empty, reason = "callers need the length to read a file, never to test for emptiness")]
 pub trait DiskFile: Send + Sync + 'static {
     /// Returns the length in bytes.
     fn len(&self) -> BoxFuture<'_, io::Result<u64>>;

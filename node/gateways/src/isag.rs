@@ -198,8 +198,8 @@ mod tests {
                         <x:orderIdentifier> O1 </x:orderIdentifier></answer><answer><result>refused</result></answer>\
                         </x:notifyDeliveryResponse>";
         let expected = [Answer { order_id: "O1".into(), result: "accepted".into() }];
-        assert_eq!(parse_response(&envelope(response)).expect("an answer"), expected);
-        assert!(parse_response(&envelope("<notifyDeliveryResponse/>")).expect("an answer").is_empty());
+        assert_eq!(parse_response(&envelope(response)).expect("a response"), expected);
+        assert!(parse_response(&envelope("<notifyDeliveryResponse/>")).expect("a response").is_empty());
         for bytes in [envelope("<e:Fault/>"), b"{}".to_vec(), envelope("<notifyDelivery/>")] {
             assert!(matches!(parse_response(&bytes), Err(NoAnswer::NotSoap(_))));
         }

@@ -194,7 +194,9 @@ impl IsagTexts {
                 Ok(status.map_or(ReceiptFate::Unknown, DeliveryStatus::fate))
             }
             // The ISAG does not know the message, or no longer does.
-            SoapResponse::Fault { code, .. } if matches!(code.as_str(), "SVC0002" | "SVC0003" | "SVC0004" | "POL0010") => {
+            SoapResponse::Fault { code, .. }
+                if matches!(code.as_str(), "SVC0002" | "SVC0003" | "SVC0004" | "POL0010") =>
+            {
                 Ok(ReceiptFate::Unknown)
             }
             SoapResponse::Fault { .. } => Err(Lost::Unknown),

@@ -56,7 +56,7 @@ impl JsonPeer {
         body: &impl Serialize,
         timeout: Duration,
     ) -> Result<A, Lost> {
-        let body = serde_json::to_vec(body).expect("a struct of texts and numbers can be written as JSON");
+        let body = serde_json::to_vec(body).expect("the request serialises to JSON");
         self.send(Method::POST, path, Some(body), timeout).await
     }
 

@@ -63,8 +63,7 @@ impl<'a> Provider<'a> {
     /// # Errors
     /// Fails if the request fails or the document names a different issuer.
     pub async fn discover(settings: &'a OidcSettings) -> Result<Self, OidcError> {
-        let http =
-            Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).timeout(TIMEOUT).build()?;
+        let http = Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).timeout(TIMEOUT).build()?;
         let url = format!("{}/.well-known/openid-configuration", settings.issuer.trim_end_matches('/'));
         let document: Discovery = json(http.get(url)).await?;
         if document.issuer != settings.issuer {

@@ -25,7 +25,7 @@ impl SignedNotices {
 
     /// Sends a webhook, without retrying. `at_ms` is the signature's timestamp, in ms since the Unix epoch.
     pub(super) async fn send(&self, notice: &impl Serialize, at_ms: u64) -> Result<(), NoAnswer> {
-        let body = serde_json::to_vec(notice).expect("a struct of texts can be written as JSON");
+        let body = serde_json::to_vec(notice).expect("the notification serialises to JSON");
         let signature =
             mpss_secrets::shared_key_signature::signed(&self.key, at_ms, "POST", &super::target_of(&self.url), &body);
         let request = self.client.post(&self.url).header(CONTENT_TYPE, "application/json");

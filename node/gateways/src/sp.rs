@@ -173,7 +173,7 @@ impl HttpSpGateway {
 
     async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoAnswer> {
         let Some(signing) = &self.signing else { return super::post(&self.client, url, body).await };
-        let body = serde_json::to_vec(body).expect("a struct of texts and numbers can be written as JSON");
+        let body = serde_json::to_vec(body).expect("the request serialises to JSON");
         let headers = signing.headers(url, &body);
         super::read_json(self.client.post(url).headers(headers).body(body)).await
     }

@@ -1,12 +1,12 @@
-//! Encryption of card PINs and bank card numbers at the edge: the only place that sees them.
+//! Encryption at rest for card PINs, bank card and account numbers, payment codes and SP secrets.
 //!
 //! ```text
-//!  SP ─▶ load: clear ─▶ sealed ─▶ log, state, snapshots ─▶ opened ─▶ shown to the buyer
+//!  SP ─▶ load: plaintext ─▶ encrypted ─▶ log, state, snapshots ─▶ decrypted ─▶ shown to the buyer
 //! ```
 //!
-//! A PIN is sealed where it comes in and opened where it is shown, with a key that is in the memory of
-//! nodes only. What it was sealed for, product and number, is bound into the seal: a sealed PIN that is
-//! moved to another card does not open.
+//! A value is encrypted on arrival and decrypted only for use, with a key that is never part of the replicated state.
+//! Its owner (for a PIN, the product and card number) is the associated data, so a ciphertext moved to another card
+//! fails to decrypt.
 
 use std::fmt;
 
@@ -28,38 +28,38 @@ use zeroize::Zeroizing;
 use crate::code_digits::CodeDigits;
 use crate::pan::Pan;
 
-/// Separate what is made of one key.
-const SEALING: &[u8] = b"mpss-card-pin-v1";
+/// Domain separation labels for the keys derived from the vault key.
+const ENCRYPTION: &[u8] = b"mpss-card-pin-v1";
 const DIGEST: &[u8] = b"mpss-card-batch-v1";
 const RECHARGE: &[u8] = b"mpss-recharge-card-v1";
 const PAYMENT_CODE: &[u8] = b"mpss-payment-code-v1";
 
-/// Version of the encryption format; the first byte of each sealed PIN.
+/// Version of the ciphertext format, stored in its first byte.
 const VERSION: u8 = 1;
-/// So long that drawn ones do not repeat, however many cards there are.
+/// XChaCha20's nonce is long enough that random nonces do not collide.
 const NONCE_BYTES: usize = 24;
 
-/// A card's PIN as it was printed: 4 to 32 digits and letters. Never printed, never serialised, wiped when
-/// dropped.
+/// The plaintext PIN of a card: 4 to 32 digits and letters. It is masked in `Debug` output, not serialisable, and
+/// zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CardPin(Zeroizing<String>);
 
 impl CardPin {
-    /// A PIN, or nothing.
+    /// Parses a PIN. Returns `None` unless it is 4 to 32 ASCII digits and letters.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let good = (4..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
-        good.then(|| Self(Zeroizing::new(text.to_owned())))
+        let valid = (4..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
+        valid.then(|| Self(Zeroizing::new(text.to_owned())))
     }
 
-    /// The PIN of a recharge card, 8 to 32 digits, or nothing.
+    /// Parses the PIN of a recharge card. Returns `None` unless it is 8 to 32 digits.
     #[must_use]
     pub fn parse_recharge(text: &str) -> Option<Self> {
-        let good = (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-        good.then(|| Self(Zeroizing::new(text.to_owned())))
+        let valid = (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
+        valid.then(|| Self(Zeroizing::new(text.to_owned())))
     }
 
-    /// The PIN, for the buyer, or for the platform that checks it, only.
+    /// Returns the plaintext, which may go only to the buyer or to the platform that verifies it.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -72,15 +72,15 @@ impl fmt::Debug for CardPin {
     }
 }
 
-/// Decryption failed: sealed under another key, or for another card, account or subscriber.
+/// Decryption failed: the value is corrupt, or was encrypted with another key or for another owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("what was sealed does not open with this node's key")]
 pub struct DoesNotOpen;
 
-/// Seals and opens PINs with the key in memory.
+/// Encrypts, decrypts and digests values with the vault key (XChaCha20-Poly1305, HMAC-SHA256).
 #[derive(Clone)]
 pub struct CardCipher {
-    /// One for each version of the key; the first seals.
+    /// One cipher per key version; the first is active and encrypts.
     ciphers: Vec<XChaCha20Poly1305>,
     digest_key: Zeroizing<[u8; 32]>,
     recharge_key: Zeroizing<[u8; 32]>,
@@ -94,14 +94,15 @@ impl fmt::Debug for CardCipher {
 }
 
 impl CardCipher {
-    /// A safe with this key.
+    /// Creates a cipher with a single key.
     #[must_use]
     pub fn new(key: &[u8]) -> Self {
-        let (digest_key, recharge_key, code_key) = (tag(key, DIGEST), tag(key, RECHARGE), tag(key, PAYMENT_CODE));
+        let (digest_key, recharge_key, code_key) =
+            (derive_key(key, DIGEST), derive_key(key, RECHARGE), derive_key(key, PAYMENT_CODE));
         Self { ciphers: vec![cipher_of(key)], digest_key, recharge_key, code_key }
     }
 
-    /// With all versions of the vault's key; `None` without a vault.
+    /// Creates a cipher with all configured versions of the vault key. Returns `None` if there is no vault.
     #[must_use]
     pub fn of(settings: &Settings) -> Option<Self> {
         let (key, others) = (settings.vault.key_bytes()?, settings.other_keys(VersionedKey::Vault));
@@ -109,199 +110,199 @@ impl CardCipher {
         Some(Self { ciphers, ..Self::new(&settings.digest_key(VersionedKey::Vault).unwrap_or(key)) })
     }
 
-    /// The value sealed with the version in use; `None` when it is already.
+    /// Re-encrypts a value with the active key. Returns `None` if it already uses that key.
     ///
     /// # Errors
-    /// [`DoesNotOpen`].
+    /// [`DoesNotOpen`] if no key version decrypts it.
     pub fn resealed(
         &self,
-        place: &SealedPlace,
+        location: &SealedPlace,
         sealed: &[u8],
         random: &dyn Random,
     ) -> Result<Option<Vec<u8>>, DoesNotOpen> {
-        let owner = match place {
-            SealedPlace::Card(_, product, number) => bound_to(*product, *number),
-            SealedPlace::Recharge(_, account) => bound_to_account(*account),
-            SealedPlace::Binding(_, msisdn) => bound_to_number(*msisdn),
-            SealedPlace::BankAccount(_, name) | SealedPlace::PayoutAccount(.., name) => bound_to_sp(name),
-            SealedPlace::SpSecret(sp, key) => bound_to_key(*sp, *key),
+        let aad = match location {
+            SealedPlace::Card(_, product, number) => card_aad(*product, *number),
+            SealedPlace::Recharge(_, account) => recharge_aad(*account),
+            SealedPlace::Binding(_, msisdn) => card_number_aad(*msisdn),
+            SealedPlace::BankAccount(_, name) | SealedPlace::PayoutAccount(.., name) => settlement_account_aad(name),
+            SealedPlace::SpSecret(sp, key) => sp_key_aad(*sp, *key),
         };
-        if Self::open_with(&self.ciphers[0], &owner, sealed).is_ok() {
+        if Self::decrypt_with(&self.ciphers[0], &aad, sealed).is_ok() {
             return Ok(None);
         }
-        Ok(Some(self.seal_bytes(&owner, &self.open_bytes(&owner, sealed)?, random)))
+        Ok(Some(self.encrypt(&aad, &self.decrypt(&aad, sealed)?, random)))
     }
 
-    /// Seals the PIN of a card.
+    /// Encrypts the PIN of a card.
     ///
     /// # Panics
-    /// Never: a PIN is far smaller than what can be sealed.
+    /// Never: a PIN is far below the cipher's size limit.
     #[must_use]
     pub fn seal(&self, product: ProductId, number: CardNumber, pin: &CardPin, random: &dyn Random) -> SealedPin {
-        self.seal_for(&bound_to(product, number), pin, random)
+        self.encrypt_pin(&card_aad(product, number), pin, random)
     }
 
-    /// Seals the PIN of a recharge card for the account that is topped up by it.
+    /// Encrypts the PIN of a recharge card, bound to the account that it tops up.
     ///
     /// # Panics
-    /// Never: a PIN is far smaller than what can be sealed.
+    /// Never: a PIN is far below the cipher's size limit.
     #[must_use]
     pub fn seal_recharge(&self, account: AccountId, pin: &CardPin, random: &dyn Random) -> SealedPin {
-        self.seal_for(&bound_to_account(account), pin, random)
+        self.encrypt_pin(&recharge_aad(account), pin, random)
     }
 
-    fn seal_for(&self, owner: &[u8], pin: &CardPin, random: &dyn Random) -> SealedPin {
-        SealedPin::new(self.seal_bytes(owner, pin.0.as_bytes(), random))
+    fn encrypt_pin(&self, aad: &[u8], pin: &CardPin, random: &dyn Random) -> SealedPin {
+        SealedPin::new(self.encrypt(aad, pin.0.as_bytes(), random))
     }
 
-    /// Seals the number of a bank card for the subscriber who wants it to be bound.
+    /// Encrypts a bank card number, bound to the subscriber who requests the binding.
     ///
     /// # Panics
-    /// Never: a number is far smaller than what can be sealed.
+    /// Never: a card number is far below the cipher's size limit.
     #[must_use]
     pub fn seal_card_number(&self, msisdn: Msisdn, number: &Pan, random: &dyn Random) -> SealedCardNumber {
-        SealedCardNumber::new(self.seal_bytes(&bound_to_number(msisdn), number.digits().as_bytes(), random))
+        SealedCardNumber::new(self.encrypt(&card_number_aad(msisdn), number.digits().as_bytes(), random))
     }
 
-    /// Seals the number of the bank account that an SP is paid into, for the SP's name.
+    /// Encrypts the number of an SP's settlement account, bound to the SP's name.
     ///
     /// # Panics
-    /// Never: a number is far smaller than what can be sealed.
+    /// Never: an account number is far below the cipher's size limit.
     #[must_use]
     pub fn seal_bank_account(&self, sp_name: &str, number: &str, random: &dyn Random) -> SealedBankAccount {
-        SealedBankAccount::new(self.seal_bytes(&bound_to_sp(sp_name), number.as_bytes(), random))
+        SealedBankAccount::new(self.encrypt(&settlement_account_aad(sp_name), number.as_bytes(), random))
     }
 
-    /// Opens the number of the bank account that an SP is paid into.
+    /// Decrypts the number of an SP's settlement account.
     ///
     /// # Errors
-    /// [`DoesNotOpen`].
+    /// [`DoesNotOpen`] if the key or the SP's name does not match.
     pub fn open_bank_account(
         &self,
         sp_name: &str,
         sealed: &SealedBankAccount,
     ) -> Result<Zeroizing<String>, DoesNotOpen> {
-        let clear = self.open_bytes(&bound_to_sp(sp_name), sealed.as_bytes())?;
-        std::str::from_utf8(&clear).map(|number| Zeroizing::new(number.to_owned())).map_err(|_| DoesNotOpen)
+        let plaintext = self.decrypt(&settlement_account_aad(sp_name), sealed.as_bytes())?;
+        std::str::from_utf8(&plaintext).map(|number| Zeroizing::new(number.to_owned())).map_err(|_| DoesNotOpen)
     }
 
-    fn seal_bytes(&self, owner: &[u8], clear: &[u8], random: &dyn Random) -> Vec<u8> {
+    fn encrypt(&self, aad: &[u8], plaintext: &[u8], random: &dyn Random) -> Vec<u8> {
         let mut sealed = vec![VERSION];
         sealed.resize(1 + NONCE_BYTES, 0);
         random.fill(&mut sealed[1..]);
         let nonce: [u8; NONCE_BYTES] = sealed[1..].try_into().expect("just made");
-        let payload = Payload { msg: clear, aad: owner };
-        let secret = self.ciphers[0].encrypt(&XNonce::from(nonce), payload);
-        sealed.extend(secret.expect("what is sealed is small"));
+        let payload = Payload { msg: plaintext, aad };
+        let ciphertext = self.ciphers[0].encrypt(&XNonce::from(nonce), payload);
+        sealed.extend(ciphertext.expect("the plaintext is small"));
         sealed
     }
 
-    /// Opens the PIN of a card.
+    /// Decrypts the PIN of a card.
     ///
     /// # Errors
-    /// [`DoesNotOpen`].
+    /// [`DoesNotOpen`] if the key, product or card number does not match.
     pub fn open(&self, product: ProductId, number: CardNumber, sealed: &SealedPin) -> Result<CardPin, DoesNotOpen> {
-        self.open_of(&bound_to(product, number), sealed)
+        self.decrypt_pin(&card_aad(product, number), sealed)
     }
 
-    /// Opens the PIN of a recharge card.
+    /// Decrypts the PIN of a recharge card.
     ///
     /// # Errors
-    /// [`DoesNotOpen`].
+    /// [`DoesNotOpen`] if the key or account does not match.
     pub fn open_recharge(&self, account: AccountId, sealed: &SealedPin) -> Result<CardPin, DoesNotOpen> {
-        self.open_of(&bound_to_account(account), sealed)
+        self.decrypt_pin(&recharge_aad(account), sealed)
     }
 
-    /// Opens the number of a bank card.
+    /// Decrypts a bank card number.
     ///
     /// # Errors
-    /// [`DoesNotOpen`].
+    /// [`DoesNotOpen`] if the key or subscriber does not match.
     pub fn open_card_number(&self, msisdn: Msisdn, sealed: &SealedCardNumber) -> Result<Pan, DoesNotOpen> {
-        let clear = self.open_bytes(&bound_to_number(msisdn), sealed.as_bytes())?;
-        std::str::from_utf8(&clear).ok().and_then(Pan::new).ok_or(DoesNotOpen)
+        let plaintext = self.decrypt(&card_number_aad(msisdn), sealed.as_bytes())?;
+        std::str::from_utf8(&plaintext).ok().and_then(Pan::new).ok_or(DoesNotOpen)
     }
 
-    fn open_of(&self, owner: &[u8], sealed: &SealedPin) -> Result<CardPin, DoesNotOpen> {
-        let clear = self.open_bytes(owner, sealed.as_bytes())?;
-        std::str::from_utf8(&clear).ok().and_then(CardPin::parse).ok_or(DoesNotOpen)
+    fn decrypt_pin(&self, aad: &[u8], sealed: &SealedPin) -> Result<CardPin, DoesNotOpen> {
+        let plaintext = self.decrypt(aad, sealed.as_bytes())?;
+        std::str::from_utf8(&plaintext).ok().and_then(CardPin::parse).ok_or(DoesNotOpen)
     }
 
-    fn open_bytes(&self, owner: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
-        self.ciphers.iter().find_map(|cipher| Self::open_with(cipher, owner, sealed).ok()).ok_or(DoesNotOpen)
+    fn decrypt(&self, aad: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
+        self.ciphers.iter().find_map(|cipher| Self::decrypt_with(cipher, aad, sealed).ok()).ok_or(DoesNotOpen)
     }
 
-    fn open_with(cipher: &XChaCha20Poly1305, owner: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
+    fn decrypt_with(cipher: &XChaCha20Poly1305, aad: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
         let (version, rest) = sealed.split_first().ok_or(DoesNotOpen)?;
-        let (nonce, secret) = rest.split_first_chunk::<NONCE_BYTES>().ok_or(DoesNotOpen)?;
+        let (nonce, ciphertext) = rest.split_first_chunk::<NONCE_BYTES>().ok_or(DoesNotOpen)?;
         if *version != VERSION {
             return Err(DoesNotOpen);
         }
-        let payload = Payload { msg: secret, aad: owner };
+        let payload = Payload { msg: ciphertext, aad };
         cipher.decrypt(&XNonce::from(*nonce), payload).map(Zeroizing::new).map_err(|_| DoesNotOpen)
     }
 
-    /// Keyed digest of a recharge card's PIN, by which the card is known where the PIN must not stand.
+    /// Returns a keyed digest that identifies a recharge card without revealing its PIN.
     ///
     /// # Panics
-    /// Never: HMAC takes keys of any length.
+    /// Never: HMAC accepts keys of any length.
     #[must_use]
     pub fn recharge_card(&self, pin: &CardPin) -> RechargeCard {
-        RechargeCard::new(sixteen_bytes(&*self.recharge_key, pin.0.as_bytes()))
+        RechargeCard::new(truncated_hmac(&*self.recharge_key, pin.0.as_bytes()))
     }
 
-    /// Keyed digest of a payment code, by which it is known where its digits must not stand.
+    /// Returns a keyed digest that identifies a payment code without revealing its digits.
     #[must_use]
     pub fn payment_code(&self, digits: &CodeDigits) -> PaymentCode {
-        PaymentCode::new(sixteen_bytes(&*self.code_key, digits.reveal().as_bytes()))
+        PaymentCode::new(truncated_hmac(&*self.code_key, digits.reveal().as_bytes()))
     }
 
-    /// Seals the digits of a payment code for the account that pays.
+    /// Encrypts the digits of a payment code, bound to the paying account.
     ///
     /// # Panics
-    /// Never: digits are far smaller than what can be sealed.
+    /// Never: a code is far below the cipher's size limit.
     #[must_use]
     pub fn seal_code(&self, account: AccountId, digits: &CodeDigits, random: &dyn Random) -> SealedCode {
-        SealedCode::new(self.seal_bytes(&bound_to_payer(account), digits.reveal().as_bytes(), random))
+        SealedCode::new(self.encrypt(&payment_code_aad(account), digits.reveal().as_bytes(), random))
     }
 
-    /// Opens the digits of a payment code.
+    /// Decrypts the digits of a payment code.
     ///
     /// # Errors
-    /// [`DoesNotOpen`].
+    /// [`DoesNotOpen`] if the key or account does not match.
     pub fn open_code(&self, account: AccountId, sealed: &SealedCode) -> Result<CodeDigits, DoesNotOpen> {
-        let clear = self.open_bytes(&bound_to_payer(account), sealed.as_bytes())?;
-        std::str::from_utf8(&clear).ok().and_then(CodeDigits::parse).ok_or(DoesNotOpen)
+        let plaintext = self.decrypt(&payment_code_aad(account), sealed.as_bytes())?;
+        std::str::from_utf8(&plaintext).ok().and_then(CodeDigits::parse).ok_or(DoesNotOpen)
     }
 
-    /// Seals a secret that an SP and we sign with, for this key of this SP.
+    /// Encrypts a signing secret shared with an SP, bound to the SP and the key id.
     ///
     /// # Panics
-    /// Never: a secret is far smaller than what can be sealed.
+    /// Never: a secret is far below the cipher's size limit.
     #[must_use]
     pub fn seal_sp_secret(&self, sp: SpId, key: SpKeyId, secret: &[u8], random: &dyn Random) -> SealedSpSecret {
-        SealedSpSecret::new(self.seal_bytes(&bound_to_key(sp, key), secret, random))
+        SealedSpSecret::new(self.encrypt(&sp_key_aad(sp, key), secret, random))
     }
 
-    /// Opens a secret that an SP and we sign with.
+    /// Decrypts a signing secret shared with an SP.
     ///
     /// # Errors
-    /// [`DoesNotOpen`].
+    /// [`DoesNotOpen`] if the vault key, SP or key id does not match.
     pub fn open_sp_secret(
         &self,
         sp: SpId,
         key: SpKeyId,
         sealed: &SealedSpSecret,
     ) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
-        self.open_bytes(&bound_to_key(sp, key), sealed.as_bytes())
+        self.decrypt(&sp_key_aad(sp, key), sealed.as_bytes())
     }
 
-    /// What tells one batch from another under its name, by all that is in it. Keyed: PINs can not be
-    /// searched by it.
+    /// Returns a digest of a batch's content, to detect a different batch under the same name. It is keyed, so PINs
+    /// cannot be brute-forced from it.
     #[must_use]
     pub fn digest<'a>(&self, parts: impl IntoIterator<Item = &'a str>) -> u64 {
         let mut mac = Hmac::<Sha256>::new_from_slice(&*self.digest_key).expect("HMAC takes keys of any length");
         for part in parts {
-            // Lengths in front: nothing of one part can be taken for a piece of the next.
+            // Length prefixes keep the part boundaries unambiguous.
             mac.update(&(part.len() as u64).to_be_bytes());
             mac.update(part.as_bytes());
         }
@@ -310,43 +311,43 @@ impl CardCipher {
     }
 }
 
-/// For which card a PIN is sealed. The product has a fixed length, so no two cards read the same.
-fn bound_to(product: ProductId, number: CardNumber) -> Vec<u8> {
+/// Associated data that binds a PIN to its card. The product id has a fixed length, so the encoding is unambiguous.
+fn card_aad(product: ProductId, number: CardNumber) -> Vec<u8> {
     let mut bytes = product.bits().to_be_bytes().to_vec();
     bytes.extend(number.to_string().into_bytes());
     bytes
 }
 
-/// Associated data that binds the PIN of a recharge card to its account. Begins as no product does.
-fn bound_to_account(account: AccountId) -> Vec<u8> {
+/// Associated data that binds the PIN of a recharge card to its account. Its prefix is not a valid product id.
+fn recharge_aad(account: AccountId) -> Vec<u8> {
     let mut bytes = b"recharge".to_vec();
     bytes.extend(account.bits().to_be_bytes());
     bytes
 }
 
-/// Associated data that binds a sealed payment code to its account.
-fn bound_to_payer(account: AccountId) -> Vec<u8> {
+/// Associated data that binds a payment code to its account.
+fn payment_code_aad(account: AccountId) -> Vec<u8> {
     let mut bytes = b"payment code".to_vec();
     bytes.extend(account.bits().to_be_bytes());
     bytes
 }
 
 /// Associated data that binds a secret to the key of an SP.
-fn bound_to_key(sp: SpId, key: SpKeyId) -> Vec<u8> {
+fn sp_key_aad(sp: SpId, key: SpKeyId) -> Vec<u8> {
     let mut bytes = b"sp key".to_vec();
     bytes.extend(sp.bits().to_be_bytes());
     bytes.extend(key.to_string().into_bytes());
     bytes
 }
 
-fn bound_to_sp(name: &str) -> Vec<u8> {
+fn settlement_account_aad(name: &str) -> Vec<u8> {
     let mut bytes = b"settlement account".to_vec();
     bytes.extend(name.as_bytes());
     bytes
 }
 
-/// The first half of a keyed digest.
-fn sixteen_bytes(key: &[u8], text: &[u8]) -> u128 {
+/// Returns the first 16 bytes of an HMAC-SHA256.
+fn truncated_hmac(key: &[u8], text: &[u8]) -> u128 {
     let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
     mac.update(text);
     let digest = mac.finalize().into_bytes();
@@ -354,19 +355,19 @@ fn sixteen_bytes(key: &[u8], text: &[u8]) -> u128 {
 }
 
 /// Associated data that binds the number of a bank card to its subscriber.
-fn bound_to_number(msisdn: Msisdn) -> Vec<u8> {
+fn card_number_aad(msisdn: Msisdn) -> Vec<u8> {
     let mut bytes = b"card number".to_vec();
     bytes.extend(msisdn.number().to_be_bytes());
     bytes
 }
 
 fn cipher_of(key: &[u8]) -> XChaCha20Poly1305 {
-    XChaCha20Poly1305::new((&*tag(key, SEALING)).into())
+    XChaCha20Poly1305::new((&*derive_key(key, ENCRYPTION)).into())
 }
 
-fn tag(key: &[u8], what: &[u8]) -> Zeroizing<[u8; 32]> {
+fn derive_key(key: &[u8], label: &[u8]) -> Zeroizing<[u8; 32]> {
     let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
-    mac.update(what);
+    mac.update(label);
     Zeroizing::new(mac.finalize().into_bytes().into())
 }
 
@@ -381,7 +382,7 @@ mod tests {
 
     use super::*;
 
-    /// Never the same bytes twice.
+    /// A random source that returns different bytes on each call.
     struct Counting(AtomicU8);
 
     impl Random for Counting {
@@ -390,7 +391,7 @@ mod tests {
         }
 
         fn fork(&self, _: &str) -> Arc<dyn Random> {
-            unreachable!("nobody forks it")
+            unreachable!("the test never forks")
         }
     }
 
@@ -407,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn pins_are_4_to_32_digits_and_letters_and_stay_hidden() {
+    fn card_pin_is_validated_and_masked() {
         for text in ["1234", "730955118842907716", "AbCd1234", &"9".repeat(32)] {
             assert_eq!(CardPin::parse(text).expect(text).reveal(), text);
         }
@@ -418,118 +419,118 @@ mod tests {
     }
 
     #[test]
-    fn a_pin_opens_for_its_own_card_and_key_alone() {
-        let (safe, other) = (CardCipher::new(&[1; 32]), CardCipher::new(&[2; 32]));
+    fn pin_decrypts_only_with_its_card_and_key() {
+        let (cipher, other) = (CardCipher::new(&[1; 32]), CardCipher::new(&[2; 32]));
         let random = Counting(AtomicU8::new(0));
-        let sealed = safe.seal(product(1), number("88880001"), &pin("730955118842907716"), &random);
-        let open = |safe: &CardCipher, of, text, sealed: &SealedPin| safe.open(product(of), number(text), sealed);
-        assert_eq!(open(&safe, 1, "88880001", &sealed), Ok(pin("730955118842907716")));
-        assert_eq!(open(&safe, 1, "88880002", &sealed), Err(DoesNotOpen), "another card's");
-        assert_eq!(open(&safe, 2, "88880001", &sealed), Err(DoesNotOpen), "another product's");
+        let sealed = cipher.seal(product(1), number("88880001"), &pin("730955118842907716"), &random);
+        let open = |cipher: &CardCipher, of, text, sealed: &SealedPin| cipher.open(product(of), number(text), sealed);
+        assert_eq!(open(&cipher, 1, "88880001", &sealed), Ok(pin("730955118842907716")));
+        assert_eq!(open(&cipher, 1, "88880002", &sealed), Err(DoesNotOpen), "another card's");
+        assert_eq!(open(&cipher, 2, "88880001", &sealed), Err(DoesNotOpen), "another product's");
         assert_eq!(open(&other, 1, "88880001", &sealed), Err(DoesNotOpen), "another key's");
         for at in 0..sealed.as_bytes().len() {
             let mut bytes = sealed.as_bytes().to_vec();
             bytes[at] ^= 1;
-            assert_eq!(open(&safe, 1, "88880001", &SealedPin::new(bytes)), Err(DoesNotOpen), "byte {at} is another");
+            assert_eq!(open(&cipher, 1, "88880001", &SealedPin::new(bytes)), Err(DoesNotOpen), "byte {at} is modified");
             let cut = sealed.as_bytes()[..at].to_vec();
-            assert_eq!(open(&safe, 1, "88880001", &SealedPin::new(cut)), Err(DoesNotOpen), "cut at {at}");
+            assert_eq!(open(&cipher, 1, "88880001", &SealedPin::new(cut)), Err(DoesNotOpen), "cut at {at}");
         }
-        let again = safe.seal(product(1), number("88880001"), &pin("730955118842907716"), &random);
+        let again = cipher.seal(product(1), number("88880001"), &pin("730955118842907716"), &random);
         assert_ne!(again, sealed, "equal PINs do not look equal");
     }
 
     #[test]
-    fn what_goes_into_the_log_has_no_clear_pin() {
-        let safe = CardCipher::new(&[1; 32]);
+    fn load_cards_command_has_no_plaintext_pin() {
+        let cipher = CardCipher::new(&[1; 32]);
         let secret = "730955118842907716";
         let number = number("8888123456789012");
-        let pin = safe.seal(product(1), number, &pin(secret), &Counting(AtomicU8::new(0)));
+        let pin = cipher.seal(product(1), number, &pin(secret), &Counting(AtomicU8::new(0)));
         let expires = "2027-12-31".parse().expect("a date");
         let lines = vec![CardLine::Card(NewCard { number, pin, expires }), CardLine::Malformed];
         let batch = "B1".parse().expect("a batch id");
-        let content = safe.digest(["B1", secret]);
-        let verb = Verb::LoadCards(command::LoadCards { product: product(1), batch, content, lines });
-        let written = serde_json::to_string(&verb).expect("JSON");
+        let content = cipher.digest(["B1", secret]);
+        let command = Verb::LoadCards(command::LoadCards { product: product(1), batch, content, lines });
+        let written = serde_json::to_string(&command).expect("JSON");
         let as_bytes = format!("{:?}", secret.as_bytes()).replace(' ', "");
-        for text in [format!("{verb:?}"), written] {
+        for text in [format!("{command:?}"), written] {
             assert!(!text.contains(secret) && !text.contains(as_bytes.trim_matches(['[', ']'])), "{text}");
         }
-        assert!(!format!("{verb:?}").contains("8888123456789012"), "numbers are masked");
+        assert!(!format!("{command:?}").contains("8888123456789012"), "numbers are masked");
     }
 
     #[test]
-    fn a_recharge_pin_opens_for_its_own_account_and_is_known_by_a_keyed_digest() {
+    fn recharge_pin_is_bound_to_account_and_has_keyed_digest() {
         for text in ["12345678", "730955118842907716", &"9".repeat(32)] {
             assert_eq!(CardPin::parse_recharge(text).expect(text).reveal(), text);
         }
         for text in ["", "1234567", &"9".repeat(33), "1234567a", "1234 5678", "１２３４５６７８"] {
             assert!(CardPin::parse_recharge(text).is_none(), "{text}");
         }
-        let safe = CardCipher::new(&[1; 32]);
+        let cipher = CardCipher::new(&[1; 32]);
         let account = |serial| AccountId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), serial);
         let secret = pin("730955118842907716");
-        let sealed = safe.seal_recharge(account(1), &secret, &Counting(AtomicU8::new(0)));
-        assert_eq!(safe.open_recharge(account(1), &sealed), Ok(secret.clone()));
-        assert_eq!(safe.open_recharge(account(2), &sealed), Err(DoesNotOpen), "another account's");
+        let sealed = cipher.seal_recharge(account(1), &secret, &Counting(AtomicU8::new(0)));
+        assert_eq!(cipher.open_recharge(account(1), &sealed), Ok(secret.clone()));
+        assert_eq!(cipher.open_recharge(account(2), &sealed), Err(DoesNotOpen), "another account's");
         assert_eq!(CardCipher::new(&[2; 32]).open_recharge(account(1), &sealed), Err(DoesNotOpen), "another key's");
-        let card = safe.recharge_card(&secret);
-        assert_eq!(card, safe.recharge_card(&pin("730955118842907716")));
-        assert_ne!(card, safe.recharge_card(&pin("730955118842907717")));
-        assert_ne!(card, CardCipher::new(&[2; 32]).recharge_card(&secret), "nobody without the key can try PINs");
-        let verb = Verb::TopUpByCard(command::TopUpByCard { account: account(1), card, pin: sealed });
-        assert!(!format!("{verb:?}").contains("730955"), "{verb:?}");
+        let card = cipher.recharge_card(&secret);
+        assert_eq!(card, cipher.recharge_card(&pin("730955118842907716")));
+        assert_ne!(card, cipher.recharge_card(&pin("730955118842907717")));
+        assert_ne!(card, CardCipher::new(&[2; 32]).recharge_card(&secret), "the digest depends on the key");
+        let command = Verb::TopUpByCard(command::TopUpByCard { account: account(1), card, pin: sealed });
+        assert!(!format!("{command:?}").contains("730955"), "{command:?}");
     }
 
     #[test]
-    fn the_number_of_a_bank_card_opens_for_its_own_subscriber() {
-        let safe = CardCipher::new(&[1; 32]);
+    fn bank_card_number_decrypts_only_for_its_subscriber() {
+        let cipher = CardCipher::new(&[1; 32]);
         let [one, other] = [18_900_000_001, 18_900_000_002].map(|number| Msisdn::new(number).expect("a number"));
         let number = Pan::new("6212345678901234").expect("a card");
-        let sealed = safe.seal_card_number(one, &number, &Counting(AtomicU8::new(0)));
-        assert_eq!(safe.open_card_number(one, &sealed), Ok(number.clone()));
-        assert_eq!(safe.open_card_number(other, &sealed), Err(DoesNotOpen), "another subscriber's");
+        let sealed = cipher.seal_card_number(one, &number, &Counting(AtomicU8::new(0)));
+        assert_eq!(cipher.open_card_number(one, &sealed), Ok(number.clone()));
+        assert_eq!(cipher.open_card_number(other, &sealed), Err(DoesNotOpen), "another subscriber's");
         assert_eq!(CardCipher::new(&[2; 32]).open_card_number(one, &sealed), Err(DoesNotOpen), "another key's");
-        assert_ne!(safe.seal_card_number(one, &number, &Counting(AtomicU8::new(7))), sealed);
+        assert_ne!(cipher.seal_card_number(one, &number, &Counting(AtomicU8::new(7))), sealed);
         let (bank, last_four) = ("01020000".to_owned(), "1234".to_owned());
-        let verb = Verb::AskBinding(Box::new(mpss_domain::rails::binding_request::AskBinding {
+        let command = Verb::AskBinding(Box::new(mpss_domain::rails::binding_request::AskBinding {
             msisdn: one,
             bank,
             last_four,
             number: sealed,
         }));
-        let written = serde_json::to_string(&verb).expect("JSON");
+        let written = serde_json::to_string(&command).expect("JSON");
         let as_bytes = format!("{:?}", number.digits().as_bytes()).replace(' ', "");
-        for text in [format!("{verb:?}"), written] {
+        for text in [format!("{command:?}"), written] {
             assert!(!text.contains(number.digits()) && !text.contains(as_bytes.trim_matches(['[', ']'])), "{text}");
         }
     }
 
     #[test]
-    fn an_sps_secret_opens_for_its_own_key_alone() {
+    fn sp_secret_decrypts_only_for_its_key_id() {
         use mpss_domain::sps::keys::{SetSpKey, SpKeyAlgorithm, SpKeyMaterial};
-        let safe = CardCipher::new(&[1; 32]);
+        let cipher = CardCipher::new(&[1; 32]);
         let sp = |serial| SpId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), serial);
         let key = |text: &str| text.parse::<SpKeyId>().expect("a key id");
         let secret = b"a secret of thirty-two bytes, ok";
-        let sealed = safe.seal_sp_secret(sp(1), key("a"), secret, &Counting(AtomicU8::new(0)));
+        let sealed = cipher.seal_sp_secret(sp(1), key("a"), secret, &Counting(AtomicU8::new(0)));
         let open =
-            |safe: &CardCipher, of, id| safe.open_sp_secret(sp(of), key(id), &sealed).map(|bytes| bytes.to_vec());
-        assert_eq!(open(&safe, 1, "a"), Ok(secret.to_vec()));
-        assert_eq!(open(&safe, 1, "b"), Err(DoesNotOpen), "another key's");
-        assert_eq!(open(&safe, 2, "a"), Err(DoesNotOpen), "another SP's");
+            |cipher: &CardCipher, of, id| cipher.open_sp_secret(sp(of), key(id), &sealed).map(|bytes| bytes.to_vec());
+        assert_eq!(open(&cipher, 1, "a"), Ok(secret.to_vec()));
+        assert_eq!(open(&cipher, 1, "b"), Err(DoesNotOpen), "another key's");
+        assert_eq!(open(&cipher, 2, "a"), Err(DoesNotOpen), "another SP's");
         assert_eq!(open(&CardCipher::new(&[2; 32]), 1, "a"), Err(DoesNotOpen), "another vault's");
         let material = SpKeyMaterial::Secret(sealed);
         let (algorithm, key) = (SpKeyAlgorithm::HmacSha256, key("a"));
-        let ask = SetSpKey { sp: sp(1), key, algorithm, material, good_from: None, good_until: None };
-        let verb = Verb::SetSpKey(Box::new(ask));
+        let request = SetSpKey { sp: sp(1), key, algorithm, material, good_from: None, good_until: None };
+        let command = Verb::SetSpKey(Box::new(request));
         let as_bytes = format!("{secret:?}").replace(' ', "");
-        for text in [format!("{verb:?}"), serde_json::to_string(&verb).expect("JSON")] {
+        for text in [format!("{command:?}"), serde_json::to_string(&command).expect("JSON")] {
             assert!(!text.contains("thirty") && !text.contains(as_bytes.trim_matches(['[', ']'])), "{text}");
         }
     }
 
     #[test]
-    fn a_payment_code_opens_for_its_own_account_and_is_known_by_a_keyed_digest() {
+    fn payment_code_is_bound_to_account_and_has_keyed_digest() {
         let safe = CardCipher::new(&[1; 32]);
         let account = |serial| AccountId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), serial);
         let random = Counting(AtomicU8::new(0));
@@ -538,26 +539,26 @@ mod tests {
         assert_eq!(safe.open_code(account(1), &sealed), Ok(digits.clone()));
         assert_eq!(safe.open_code(account(2), &sealed), Err(DoesNotOpen), "another account's");
         let code = safe.payment_code(&digits);
-        assert_ne!(code, CardCipher::new(&[2; 32]).payment_code(&digits), "nobody without the key can try codes");
+        assert_ne!(code, CardCipher::new(&[2; 32]).payment_code(&digits), "the digest depends on the key");
         let verdict = mpss_domain::PasswordVerdict { verifier_version: 1, matches: true };
         let amount = mpss_domain::Money::yuan(1);
-        let ask =
+        let request =
             mpss_domain::fulfilment::payment_codes::IssueCode { account: account(1), verdict, amount, code, sealed };
-        let verb = Verb::IssueCode(Box::new(ask));
-        let written = serde_json::to_string(&verb).expect("JSON");
+        let command = Verb::IssueCode(Box::new(request));
+        let written = serde_json::to_string(&command).expect("JSON");
         let as_bytes = format!("{:?}", digits.reveal().as_bytes()).replace(' ', "");
-        for text in [format!("{verb:?}"), written] {
+        for text in [format!("{command:?}"), written] {
             assert!(!text.contains(digits.reveal()) && !text.contains(as_bytes.trim_matches(['[', ']'])), "{text}");
         }
     }
 
     #[test]
-    fn a_batch_is_known_by_all_that_is_in_it() {
-        let safe = CardCipher::new(&[1; 32]);
-        let one = safe.digest(["88880001", "1234"]);
-        assert_eq!(one, safe.digest(["88880001", "1234"]));
-        assert_ne!(one, safe.digest(["88880001", "1235"]));
-        assert_ne!(one, safe.digest(["888800011", "234"]));
-        assert_ne!(one, CardCipher::new(&[2; 32]).digest(["88880001", "1234"]), "nobody without the key can try PINs");
+    fn batch_digest_covers_all_content() {
+        let cipher = CardCipher::new(&[1; 32]);
+        let one = cipher.digest(["88880001", "1234"]);
+        assert_eq!(one, cipher.digest(["88880001", "1234"]));
+        assert_ne!(one, cipher.digest(["88880001", "1235"]));
+        assert_ne!(one, cipher.digest(["888800011", "234"]));
+        assert_ne!(one, CardCipher::new(&[2; 32]).digest(["88880001", "1234"]), "the digest depends on the key");
     }
 }

@@ -1,8 +1,8 @@
-//! Certificates of the day-end close (accounting 6.4) as JWS: RFC 7515 in its general JSON serialisation, with `EdDSA` over
-//! Ed25519 (RFC 8037).
+//! Day-end close certificates (accounting 6.4) as JWS: RFC 7515 general JSON serialisation, with `EdDSA` over Ed25519
+//! (RFC 8037).
 //!
-//! Each signature's protected header has its public key, so that a certificate can be read after the key was changed. That
-//! proves only that it is whole: whose key it is, is known from `GET /v1/keys`.
+//! Each signature's protected header embeds its public key, so a certificate remains verifiable after key rotation.
+//! That proves integrity only; to authenticate the signer, compare the key with `GET /v1/keys`.
 
 use data_encoding::BASE64URL_NOPAD;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
@@ -11,31 +11,31 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-/// A key id is this, the province's code, a hyphen, and the beginning of the key's SHA-256.
-const KID_START: &str = "mpss-accounting-";
+/// Prefix of key ids. The province code, a hyphen and the first 8 bytes of the key's SHA-256 follow.
+const KID_PREFIX: &str = "mpss-accounting-";
 
-/// A province's secret accounting key.
+/// A province's private key for signing accounting certificates.
 pub struct AccountingKey {
     secret: SigningKey,
-    /// Its public half.
+    /// The matching public key.
     pub public: PublicKey,
 }
 
-/// The public half of an accounting key.
+/// The public key of an [`AccountingKey`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PublicKey {
-    /// The province that its id names.
+    /// The province named in the key id.
     pub province: ProvinceId,
     key: VerifyingKey,
 }
 
-/// A certificate as it is kept and handed out.
+/// A certificate in its stored and published form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
-    /// The JSON that is signed, in base64url.
+    /// The signed JSON, in base64url.
     pub payload: String,
-    /// The province's, then the national platform's.
+    /// The province's signature, then the national platform's.
     pub signatures: Vec<JwsSignature>,
 }
 
@@ -43,53 +43,53 @@ pub struct Certificate {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JwsSignature {
-    /// `alg`, `kid` and `jwk`, in base64url.
+    /// Protected header with `alg`, `kid` and `jwk`, in base64url.
     pub protected: String,
-    /// 64 bytes, in base64url.
+    /// The 64-byte Ed25519 signature, in base64url.
     pub signature: String,
 }
 
-/// A certificate whose signatures all hold.
+/// The content of a certificate whose signatures are all valid.
 #[derive(Debug, Clone)]
 pub struct Verified {
-    /// The JSON that is signed.
+    /// The signed JSON.
     pub payload: Vec<u8>,
     /// The key of each signature; at least one.
     pub keys: Vec<PublicKey>,
 }
 
-/// Why a certificate is not whole.
+/// Why a certificate fails verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateFault {
-    /// Nobody has signed it.
+    /// The certificate has no signature.
     #[error("it has no signature")]
     Unsigned,
-    /// The payload can not be decoded.
+    /// The payload is not valid base64url.
     #[error("its payload is not base64url")]
     Payload,
-    /// The header of the signature with this number, from 1, can not be used.
+    /// The header of the signature with this number, counting from 1, is invalid.
     #[error("the header of signature {0} does not name EdDSA and an accounting key")]
     Header(usize),
-    /// The payload, the header or the signature of this province was changed.
+    /// This province's signature does not match the header and payload.
     #[error("the signature of province {0} does not match what it signs")]
     Signature(ProvinceId),
 }
 
 impl AccountingKey {
-    /// The key of `accounting.sign_key`; `None` without one.
+    /// Loads the key from `accounting.sign_key`. Returns `None` if it is not set.
     #[must_use]
     pub fn of(settings: &mpss_config::Settings) -> Option<Self> {
         Some(Self::new(settings.node.province_id(), &*settings.accounting.sign_key_bytes()?))
     }
 
-    /// The key of this seed.
+    /// Creates a key from an Ed25519 seed.
     #[must_use]
     pub fn new(province: ProvinceId, seed: &[u8; 32]) -> Self {
         let secret = SigningKey::from_bytes(seed);
         Self { public: PublicKey { province, key: secret.verifying_key() }, secret }
     }
 
-    /// A signature of the payload of `certificate`.
+    /// Signs the payload of `certificate`.
     #[must_use]
     pub fn sign(&self, certificate: &Certificate) -> JwsSignature {
         let jwk = json!({ "crv": "Ed25519", "kty": "OKP", "x": self.public.x() });
@@ -101,27 +101,27 @@ impl AccountingKey {
 }
 
 impl PublicKey {
-    /// The key of a JWK's `kid` and `x`; `None` unless the one is the id of the other.
+    /// Creates a key from a JWK's `kid` and `x`. Returns `None` unless `kid` is the id of that key.
     #[must_use]
     pub fn named(kid: &str, x: &str) -> Option<Self> {
-        let province = kid.strip_prefix(KID_START)?.split_once('-')?.0.parse().ok()?;
+        let province = kid.strip_prefix(KID_PREFIX)?.split_once('-')?.0.parse().ok()?;
         let key = BASE64URL_NOPAD.decode(x.as_bytes()).ok()?.as_slice().try_into().ok()?;
         Some(Self { province, key }).filter(|key| key.kid() == kid)
     }
 
-    /// Its id: the same on every node, and no other key's.
+    /// Returns the key id, which is derived from the key and so is the same on every node.
     #[must_use]
     pub fn kid(&self) -> String {
-        format!("{KID_START}{}-{}", self.province, hex::encode(&Sha256::digest(self.bytes())[..8]))
+        format!("{KID_PREFIX}{}-{}", self.province, hex::encode(&Sha256::digest(self.bytes())[..8]))
     }
 
-    /// Its 32 bytes.
+    /// Returns the 32 bytes of the key.
     #[must_use]
     pub fn bytes(&self) -> [u8; 32] {
         self.key.to_bytes()
     }
 
-    /// The same in base64url, as a JWK has them.
+    /// Returns the key in base64url, as in the `x` member of a JWK.
     #[must_use]
     pub fn x(&self) -> String {
         BASE64URL_NOPAD.encode(&self.bytes())
@@ -134,7 +134,7 @@ impl PublicKey {
 }
 
 impl Certificate {
-    /// `payload`, signed with `key`.
+    /// Creates a certificate of `payload`, signed with `key`.
     #[must_use]
     pub fn new(payload: &[u8], key: &AccountingKey) -> Self {
         let mut certificate = Self { payload: BASE64URL_NOPAD.encode(payload), signatures: Vec::new() };
@@ -142,21 +142,21 @@ impl Certificate {
         certificate
     }
 
-    /// The JWS.
+    /// Serialises the certificate as JWS JSON.
     #[must_use]
     pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("texts can be written as JSON")
+        serde_json::to_string(self).expect("strings serialise to JSON")
     }
 
     /// Verifies each signature with the key in its own header.
     ///
     /// # Errors
-    /// The first [`CertificateFault`].
+    /// Returns the first [`CertificateFault`] found.
     pub fn verify(&self) -> Result<Verified, CertificateFault> {
         let payload = BASE64URL_NOPAD.decode(self.payload.as_bytes()).map_err(|_| CertificateFault::Payload)?;
         let mut keys = Vec::new();
-        for (place, one) in self.signatures.iter().enumerate() {
-            let key = PublicKey::of_header(&one.protected).ok_or(CertificateFault::Header(place + 1))?;
+        for (index, one) in self.signatures.iter().enumerate() {
+            let key = PublicKey::of_header(&one.protected).ok_or(CertificateFault::Header(index + 1))?;
             let bytes = BASE64URL_NOPAD.decode(one.signature.as_bytes()).unwrap_or_default();
             Signature::from_slice(&bytes)
                 .and_then(|signature| key.key.verify_strict(self.signing_input(&one.protected).as_bytes(), &signature))
@@ -176,17 +176,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_byte_of_a_certificate_can_be_changed() {
+    fn any_modified_byte_fails_verification() {
         let keys = [44, 0].map(|code| AccountingKey::new(ProvinceId::new(code).expect("a province"), &[code; 32]));
         let mut certificate = Certificate::new(br#"{"day":"2026-11-23"}"#, &keys[0]);
         certificate.signatures.push(keys[1].sign(&certificate));
         assert_eq!(certificate.verify().expect("whole").keys, keys.map(|key| key.public));
         let jws = certificate.to_json().into_bytes();
-        for place in 0..jws.len() {
+        for index in 0..jws.len() {
             let mut changed = jws.clone();
-            changed[place] ^= 1;
+            changed[index] ^= 1;
             let read = serde_json::from_slice::<Certificate>(&changed);
-            assert!(!read.is_ok_and(|changed| changed.verify().is_ok()), "byte {place}");
+            assert!(!read.is_ok_and(|changed| changed.verify().is_ok()), "byte {index}");
         }
     }
 }

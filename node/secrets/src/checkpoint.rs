@@ -8,26 +8,26 @@ use mpss_domain::ProvinceId;
 use mpss_domain::audit::tree::{Hash, Tree};
 use sha2::{Digest, Sha256};
 
-/// Follows the province's code in the name of its log and of its key.
+/// Suffix after the province code in the name of the log and of its key.
 const NAME_END: &str = ".mpss.internal/audit";
 /// Signature type of Ed25519 in a note.
 const ED25519: u8 = 1;
-/// DER of a SubjectPublicKeyInfo up to the 32 bytes of an Ed25519 key (RFC 8410).
+/// DER prefix of a SubjectPublicKeyInfo, before the 32 bytes of an Ed25519 key (RFC 8410).
 const SPKI_START: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
 
-/// The head of a province's tree; displays as the text that is signed.
+/// The tree head of a province's audit log. `Display` produces the signed text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Head {
-    /// The owner of the log.
+    /// The province that owns the log.
     pub province: ProvinceId,
-    /// Number of lines.
+    /// Number of audit records.
     pub size: u64,
-    /// Their Merkle tree hash.
+    /// Merkle root of the records.
     pub root: Hash,
 }
 
 impl Head {
-    /// The head of `tree`.
+    /// Returns the head of `tree`.
     #[must_use]
     pub fn of(province: ProvinceId, tree: &Tree) -> Self {
         Self { province, size: tree.size(), root: tree.root() }
@@ -50,28 +50,28 @@ impl fmt::Display for Head {
     }
 }
 
-/// A province's secret key, for its own heads and for those it witnesses.
+/// A province's private key for signing its own tree heads and those that it witnesses.
 pub struct AuditKey {
     secret: SigningKey,
-    /// Its public half.
+    /// The matching public key.
     pub public: VerifierKey,
 }
 
 impl AuditKey {
-    /// The key of `audit.key`; `None` without one.
+    /// Loads the key from `audit.key`. Returns `None` if it is not set.
     #[must_use]
     pub fn of(settings: &mpss_config::Settings) -> Option<Self> {
         Some(Self::new(settings.node.province_id(), &*settings.audit.key_bytes()?))
     }
 
-    /// The key of this seed.
+    /// Creates a key from an Ed25519 seed.
     #[must_use]
     pub fn new(province: ProvinceId, seed: &[u8; 32]) -> Self {
         let secret = SigningKey::from_bytes(seed);
         Self { public: VerifierKey { province, key: secret.verifying_key() }, secret }
     }
 
-    /// One signature line, with its newline.
+    /// Returns the note's signature line for `head`, including the newline.
     #[must_use]
     pub fn sign(&self, head: &Head) -> String {
         let signature = self.secret.sign(head.to_string().as_bytes()).to_bytes();
@@ -79,16 +79,16 @@ impl AuditKey {
     }
 }
 
-/// A public key; displays as `name+id+key`.
+/// A public key, displayed as `name+id+key`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct VerifierKey {
-    /// The province that it is named after.
+    /// The province in the key's name.
     pub province: ProvinceId,
     key: VerifyingKey,
 }
 
 impl VerifierKey {
-    /// Reads `name+id+key`.
+    /// Parses a key in the form `name+id+key`.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (province, rest) = text.split_once(NAME_END)?;
@@ -97,7 +97,7 @@ impl VerifierKey {
         (key.to_string() == text).then_some(key)
     }
 
-    /// True when `line` is this key's signature of `head`.
+    /// Returns `true` if `line` is this key's signature of `head`.
     #[must_use]
     pub fn has_signed(&self, head: &Head, line: &str) -> bool {
         let signature = || {
@@ -107,7 +107,7 @@ impl VerifierKey {
         signature().is_some_and(|signature| self.key.verify_strict(head.to_string().as_bytes(), &signature).is_ok())
     }
 
-    /// The key on one line, then in PEM as openssl reads it.
+    /// Returns the key as `name+id+key`, followed by its PEM form for OpenSSL.
     #[must_use]
     pub fn to_pem(&self) -> String {
         let der = BASE64.encode(&[&SPKI_START[..], self.key.as_bytes()].concat());

@@ -16,16 +16,16 @@ use mpss_domain::ProvinceId;
 use mpss_runtime::Random;
 use zeroize::Zeroizing;
 
-/// By these digits a till knows whose wallet it is.
+/// Prefix by which a point of sale recognises our wallet.
 const WALLET: &str = "51";
 
 /// Number of digits in a code.
 const LENGTH: usize = 18;
 
-/// Codes that can be drawn.
+/// Number of possible values of the random part.
 const DRAWN: u64 = 10_000_000_000_000;
 
-/// The digits. Never printed, never serialised, wiped when dropped.
+/// The digits of a payment code. They are masked in `Debug` output, not serialisable, and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CodeDigits(Zeroizing<String>);
 
@@ -39,7 +39,7 @@ impl CodeDigits {
         Self(Zeroizing::new(digits))
     }
 
-    /// A code, or nothing.
+    /// Parses a code. Returns `None` if its format, province or check digit is invalid.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         if text.len() != LENGTH || !text.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -51,16 +51,16 @@ impl CodeDigits {
         (checks && is_home).then(|| Self(Zeroizing::new(text.to_owned())))
     }
 
-    /// The home province that issued it.
+    /// Returns the home province that issued the code.
     ///
     /// # Panics
-    /// Never: a code holds its province.
+    /// Never: the province was validated on construction.
     #[must_use]
     pub fn home(&self) -> ProvinceId {
         self.0[WALLET.len()..][..2].parse().expect("a code holds its province")
     }
 
-    /// The digits, for whoever pays by them, and for the home province, only.
+    /// Returns the digits, which may go only to the payer and the home province.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -73,7 +73,7 @@ impl fmt::Debug for CodeDigits {
     }
 }
 
-/// The digit that checks the others (Luhn).
+/// Returns the Luhn check digit of `digits`.
 fn check_digit(digits: &str) -> u8 {
     let sum: u32 = digits
         .bytes()
@@ -101,7 +101,7 @@ mod tests {
         }
 
         fn fork(&self, _: &str) -> Arc<dyn Random> {
-            unreachable!("nobody forks it")
+            unreachable!("the test never forks")
         }
     }
 
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_code_is_refused() {
+    fn malformed_payment_codes_are_rejected() {
         for text in [
             "",
             "4",

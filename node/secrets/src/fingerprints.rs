@@ -1,12 +1,12 @@
-//! Fingerprints of the secrets that all nodes of a province share, so that nodes can compare them without showing them.
+//! Fingerprints of the secrets shared by a province's nodes, for detecting mismatches without revealing the secrets.
 
 use std::collections::BTreeMap;
 
 use mpss_config::{Settings, VersionedKey};
 use sha2::{Digest, Sha256};
 
-/// Fingerprints by setting, such as `password.peppers.1`: the first four bytes of a SHA-256, in hexadecimal. A secret is 32
-/// random bytes, so nobody finds it by its fingerprint.
+/// Returns fingerprints by setting name, such as `password.peppers.1`. Each is the first four bytes of a SHA-256, in
+/// hex; a secret has 32 random bytes and cannot be recovered from it.
 #[must_use]
 pub fn of(settings: &Settings) -> BTreeMap<String, String> {
     let mut all = Vec::new();
@@ -29,7 +29,7 @@ pub fn of(settings: &Settings) -> BTreeMap<String, String> {
     all.into_iter().map(|(name, digits)| (name.clone(), one(&name, digits))).collect()
 }
 
-/// The fingerprint of one secret.
+/// Returns the fingerprint of the secret `name`, whose value is `digits` in hex.
 #[must_use]
 pub fn one(name: &str, digits: &str) -> String {
     let digest = Sha256::new()
@@ -41,11 +41,12 @@ pub fn one(name: &str, digits: &str) -> String {
     hex::encode(&digest[..4])
 }
 
-/// A version of the vault's key that `theirs` has, when `own` has only others: neither could open what the other has sealed.
+/// Returns a vault key version of `theirs` if both nodes have vault keys but no version in common, so that neither
+/// could decrypt the other's data.
 #[must_use]
 pub fn vault_apart(own: &BTreeMap<String, String>, theirs: &BTreeMap<String, String>) -> Option<String> {
     let is_version = |name: &&String| *name == "vault.key" || name.starts_with("vault.keys.");
     let mut own = own.keys().filter(is_version).peekable();
-    let is_apart = own.peek().is_some() && own.all(|name| !theirs.contains_key(name));
-    theirs.keys().find(is_version).filter(|_| is_apart).cloned()
+    let is_disjoint = own.peek().is_some() && own.all(|name| !theirs.contains_key(name));
+    theirs.keys().find(is_version).filter(|_| is_disjoint).cloned()
 }

@@ -1,8 +1,7 @@
-//! Whatever is secret, signed or sealed at a node: payment passwords, card PINs, tickets, the keys that others are known
-//! by. The cryptographic libraries are dependencies of this crate alone; the MAC and the PIN block of ISO 8583 stay with
-//! their codec.
+//! A node's application cryptography: payment passwords, card PINs, tickets, tokens and signatures. TLS and the
+//! algorithms that an external protocol prescribes, such as the ISO 8583 MAC and PIN block, stay with that protocol.
 //!
-//! Nothing here asks for the time or for chance itself: both are handed in.
+//! This crate never reads a clock or a random source of its own; callers supply both.
 
 pub mod card_cipher;
 pub mod certificate;

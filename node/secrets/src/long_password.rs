@@ -1,27 +1,27 @@
-//! Long passwords of people who sign in by name: argon2id, each with its parameters and salt in one text (a PHC string).
+//! Hashing of staff sign-in passwords with Argon2id. A hash is a PHC string that includes its parameters and salt.
 
 use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use mpss_runtime::Random;
 
-/// The shortest password that is taken, in characters.
+/// Minimum password length, in characters.
 pub const CHARS_MIN: usize = 12;
-/// The longest password that is looked at, in bytes.
+/// Maximum password length, in bytes.
 pub const BYTES_MAX: usize = 256;
-/// Password hash compared when no staff account exists: it never matches.
+/// Dummy hash that never matches. It is verified for unknown users, so that timing does not reveal which exist.
 pub const NOBODYS: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
-/// The hash of a password under a salt that is drawn.
+/// Hashes a password with a random salt.
 pub fn hash(password: &str, random: &dyn Random) -> String {
     let mut salt = [0; 16];
     random.fill(&mut salt);
     let hash = Argon2::default().hash_password_with_salt(password.as_bytes(), &salt);
-    hash.expect("the usual parameters and a salt of 16 bytes are good").to_string()
+    hash.expect("the usual parameters and a salt of 16 bytes are valid").to_string()
 }
 
-/// Is it the password of this hash? A hash that is none has no password.
+/// Returns `true` if `password` matches `hash`. A malformed hash matches nothing.
 pub fn is_right(password: &str, hash: &str) -> bool {
     let Ok(hash) = PasswordHash::new(hash) else { return false };
     password.len() <= BYTES_MAX && Argon2::default().verify_password(password.as_bytes(), &hash).is_ok()
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_is_right_for_its_own_hash_only() {
+    fn password_matches_only_its_own_hash() {
         let first = hash("correct horse battery", &OsRandom);
         assert!(first.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{first}");
         assert!(is_right("correct horse battery", &first));

@@ -1,26 +1,28 @@
-//! A card number.
+//! Bank card numbers (PAN) and their masking.
 
 use std::fmt;
 
-/// A primary account number (field 2): 13 to 19 digits. Shown with its first six and last four only.
+/// A primary account number (ISO 8583 field 2) of 13 to 19 digits. `Debug` and `Display` show only the first six and
+/// last four.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Pan(String);
 
 impl Pan {
-    /// `None` unless it is 13 to 19 digits: a PIN block needs twelve besides the check digit.
+    /// Creates a card number. Returns `None` unless it is 13 to 19 digits; a PIN block needs 12 besides the check
+    /// digit.
     #[must_use]
     pub fn new(digits: &str) -> Option<Self> {
         let valid = (13..=19).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
         valid.then(|| Self(digits.to_owned()))
     }
 
-    /// All of its digits: for the wire only.
+    /// Returns the unmasked digits, which must not be logged.
     #[must_use]
     pub fn digits(&self) -> &str {
         &self.0
     }
 
-    /// Does the last digit check the others (ISO/IEC 7812-1, Luhn)?
+    /// Returns `true` if the Luhn check digit is valid (ISO/IEC 7812-1).
     #[must_use]
     pub fn is_checked(&self) -> bool {
         let sum: u32 = self
@@ -49,7 +51,7 @@ impl fmt::Display for Pan {
     }
 }
 
-/// The first six and the last four characters; of ten or fewer, none.
+/// Masks all but the first six and last four characters. A value of ten characters or fewer is masked entirely.
 pub fn masked(value: &[u8]) -> String {
     const HEAD: usize = 6;
     const TAIL: usize = 4;
@@ -64,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_shown_masked() {
+    fn pan_is_displayed_masked() {
         let pan = Pan::new("6212345678901232").expect("valid");
         assert_eq!(format!("{pan:?} {pan}"), "621234******1232 621234******1232");
         for (value, shown) in [("", ""), ("1234567890", "**********"), ("12345678901", "123456*8901")] {
@@ -73,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn only_13_to_19_digits_are_one() {
+    fn pan_requires_13_to_19_digits() {
         for (digits, valid) in [
             ("123456789012", false),
             ("1234567890123", true),
@@ -87,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_digit_checks_the_others() {
+    fn luhn_check_detects_transposed_digits() {
         assert!(Pan::new("6212345678901232").expect("valid").is_checked());
         assert!(!Pan::new("6212345678901223").expect("valid").is_checked());
     }

@@ -1,10 +1,9 @@
-//! The payment password (支付密码) at the edge: the only place that sees it.
+//! Hashing and verification of payment passwords (支付密码).
 //!
-//! A password is six digits, so whoever holds a verifier and can compute one tries all of them in a
-//! second. What protects it is a pepper that exists in the memory of nodes only, and the count of
-//! wrong attempts in the replicated state. Here the password is compared; right or wrong, the
-//! verdict is proposed with the request, and only `State::apply` counts and locks.
-//! See `docs/decisions/0201-payment-password.md`.
+//! A password has only six digits, so an attacker who can compute verifiers could try them all in a second. The
+//! protection is a pepper that is never part of the replicated state, and a replicated count of failed attempts. This
+//! module only compares: the result, match or not, is proposed with the request, and `State::apply` counts failures and
+//! locks the password. See `docs/decisions/0201-payment-password.md`.
 
 use std::sync::Arc;
 
@@ -16,36 +15,35 @@ use sha2::Sha256;
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
-/// Separates these tags from anything else ever made with the same pepper.
+/// Domain separation label for password tags.
 const DOMAIN: &[u8] = b"mpss-payment-password-v1";
 
-/// The same for words of subscribers.
-const WORDS_DOMAIN: &[u8] = b"mpss-sms-words-v1";
+/// Domain separation label for digests of inbound SMS.
+const INBOUND_SMS_DOMAIN: &[u8] = b"mpss-sms-words-v1";
 
-/// What is compared with when there is nothing to compare with, so that it takes as long.
-const NOBODY: [u8; 32] = [0; 32];
+/// Dummy tag for unknown subscribers, so that verification takes the same time.
+const DUMMY_TAG: [u8; 32] = [0; 32];
 
-/// A payment password as typed: six digits. Never printed, never serialised, wiped when dropped.
+/// A plaintext payment password of six digits. It is masked in `Debug` output, not serialisable, and zeroized on drop.
 #[derive(Clone)]
 pub struct PaymentPassword(Zeroizing<[u8; 6]>);
 
 impl PaymentPassword {
-    /// Six ASCII digits, or nothing. Says nothing about how easily they are guessed.
+    /// Parses a password. Returns `None` unless it is six ASCII digits; strength is not checked.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let digits: [u8; 6] = text.as_bytes().try_into().ok()?;
         digits.iter().all(u8::is_ascii_digit).then(|| Self(Zeroizing::new(digits)))
     }
 
-    /// The digits, for sealing and tagging only.
+    /// Returns the digits, for encryption and hashing only.
     #[must_use]
     pub fn reveal(&self) -> &str {
         std::str::from_utf8(self.0.as_slice()).expect("checked to be digits")
     }
 
-    /// True for the passwords that are tried first: one digit, runs, repeated pairs and triples, the
-    /// end of the subscriber's own number, and the few that everybody knows. Asked when a password is
-    /// set, never when one is compared.
+    /// Returns `true` for easily guessed passwords: one repeated digit, runs, repeated pairs and triples, the end of
+    /// the subscriber's own number, and a few well-known ones. Checked only when a password is set.
     #[must_use]
     pub fn is_trivial(&self, msisdn: Msisdn) -> bool {
         const WELL_KNOWN: [&[u8; 6]; 8] =
@@ -70,8 +68,7 @@ impl std::fmt::Debug for PaymentPassword {
     }
 }
 
-/// A verifier was made with a pepper that this node was not started with: the password can not be
-/// judged here, and that must not count as a wrong attempt.
+/// This node lacks the pepper of a verifier, so it cannot verify the password. This must not count as a failed attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("this node was started without password pepper {version}")]
 pub struct PepperMissing {
@@ -79,28 +76,28 @@ pub struct PepperMissing {
     pub version: u16,
 }
 
-/// A MAC that has taken its pepper in: that is half the work of a tag, and the same for all.
-type Keyed = Hmac<Sha256>;
+/// An HMAC already keyed with a pepper. Cloning it saves half the work of each tag.
+type KeyedMac = Hmac<Sha256>;
 
-/// Makes and compares verifiers with the peppers in memory.
+/// Creates and checks password verifiers with the configured peppers.
 #[derive(Clone)]
 pub struct PasswordJudge {
-    peppers: Arc<Vec<(u16, Keyed)>>,
+    peppers: Arc<Vec<(u16, KeyedMac)>>,
 }
 
 impl PasswordJudge {
-    /// A judge with these peppers by version; the last is used for new passwords.
+    /// Creates an instance from (version, pepper) pairs. The last is used for new passwords.
     ///
     /// # Panics
-    /// Without any pepper: settings are checked before.
+    /// If `peppers` is empty, which settings validation rules out.
     #[must_use]
     pub fn new(peppers: Vec<(u16, Zeroizing<Vec<u8>>)>) -> Self {
         assert!(!peppers.is_empty(), "settings require a pepper");
-        let keyed = |pepper: &[u8]| Keyed::new_from_slice(pepper).expect("HMAC takes keys of any length");
+        let keyed = |pepper: &[u8]| KeyedMac::new_from_slice(pepper).expect("HMAC takes keys of any length");
         Self { peppers: Arc::new(peppers.into_iter().map(|(version, pepper)| (version, keyed(&pepper))).collect()) }
     }
 
-    /// A verifier for a new password.
+    /// Creates the verifier of a new password, with a random salt.
     #[must_use]
     pub fn verifier(&self, msisdn: Msisdn, password: &PaymentPassword, random: &dyn Random) -> PasswordVerifier {
         let mut salt = [0; 16];
@@ -109,11 +106,11 @@ impl PasswordJudge {
         PasswordVerifier { pepper: *version, salt, tag: *tag(pepper, msisdn, &salt, password) }
     }
 
-    /// Compares in constant time. Does the same work when there is no such subscriber, and then says
-    /// that nothing matched version 0.
+    /// Verifies a password in constant time. For an unknown subscriber it does the same work and reports a mismatch
+    /// with verifier version 0.
     ///
     /// # Errors
-    /// [`PepperMissing`] when this node lacks the pepper that the verifier was made with.
+    /// [`PepperMissing`] if this node lacks the verifier's pepper.
     pub fn judge(
         &self,
         msisdn: Msisdn,
@@ -121,26 +118,26 @@ impl PasswordJudge {
         subscriber: Option<&Subscriber>,
     ) -> Result<PasswordVerdict, PepperMissing> {
         let credential = subscriber.map(|subscriber| &subscriber.credential);
-        let (pepper, salt, kept) = match credential {
+        let (pepper, salt, stored) = match credential {
             Some(credential) => {
-                let kept = &credential.verifier;
-                let pepper = self.pepper(kept.pepper).ok_or(PepperMissing { version: kept.pepper })?;
-                (pepper, &kept.salt, &kept.tag)
+                let stored = &credential.verifier;
+                let pepper = self.pepper(stored.pepper).ok_or(PepperMissing { version: stored.pepper })?;
+                (pepper, &stored.salt, &stored.tag)
             }
-            None => (&self.newest().1, &[0; 16], &NOBODY),
+            None => (&self.newest().1, &[0; 16], &DUMMY_TAG),
         };
-        let same = bool::from(tag(pepper, msisdn, salt, password).as_slice().ct_eq(kept.as_slice()));
+        let same = bool::from(tag(pepper, msisdn, salt, password).as_slice().ct_eq(stored.as_slice()));
         Ok(PasswordVerdict {
             verifier_version: credential.map_or(0, |credential| credential.version),
             matches: same && credential.is_some(),
         })
     }
 
-    fn newest(&self) -> &(u16, Keyed) {
+    fn newest(&self) -> &(u16, KeyedMac) {
         self.peppers.last().expect("checked when made")
     }
 
-    fn pepper(&self, version: u16) -> Option<&Keyed> {
+    fn pepper(&self, version: u16) -> Option<&KeyedMac> {
         self.peppers.iter().find(|(known, _)| *known == version).map(|(_, pepper)| pepper)
     }
 }
@@ -153,26 +150,26 @@ impl std::fmt::Debug for PasswordJudge {
 
 #[cfg(test)]
 thread_local! {
-    /// Tags computed by this thread: what judging costs, counted.
+    /// Number of tags computed by this thread, so that tests can measure the cost of verification.
     static TAGS: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
 
 impl PasswordJudge {
-    /// What words that a subscriber has sent are known by. They may hold a password, so they are digested with the
-    /// pepper: without it they can not be searched.
-    pub fn words_digest(&self, from: Msisdn, words: &str) -> WordsDigest {
+    /// Returns a digest that identifies an inbound SMS. The text may contain a password, so the digest is keyed with
+    /// the pepper to prevent brute force.
+    pub fn words_digest(&self, from: Msisdn, text: &str) -> WordsDigest {
         let (_, pepper) = self.newest();
         let mut mac = pepper.clone();
-        mac.update(WORDS_DOMAIN);
+        mac.update(INBOUND_SMS_DOMAIN);
         mac.update(from.to_string().as_bytes());
-        mac.update(words.as_bytes());
+        mac.update(text.as_bytes());
         let digest: [u8; 32] = mac.finalize().into_bytes().into();
         WordsDigest(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
     }
 }
 
-/// Every part but the pepper has a fixed length, so no two inputs read the same.
-fn tag(pepper: &Keyed, msisdn: Msisdn, salt: &[u8; 16], password: &PaymentPassword) -> Zeroizing<[u8; 32]> {
+/// Computes the HMAC tag of a password. Every input has a fixed length, so the concatenation is unambiguous.
+fn tag(pepper: &KeyedMac, msisdn: Msisdn, salt: &[u8; 16], password: &PaymentPassword) -> Zeroizing<[u8; 32]> {
     #[cfg(test)]
     TAGS.set(TAGS.get() + 1);
     let mut mac = pepper.clone();
@@ -240,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tag_is_the_one_another_implementation_computes() {
+    fn tag_matches_python_hmac() {
         // python3: hmac.new(bytes([1]) * 32, b"mpss-payment-password-v1" + b"18912345678"
         //          + bytes(range(16)) + b"838291", hashlib.sha256).hexdigest()
         let verifier = judge_with(&[1]).verifier(number(), &password("838291"), &Counting);
@@ -251,13 +248,13 @@ mod tests {
     fn hex_of(bytes: &[u8]) -> String {
         use std::fmt::Write as _;
         bytes.iter().fold(String::new(), |mut text, byte| {
-            write!(text, "{byte:02x}").expect("a string takes everything");
+            write!(text, "{byte:02x}").expect("writing to a String cannot fail");
             text
         })
     }
 
     #[test]
-    fn only_the_right_password_of_the_right_subscriber_matches() {
+    fn password_matches_only_for_its_subscriber() {
         let judge = judge_with(&[1]);
         let owner = subscriber(judge.verifier(number(), &password("838291"), &Counting));
         let verdict = |who, text: &str| judge.judge(who, &password(text), Some(&owner)).expect("pepper is there");
@@ -268,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_judged_with_the_same_work_and_matches_nothing() {
+    fn unknown_subscriber_costs_same_work_and_never_matches() {
         let judge = judge_with(&[1]);
         for text in ["838291", "000000"] {
             let before = TAGS.get();
@@ -285,13 +282,16 @@ mod tests {
     }
 
     #[test]
-    fn an_old_pepper_still_judges_and_a_missing_one_is_no_wrong_attempt() {
+    fn old_pepper_verifies_and_missing_pepper_is_an_error() {
         let owner = subscriber(judge_with(&[1]).verifier(number(), &password("838291"), &Counting));
         let rotated = judge_with(&[1, 2]);
         assert!(rotated.judge(number(), &password("838291"), Some(&owner)).expect("still there").matches);
         assert_eq!(rotated.verifier(number(), &password("838291"), &Counting).pepper, 2);
-        let forgot = judge_with(&[2]);
-        assert_eq!(forgot.judge(number(), &password("838291"), Some(&owner)), Err(PepperMissing { version: 1 }));
+        let without_old_pepper = judge_with(&[2]);
+        assert_eq!(
+            without_old_pepper.judge(number(), &password("838291"), Some(&owner)),
+            Err(PepperMissing { version: 1 })
+        );
     }
 
     #[test]
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_tried_first_is_trivial() {
+    fn guessable_passwords_are_trivial() {
         for text in [
             "000000", "111111", "888888", "123456", "012345", "654321", "987654", "890123", "121212", "123123",
             "112233", "147258", "345678",
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn only_six_ascii_digits_are_a_password() {
+    fn password_requires_six_ascii_digits() {
         for text in ["", "12345", "1234567", "12345a", "１２３４５６", "12345 ", "-12345", "+12345", "١٢٣٤٥٦"]
         {
             assert!(PaymentPassword::parse(text).is_none(), "{text}");

@@ -1,7 +1,6 @@
-//! The platform's signing keys for notices to SPs, and the public keys that are published.
+//! The platform's keys for signing webhooks to SPs, and their published public keys.
 //!
-//! A key is called by the digest of its public half, so that the same key has the same name on every node and no two
-//! keys have one.
+//! A key id is derived from the digest of the public key, so it is unique and the same on every node.
 
 use mpss_config::SpSettings;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
@@ -9,35 +8,35 @@ use sha2::{Digest, Sha256};
 
 use crate::message_signature::{CheckKey, NoKey, SignKey, Signer};
 
-/// Hex digits of a digest in a key's name.
-const NAME_DIGITS: usize = 16;
+/// Number of hex digits of the digest in a key id.
+const KEY_ID_DIGITS: usize = 16;
 
-/// One public key, as it is shown.
+/// A published public key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublishedKey {
     /// The `keyid` of our signatures.
     pub key_id: String,
     /// Signature algorithm.
     pub algorithm: SpKeyAlgorithm,
-    /// 32 bytes of Ed25519, or an uncompressed point of SM2.
+    /// The public key: 32 bytes for Ed25519, or an uncompressed point for SM2.
     pub public_key: Vec<u8>,
-    /// It is the current signing key.
+    /// Whether this is the active signing key.
     pub signs: bool,
 }
 
 impl PublishedKey {
     fn of(key: &CheckKey, signs: bool) -> Self {
-        let public_key = key.public_bytes().expect("the platform signs with no secret that others know");
+        let public_key = key.public_bytes().expect("platform keys are asymmetric");
         let digest = hex::encode(Sha256::digest(&public_key));
-        let key_id = format!("mpss-{}", &digest[..NAME_DIGITS]);
+        let key_id = format!("mpss-{}", &digest[..KEY_ID_DIGITS]);
         Self { key_id, algorithm: key.algorithm(), public_key, signs }
     }
 }
 
-/// Signer of notices to SPs, when the settings have a key for that.
+/// Returns the signer of webhooks to SPs, or `None` if no key is configured.
 ///
 /// # Errors
-/// [`NoKey`] when the bytes in the settings are no key: of 2²⁵⁶ values all but a handful are.
+/// [`NoKey`] if the configured bytes are not a valid key, which is very unlikely for random bytes.
 pub fn signer(settings: &SpSettings) -> Result<Option<Signer>, NoKey> {
     let Some(bytes) = settings.notice_key_bytes() else { return Ok(None) };
     let key = SignKey::new(algorithm(settings), &bytes)?;
@@ -45,10 +44,10 @@ pub fn signer(settings: &SpSettings) -> Result<Option<Signer>, NoKey> {
     Ok(Some(Signer { key_id, key }))
 }
 
-/// Every key that is shown, the one that signs first.
+/// Returns all published keys, the active one first.
 ///
 /// # Errors
-/// As [`signer`].
+/// [`NoKey`] if a configured key is invalid.
 pub fn published(settings: &SpSettings) -> Result<Vec<PublishedKey>, NoKey> {
     let both = [(settings.notice_key_bytes(), true), (settings.published_key_bytes(), false)];
     let keys = both.into_iter().filter_map(|(bytes, signs)| bytes.map(|bytes| (bytes, signs)));

@@ -1,9 +1,8 @@
-//! Encryption (sealing) of payment passwords: one that is typed in another province travels so that its home province
-//! alone can read it.
+//! End-to-end encryption of payment passwords from the serving province to the home province.
 //!
-//! HPKE (RFC 9180), base mode, DHKEM(X25519, HKDF-SHA-256), HKDF-SHA-256, ChaCha20-Poly1305. What is sealed is bound to
-//! one payment: who pays how much for which order of which province, and who is to open it. Moved to any other payment
-//! it does not open. See `docs/decisions/0409-sealed-password.md`.
+//! HPKE (RFC 9180), base mode, DHKEM(X25519, HKDF-SHA-256), HKDF-SHA-256, ChaCha20-Poly1305. The associated data binds
+//! a ciphertext to one payment (both provinces, payment, order, payer and amount), so it cannot be reused for another.
+//! See `docs/decisions/0409-sealed-password.md`.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -26,28 +25,28 @@ type SecretKey = <Kem as hpke::Kem>::PrivateKey;
 type PublicKey = <Kem as hpke::Kem>::PublicKey;
 type Encapsulated = <Kem as hpke::Kem>::EncappedKey;
 
-/// Separates what is sealed here from anything else ever sealed to the same key.
+/// HPKE `info`, for domain separation.
 const INFO: &[u8] = b"mpss-sealed-payment-password-v1";
 
-/// The one payment that a sealed password is for.
+/// The payment that an encrypted password is bound to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Binding {
-    /// The home province, which opens it.
+    /// The home province, which decrypts.
     pub home: ProvinceId,
-    /// The serving province, which seals it.
+    /// The serving province, which encrypts.
     pub serving: ProvinceId,
-    /// The payment.
+    /// Id of the payment.
     pub payment: PaymentId,
-    /// The order it pays for.
+    /// Id of the order that is paid.
     pub order: OrderId,
     /// The payer's number.
     pub msisdn: Msisdn,
-    /// The amount.
+    /// Amount of the payment, in fen.
     pub amount: Money,
 }
 
 impl Binding {
-    /// As additional data. No part holds a line end, so no two bindings read the same.
+    /// Encodes the associated data. No part contains a newline, so the encoding is unambiguous.
     fn bytes(&self) -> Vec<u8> {
         let Self { home, serving, payment, order, msisdn, amount } = self;
         format!("{home}\n{serving}\n{payment}\n{order}\n{msisdn}\n{}", amount.as_fen()).into_bytes()
@@ -62,20 +61,20 @@ pub struct HomeKey {
 }
 
 impl HomeKey {
-    /// The key that a home province has given; `None` when it is none.
+    /// Parses the key published by a home province. Returns `None` if it is malformed.
     #[must_use]
     pub fn read(message: &SealKeyMessage) -> Option<Self> {
         let bytes = hex::decode(&message.public_key).ok()?;
         Some(Self { version: message.version, key: PublicKey::from_bytes(&bytes).ok()? })
     }
 
-    /// Its version at the home province.
+    /// Returns the key's version.
     #[must_use]
     pub const fn version(&self) -> u16 {
         self.version
     }
 
-    /// Seals `password` for one payment; `None` for a key that nothing can be sealed to (a point of small order).
+    /// Encrypts `password` for one payment. Returns `None` if the key is a small-order point.
     #[must_use]
     pub fn seal(
         &self,
@@ -89,7 +88,7 @@ impl HomeKey {
             INFO,
             password.reveal().as_bytes(),
             &binding.bytes(),
-            &mut Drawn(random),
+            &mut RngAdapter(random),
         );
         let (encapsulated, ciphertext) = sealed.ok()?;
         Some(SealedPasswordMessage {
@@ -106,10 +105,10 @@ impl std::fmt::Debug for HomeKey {
     }
 }
 
-/// Randomness of the seam, as HPKE wants it.
-struct Drawn<'a>(&'a dyn Random);
+/// Adapts [`Random`] to the RNG traits that HPKE requires.
+struct RngAdapter<'a>(&'a dyn Random);
 
-impl TryRng for Drawn<'_> {
+impl TryRng for RngAdapter<'_> {
     type Error = Infallible;
 
     fn try_next_u32(&mut self) -> Result<u32, Infallible> {
@@ -130,65 +129,65 @@ impl TryRng for Drawn<'_> {
     }
 }
 
-impl TryCryptoRng for Drawn<'_> {}
+impl TryCryptoRng for RngAdapter<'_> {}
 
-/// Why a sealed password could not be decrypted. Neither is a wrong attempt.
+/// Why a password cannot be decrypted. Neither case counts as a failed password attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotOpened {
-    /// This node was started without the key it is sealed to; another node may have it.
+    /// This node lacks the key version; another node may have it.
     #[error("this node was started without seal key {0}")]
     KeyUnknown(u16),
-    /// Damaged, or sealed for another payment.
+    /// The ciphertext is corrupt, or bound to another payment.
     #[error("not sealed for this payment")]
     NotForThis,
 }
 
-/// One key of this province.
-struct OwnKey {
+/// One key pair of this province.
+struct KeyPair {
     version: u16,
     secret: SecretKey,
     public: String,
 }
 
-/// This province's keys, to open what other provinces have sealed. Cheap to clone.
+/// This province's key pairs, for decrypting passwords from other provinces. Cheap to clone.
 #[derive(Clone)]
 pub struct SealKeys {
-    keys: Arc<Vec<OwnKey>>,
-    given_out: Option<usize>,
+    keys: Arc<Vec<KeyPair>>,
+    active: Option<usize>,
 }
 
 impl SealKeys {
-    /// The keys that the settings hold. Each secret is what a key pair is derived from (RFC 9180 §7.1.3).
+    /// Derives a key pair from each configured secret (RFC 9180 §7.1.3).
     #[must_use]
     pub fn new(settings: &SealSettings) -> Self {
         let derive = |(version, secret): (u16, Zeroizing<Vec<u8>>)| {
             let (secret, public) = Kem::derive_keypair(&secret);
-            OwnKey { version, secret, public: hex::encode(public.to_bytes()) }
+            KeyPair { version, secret, public: hex::encode(public.to_bytes()) }
         };
-        let keys: Vec<OwnKey> = settings.secrets().into_iter().map(derive).collect();
+        let keys: Vec<KeyPair> = settings.secrets().into_iter().map(derive).collect();
         let chosen = keys.iter().position(|key| key.version == settings.give_out);
-        let given_out = if settings.give_out == 0 { keys.len().checked_sub(1) } else { chosen };
-        Self { keys: Arc::new(keys), given_out }
+        let active = if settings.give_out == 0 { keys.len().checked_sub(1) } else { chosen };
+        Self { keys: Arc::new(keys), active }
     }
 
-    /// The public key for other provinces; `None` without any key.
+    /// Returns the active public key to publish to other provinces, or `None` if there are no keys.
     #[must_use]
     pub fn given_out(&self) -> Option<SealKeyMessage> {
-        let key = &self.keys[self.given_out?];
+        let key = &self.keys[self.active?];
         Some(SealKeyMessage { version: key.version, public_key: key.public.clone() })
     }
 
-    /// Opens what was sealed for this payment.
+    /// Decrypts a password bound to this payment.
     ///
     /// # Errors
-    /// See [`NotOpened`].
+    /// [`NotOpened::KeyUnknown`] if the key version is missing, [`NotOpened::NotForThis`] on any other failure.
     pub fn open(&self, sealed: &SealedPasswordMessage, binding: &Binding) -> Result<PaymentPassword, NotOpened> {
         let unknown = NotOpened::KeyUnknown(sealed.key_version);
         let key = self.keys.iter().find(|key| key.version == sealed.key_version).ok_or(unknown)?;
         let bytes = |digits: &str| hex::decode(digits).map_err(|_| NotOpened::NotForThis);
         let encapsulated =
             Encapsulated::from_bytes(&bytes(&sealed.encapsulated)?).map_err(|_| NotOpened::NotForThis)?;
-        let opened = hpke::single_shot_open::<ChaCha20Poly1305, HkdfSha256, Kem>(
+        let decrypted = hpke::single_shot_open::<ChaCha20Poly1305, HkdfSha256, Kem>(
             &OpModeR::Base,
             &key.secret,
             &encapsulated,
@@ -196,7 +195,7 @@ impl SealKeys {
             &bytes(&sealed.ciphertext)?,
             &binding.bytes(),
         );
-        let digits = Zeroizing::new(opened.map_err(|_| NotOpened::NotForThis)?);
+        let digits = Zeroizing::new(decrypted.map_err(|_| NotOpened::NotForThis)?);
         let text = std::str::from_utf8(&digits).map_err(|_| NotOpened::NotForThis)?;
         PaymentPassword::parse(text).ok_or(NotOpened::NotForThis)
     }

@@ -1,20 +1,19 @@
-//! HMAC signatures of the bank and the UPP, on their requests and on our notices to them, with the key agreed with
-//! each.
+//! Shared-key HMAC signatures on requests from and to the bank, the UPP and the billing system.
 //!
-//! `mpss-signature: t=1795399200000,v1=…`: milliseconds since 1970, and the HMAC-SHA256 in hex of
-//! `{t}\n{METHOD}\n{path and query}\n{body}`. A signature is good for five minutes; within them the
-//! request id makes sure that a request which comes again changes nothing.
+//! `mpss-signature: t=1795399200000,v1=…` carries the time in ms since the Unix epoch and the hex HMAC-SHA256 of
+//! `{t}\n{METHOD}\n{path and query}\n{body}`. A signature is valid for five minutes; within that window, the request id
+//! makes a replay harmless.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
-/// Validity of a signature, in ms, before and after.
+/// Maximum difference between a signature's timestamp and our clock, in ms.
 const SIGNATURE_MS: u64 = 5 * 60_000;
 
-/// Is `header` a signature of this message with `key`, made about `now` (ms since 1970)?
+/// Verifies the `mpss-signature` value `header` at time `now` (ms since the Unix epoch).
 ///
 /// # Errors
-/// What is wrong with it.
+/// Returns a description if the header is malformed, its timestamp is out of range or the HMAC is wrong.
 pub fn verify(key: &[u8], header: &str, now: u64, method: &str, target: &str, body: &[u8]) -> Result<(), &'static str> {
     let mut parts = header.split(',').filter_map(|part| part.trim().split_once('='));
     let (Some(("t", at)), Some(("v1", signature))) = (parts.next(), parts.next()) else {
@@ -26,16 +25,16 @@ pub fn verify(key: &[u8], header: &str, now: u64, method: &str, target: &str, bo
     }
     let expected = signature_of(key, at, method, target, body);
     let given: Option<Vec<u8>> = (0..signature.len() / 2)
-        .map(|place| u8::from_str_radix(signature.get(place * 2..place * 2 + 2)?, 16).ok())
+        .map(|index| u8::from_str_radix(signature.get(index * 2..index * 2 + 2)?, 16).ok())
         .collect();
-    // Compared in constant time.
+    // `verify_slice` compares in constant time.
     match given {
         Some(given) if expected.verify_slice(&given).is_ok() => Ok(()),
         _ => Err("the signature is wrong"),
     }
 }
 
-/// The header that signs a message: `at` in ms since 1970.
+/// Returns the `mpss-signature` value for a request. `at` is in ms since the Unix epoch.
 #[must_use]
 pub fn signed(key: &[u8], at: u64, method: &str, target: &str, body: &[u8]) -> String {
     let signature = signature_of(key, at, method, target, body).finalize().into_bytes();

@@ -1,4 +1,4 @@
-//! Secrets of callers: sealed sessions and factors, bearer tokens, one-time codes.
+//! Caller credentials: encrypted sessions and authentication factors, bearer tokens, and TOTP codes.
 
 use std::collections::BTreeMap;
 
@@ -11,14 +11,14 @@ use zeroize::Zeroizing;
 
 use crate::token::{TokenCipher, mac};
 
-/// Hex digits of the checksum at the end of a token.
+/// Number of hex digits in the checksum that ends a token.
 const CHECKSUM_CHARS: usize = 8;
 
-/// Seals with keys derived from the peppers, so they have the peppers' versions.
+/// Encryption keys for staff data, derived from the password peppers and sharing their versions.
 pub struct StaffKeys(BTreeMap<u16, TokenCipher>);
 
 impl StaffKeys {
-    /// One key for each pepper.
+    /// Derives one key from each pepper.
     #[must_use]
     pub fn new(peppers: &[(u16, Zeroizing<Vec<u8>>)]) -> Self {
         Self(
@@ -26,16 +26,16 @@ impl StaffKeys {
         )
     }
 
-    /// Seals `text` for `purpose` with the highest version.
+    /// Encrypts `plaintext` for `purpose` with the highest key version.
     ///
     /// # Panics
-    /// Without a pepper; loaded settings have one.
-    pub fn seal(&self, purpose: &str, text: &[u8], random: &dyn Random) -> String {
+    /// If there is no pepper, which settings validation rules out.
+    pub fn seal(&self, purpose: &str, plaintext: &[u8], random: &dyn Random) -> String {
         let (version, cipher) = self.0.last_key_value().expect("loaded settings have a pepper");
-        format!("{version}.{}", cipher.seal(purpose, text, random))
+        format!("{version}.{}", cipher.seal(purpose, plaintext, random))
     }
 
-    /// `None` unless it was sealed for `purpose` with a version that this node has.
+    /// Decrypts a value. Returns `None` unless it was encrypted for `purpose` with a key version that this node has.
     #[must_use]
     pub fn open(&self, purpose: &str, sealed: &str) -> Option<Zeroizing<Vec<u8>>> {
         let (version, sealed) = sealed.split_once('.')?;
@@ -43,25 +43,25 @@ impl StaffKeys {
     }
 }
 
-/// `BYTES` random bytes in Base32.
+/// Returns `BYTES` random bytes in Base32.
 pub fn draw<const BYTES: usize>(random: &dyn Random) -> String {
     let mut bytes = Zeroizing::new([0; BYTES]);
     random.fill(&mut *bytes);
     BASE32_NOPAD.encode(&*bytes)
 }
 
-/// The form in which the state keeps a drawn secret.
+/// Returns the SHA-256 of a random secret, which the state stores instead of the secret.
 #[must_use]
 pub fn digest(secret: &str) -> SecretDigest {
     Sha256::digest(secret).into()
 }
 
-/// A new token, `mpss_44_…`. It ends with the first four bytes of the SHA-256 of the rest, for secret scanners.
+/// Generates a token, `mpss_44_…`. For secret scanners, it ends with the first four bytes of the SHA-256 of the rest.
 pub fn draw_token(province: ProvinceId, random: &dyn Random) -> String {
     with_checksum(&format!("mpss_{province}_{}", draw::<20>(random)))
 }
 
-/// True when the checksum of a token is right.
+/// Returns `true` if `text` ends with a valid token checksum.
 #[must_use]
 pub fn is_token(text: &str) -> bool {
     text.get(..text.len().saturating_sub(CHECKSUM_CHARS)).is_some_and(|rest| with_checksum(rest) == text)
@@ -71,14 +71,14 @@ fn with_checksum(text: &str) -> String {
     format!("{text}{}", hex::encode(&digest(text)[..CHECKSUM_CHARS / 2]))
 }
 
-/// The province that issued a token or session, and the rest of it.
+/// Splits a token or session into the issuing province and the remainder.
 #[must_use]
 pub fn issuer_of(bearer: &str) -> Option<(ProvinceId, &str)> {
     let (province, rest) = bearer.strip_prefix("mpss_")?.split_once('_')?;
     Some((province.parse().ok()?, rest))
 }
 
-/// The time step of a one-time code (RFC 6238) of the Base32 `secret`, one step either way from `now_ms`.
+/// Verifies a TOTP code (RFC 6238) for the Base32 `secret` within one step of `now_ms`. Returns the matching step.
 #[must_use]
 pub fn totp_step(secret: &str, code: &str, now_ms: u64) -> Option<u64> {
     let secret = BASE32_NOPAD.decode(secret.as_bytes()).ok()?;
@@ -92,14 +92,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_of_rfc_6238_is_good_one_step_either_way() {
+    fn totp_code_is_valid_within_one_step() {
         let secret = BASE32_NOPAD.encode(b"12345678901234567890");
         let steps = [0, 1, 2, 3, 4].map(|later| totp_step(&secret, "081804", 1_111_111_049_000 + later * 30_000));
         assert_eq!(steps, [None, Some(0x0235_23EC), Some(0x0235_23EC), Some(0x0235_23EC), None]);
     }
 
     #[test]
-    fn a_new_pepper_leaves_older_seals_good_for_their_purpose() {
+    fn old_ciphertext_decrypts_for_its_purpose_after_rotation() {
         let peppers = [1, 2].map(|version| (u16::from(version), Zeroizing::new(vec![version; 32])));
         let (old, new) = (StaffKeys::new(&peppers[..1]), StaffKeys::new(&peppers));
         let sealed = old.seal("factors mei", b"x", &OsRandom);

@@ -1,5 +1,5 @@
-//! Tokens that others keep for us and bring back: a state that is proved with a key (HMAC-SHA-256), and one that is
-//! sealed as well (XChaCha20-Poly1305), so that any node of a province reads what another has given out.
+//! Stateless tokens held by clients: authenticated with HMAC-SHA-256, or also encrypted with XChaCha20-Poly1305. Any
+//! node of a province can read a token issued by another.
 
 use chacha20poly1305::aead::{Aead, Payload};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
@@ -10,10 +10,10 @@ use sha2::Sha256;
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
-/// So long that drawn ones do not repeat.
+/// XChaCha20's nonce is long enough that random nonces do not collide.
 const NONCE_BYTES: usize = 24;
 
-/// The proof of a message that is made of these parts.
+/// Returns the HMAC-SHA-256 of the concatenated `parts`.
 #[must_use]
 pub fn mac(key: &[u8], parts: &[&[u8]]) -> Zeroizing<Vec<u8>> {
     let mut mac = <Hmac<Sha256> as KeyInit>::new_from_slice(key).expect("HMAC takes keys of any length");
@@ -21,46 +21,46 @@ pub fn mac(key: &[u8], parts: &[&[u8]]) -> Zeroizing<Vec<u8>> {
     Zeroizing::new(mac.finalize().into_bytes().to_vec())
 }
 
-/// Are these the same bytes? Takes as long for any two of one length.
+/// Compares two byte strings, in constant time if their lengths are equal.
 #[must_use]
 pub fn is_same(one: &[u8], other: &[u8]) -> bool {
     one.ct_eq(other).into()
 }
 
-/// Seals what only nodes of this province may read.
+/// Encrypts tokens that only the nodes of this province may read.
 pub struct TokenCipher(XChaCha20Poly1305);
 
 impl TokenCipher {
-    /// Seals with this key.
+    /// Creates a cipher with `key`.
     ///
     /// # Panics
-    /// When it does not have 32 bytes.
+    /// If the key is not 32 bytes long.
     #[must_use]
     pub fn new(key: &[u8]) -> Self {
         Self(XChaCha20Poly1305::new_from_slice(key).expect("a key of 32 bytes"))
     }
 
-    /// The token for `text`, good as `purpose` only.
+    /// Encrypts `plaintext` into a token that is valid only for `purpose`.
     ///
     /// # Panics
-    /// When the text is longer than a cipher takes, which is 256 GiB.
+    /// If `plaintext` exceeds the cipher's limit of 256 GiB.
     #[must_use]
-    pub fn seal(&self, purpose: &str, text: &[u8], random: &dyn Random) -> String {
+    pub fn seal(&self, purpose: &str, plaintext: &[u8], random: &dyn Random) -> String {
         let mut sealed = vec![0; NONCE_BYTES];
         random.fill(&mut sealed);
         let nonce = XNonce::try_from(&sealed[..]).expect("so many bytes were drawn");
-        let payload = Payload { msg: text, aad: purpose.as_bytes() };
+        let payload = Payload { msg: plaintext, aad: purpose.as_bytes() };
         sealed.extend(self.0.encrypt(&nonce, payload).expect("the text is short"));
         BASE64URL_NOPAD.encode(&sealed)
     }
 
-    /// What the token was made of; nothing when it was not sealed as `purpose` with this key.
+    /// Decrypts a token. Returns `None` unless it was encrypted for `purpose` with this key.
     #[must_use]
     pub fn open(&self, purpose: &str, token: &str) -> Option<Zeroizing<Vec<u8>>> {
         let bytes = BASE64URL_NOPAD.decode(token.as_bytes()).ok()?;
         let (nonce, sealed) = bytes.split_at_checked(NONCE_BYTES)?;
         let nonce = XNonce::try_from(nonce).ok()?;
-        let text = self.0.decrypt(&nonce, Payload { msg: sealed, aad: purpose.as_bytes() }).ok()?;
-        Some(Zeroizing::new(text))
+        let plaintext = self.0.decrypt(&nonce, Payload { msg: sealed, aad: purpose.as_bytes() }).ok()?;
+        Some(Zeroizing::new(plaintext))
     }
 }

@@ -345,7 +345,9 @@ impl Disk for FaultDisk {
     }
 
     fn free_bytes(&self) -> BoxFuture<'_, io::Result<u64>> {
-        completed(self.with(|device| Ok(device.capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(device.used())))))
+        completed(
+            self.with(|device| Ok(device.capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(device.used())))),
+        )
     }
 
     fn folder<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {

@@ -118,7 +118,9 @@ impl Disk for FileDisk {
     }
 
     fn open_existing<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
-        completed(self.file_path(name).and_then(File::open).map(|file| Arc::new(RealFile { file }) as Arc<dyn DiskFile>))
+        completed(
+            self.file_path(name).and_then(File::open).map(|file| Arc::new(RealFile { file }) as Arc<dyn DiskFile>),
+        )
     }
 
     fn create<'a>(&'a self, name: &'a str, mode: u32) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {

@@ -252,7 +252,9 @@ impl Connector {
         let sign_on_response = async {
             loop {
                 match self.next(&mut reader, &mut received).await? {
-                    Came::Message(response) if key_of(&response, response.kind()) == key => return Ok::<_, Disconnect>(response),
+                    Came::Message(response) if key_of(&response, response.kind()) == key => {
+                        return Ok::<_, Disconnect>(response);
+                    }
                     _ => {}
                 }
             }
@@ -299,7 +301,11 @@ impl Connector {
     }
 
     /// Receives the next frame. Cancel-safe: partial input stays in `received`.
-    async fn next(&self, reader: &mut tokio::net::tcp::OwnedReadHalf, received: &mut Vec<u8>) -> Result<Came, Disconnect> {
+    async fn next(
+        &self,
+        reader: &mut tokio::net::tcp::OwnedReadHalf,
+        received: &mut Vec<u8>,
+    ) -> Result<Came, Disconnect> {
         loop {
             if let Some((incoming, bytes)) = self.wire.take(received)? {
                 received.drain(..bytes);

@@ -185,7 +185,11 @@ async fn fault_scope_determines_submit_result() {
         ("soapenv:Server", Err(Lost::Unknown)),
     ] {
         let bare = fault_of(code, "it is so", |_| {});
-        assert_eq!(fixture.submit_with(ScriptedResponse::Reply(StatusCode::INTERNAL_SERVER_ERROR, bare)).await, expected, "{code}");
+        assert_eq!(
+            fixture.submit_with(ScriptedResponse::Reply(StatusCode::INTERNAL_SERVER_ERROR, bare)).await,
+            expected,
+            "{code}"
+        );
     }
 }
 

@@ -23,7 +23,7 @@ pub fn understands(bytes: &[u8]) -> bool {
         let written = bytes_of(&pdu);
         let again = take(&mut BytesMut::from(written.as_slice()));
         let again = again.ok().flatten().and_then(|frame| frame.pdu);
-        assert_eq!(again.map(|pdu| bytes_of(&pdu)), Some(written), "a PDU that was read is read again");
+        assert_eq!(again.map(|pdu| bytes_of(&pdu)), Some(written), "a decoded PDU round-trips");
     }
     decoded
 }

@@ -63,7 +63,7 @@ fn requests_match_specification() {
     );
     let part = ShortMessage { is_part: true, ..message };
     let bytes = bytes_of(&command(7, identity.submit(&part)));
-    assert_eq!(bytes[16 + addresses.len() / 2], 0x40, "a part says that a header stands in front");
+    assert_eq!(bytes[16 + addresses.len() / 2], 0x40, "a segment sets the UDH indicator");
     assert_eq!(
         hex_of(identity.cancel("11888", Msisdn::new(18_900_000_001).unwrap())),
         head("2e", "08") + "4d50535300" + "00" + &addresses[10..],
@@ -117,5 +117,7 @@ fn malformed_field_does_not_lose_pdu() {
     let bound = raw(0x8000_0009, b"a centre with quite a long name").expect("bound");
     assert!(matches!(bound.pdu(), Some(Pdu::BindTransceiverResp(_))), "{bound:?}");
     let accepted = raw(0x8000_0004, b"m1").expect("taken");
-    assert!(matches!(accepted.pdu(), Some(Pdu::SubmitSmResp(accepted)) if accepted.message_id().as_str().starts_with("m1")));
+    assert!(
+        matches!(accepted.pdu(), Some(Pdu::SubmitSmResp(accepted)) if accepted.message_id().as_str().starts_with("m1"))
+    );
 }

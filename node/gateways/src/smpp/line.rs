@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
-use super::link::{LinkOptions, Outgoing, QueuedPdu, Shared, status_hex, is_session_error, within};
+use super::link::{LinkOptions, Outgoing, QueuedPdu, Shared, is_session_error, status_hex, within};
 use super::receipt::came;
 use super::wire::{BadLength, Frame, PDU_BYTES_MAX, bytes_of, command, take};
 use crate::message_centre::{Acknowledge, Inbound};

@@ -22,8 +22,8 @@ use parking_lot::Mutex;
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use super::session::Session;
 use super::receipt::fate_of_state;
+use super::session::Session;
 use super::wire::{Identity, command};
 use crate::message_centre::{Cancelled, Handed, Inbound, Manner, MessageCentre, Submitted};
 use crate::rail::Lost;
@@ -148,7 +148,8 @@ impl SmppLink {
             unacknowledged: Arc::new(Semaphore::new(UNACKNOWLEDGED_MAX)),
         });
         let (inbound_sender, inbound) = mpsc::unbounded_channel();
-        let session = Session { shared: shared.clone(), options: options.clone(), seams: seams.clone(), inbound_sender };
+        let session =
+            Session { shared: shared.clone(), options: options.clone(), seams: seams.clone(), inbound_sender };
         let task = seams.spawner.spawn("smpp line", Box::pin(async move { session.run().await }));
         Self { shared, options, clock: seams.clock.clone(), inbound: tokio::sync::Mutex::new(inbound), task }
     }

@@ -46,7 +46,7 @@ impl Smsc {
             if let Some(frame) = take(&mut self.received).unwrap() {
                 return frame.pdu.unwrap();
             }
-            assert_ne!(self.stream.read_buf(&mut self.received).await.unwrap(), 0, "the line is closed");
+            assert_ne!(self.stream.read_buf(&mut self.received).await.unwrap(), 0, "the connection is closed");
         }
     }
 
@@ -72,7 +72,7 @@ impl Smsc {
                 }
             }
         };
-        tokio::time::timeout(Duration::from_secs(5), closed).await.expect("the line is closed");
+        tokio::time::timeout(Duration::from_secs(5), closed).await.expect("the connection is closed");
     }
 
     async fn send(&mut self, command: &Command) {
@@ -133,7 +133,7 @@ fn accepted(id: &str) -> SubmitSmResp {
 #[tokio::test(start_paused = true)]
 async fn submit_status_maps_to_accepted_busy_or_refused() {
     let fixture = fixture(8).await;
-    assert_eq!(fixture.link.submit(message()).await, Err(Lost::NotSent), "there is no line yet");
+    assert_eq!(fixture.link.submit(message()).await, Err(Lost::NotSent), "not connected yet");
     let mut smsc = fixture.open().await;
     for (status, expected) in [
         (CommandStatus::EsmeRok, Ok(Submitted::Taken("m1".into()))),
@@ -179,8 +179,8 @@ async fn request_blocked_by_full_window_is_not_sent() {
     let first = tokio::spawn(async move { first.submit(message()).await });
     while !matches!(smsc.receive().await.pdu(), Some(Pdu::SubmitSm(_))) {}
     let second = tokio::spawn(async move { second.submit(message()).await });
-    assert_eq!(first.await.unwrap(), Err(Lost::Unknown), "nobody answered");
-    assert_eq!(second.await.unwrap(), Err(Lost::NotSent), "it waited for its place too long to be sent");
+    assert_eq!(first.await.unwrap(), Err(Lost::Unknown), "no response arrived");
+    assert_eq!(second.await.unwrap(), Err(Lost::NotSent), "it timed out waiting for the window");
 }
 
 #[tokio::test(start_paused = true)]

@@ -165,12 +165,12 @@ mod tests {
             }
         }
         match came(&deliver("18900000001", 0, text), "") {
-            Some(Came::Words { words, .. }) => assert_eq!(words.as_str(), text, "words that look like a receipt"),
+            Some(Came::Words { words, .. }) => assert_eq!(words.as_str(), text, "an SMS that looks like a receipt"),
             other => panic!("{other:?}"),
         }
         assert!(came(&deliver("10086", 0, "YE"), "").is_none(), "from no subscriber");
-        assert!(came(&deliver("18900000001", 4, "stat:DELIVRD"), "").is_none(), "of no message");
-        assert!(came(&deliver("18900000001", 4, "id:a1 substat:DELIVRD"), "").is_none(), "says nothing");
+        assert!(came(&deliver("18900000001", 4, "stat:DELIVRD"), "").is_none(), "no message id");
+        assert!(came(&deliver("18900000001", 4, "id:a1 substat:DELIVRD"), "").is_none(), "no status");
     }
 
     #[test]
@@ -190,14 +190,14 @@ mod tests {
         ucs2.set_short_message(OctetString::from_slice(&units).expect("short"));
         for (what, deliver) in [
             ("the coding of the message", coded),
-            ("a blank behind the colon", deliver("8618900000001", 4, &text.replace(':', ": "))),
+            ("a space after the colon", deliver("8618900000001", 4, &text.replace(':', ": "))),
             ("line breaks", deliver("8618900000001", 4, &text.replace(' ', "\r\n"))),
             ("an international number", deliver("008618900000001", 4, text)),
             ("sender and recipient of the message", swapped),
             ("parameters alone", by_parameters),
             ("capitals", deliver("8618900000001", 4, "ID:a1 SUB:001 STAT:DELIVRD ERR:000")),
             ("commas", deliver("8618900000001", 4, "id:a1,sub:001,Stat:Delivered,err:000")),
-            ("UCS2 that is not said", ucs2),
+            ("undeclared UCS2", ucs2),
         ] {
             match came(&deliver, "86") {
                 Some(Came::Receipt(receipt)) => {

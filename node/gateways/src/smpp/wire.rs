@@ -125,7 +125,7 @@ fn parameters_of(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
 #[must_use]
 pub fn bytes_of(command: &Command) -> Vec<u8> {
     let mut bytes = BytesMut::new();
-    CommandCodec::new().encode(command, &mut bytes).expect("memory takes what is written");
+    CommandCodec::new().encode(command, &mut bytes).expect("encoding into memory cannot fail");
     bytes.to_vec()
 }
 

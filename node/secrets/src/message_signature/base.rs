@@ -1,4 +1,4 @@
-//! The signature base (RFC 9421, 2.5): the text that is signed, made of the parts of a message.
+//! Construction of the signature base (RFC 9421, 2.5), the canonical text that is signed.
 
 use std::fmt::Write as _;
 
@@ -7,47 +7,48 @@ use sfv::{BareItem, FieldType as _, InnerList, Item, List, ListEntry};
 
 use super::fault::Fault;
 
-/// Largest text that is signed, in bytes.
+/// Maximum size of a signature base, in bytes.
 const BASE_BYTES_MAX: usize = 16 << 10;
 
-/// A request, as far as it is signed.
+/// The parts of a request that a signature can cover.
 #[derive(Debug, Clone, Copy)]
 pub struct Message<'a> {
-    /// `GET` or `POST`, say.
+    /// HTTP method, such as `GET` or `POST`.
     pub method: &'a str,
-    /// `http` or `https`.
+    /// URL scheme: `http` or `https`.
     pub scheme: &'a str,
     /// Authority of the request: host, and port unless it is the scheme's default.
     pub authority: &'a str,
-    /// Path, as it was sent.
+    /// Path, exactly as sent.
     pub path: &'a str,
-    /// Query without `?`, as it was sent; nothing when there was none.
+    /// Query without `?`, exactly as sent, if any.
     pub query: Option<&'a str>,
-    /// Its headers.
+    /// Request headers.
     pub headers: &'a HeaderMap,
 }
 
 impl Message<'_> {
-    /// The text that is signed when these components are, with these parameters.
+    /// Builds the signature base for the components and parameters in `input`.
     pub(super) fn base(&self, input: &InnerList) -> Result<String, Fault> {
         let mut base = String::new();
-        for (place, item) in input.items.iter().enumerate() {
+        for (index, item) in input.items.iter().enumerate() {
             let BareItem::String(name) = &item.bare_item else {
                 return Err(Fault::Malformed("a covered component is no string"));
             };
             if !item.params.is_empty() {
                 return Err(Fault::Malformed("parameters of covered components are not known here"));
             }
-            if input.items[..place].iter().any(|earlier| earlier.bare_item == item.bare_item) {
+            if input.items[..index].iter().any(|earlier| earlier.bare_item == item.bare_item) {
                 return Err(Fault::Malformed("a component is covered twice"));
             }
             let value = self.component(name.as_str())?;
-            writeln!(base, "\"{}\": {value}", name.as_str()).expect("strings take text");
+            writeln!(base, "\"{}\": {value}", name.as_str()).expect("writing to a String cannot fail");
             if base.len() > BASE_BYTES_MAX {
                 return Err(Fault::TooLarge);
             }
         }
-        write!(base, "\"@signature-params\": {}", written(input)?).expect("strings take text");
+        write!(base, "\"@signature-params\": {}", serialize_inner_list(input)?)
+            .expect("writing to a String cannot fail");
         Ok(base)
     }
 
@@ -73,7 +74,7 @@ impl Message<'_> {
         })
     }
 
-    /// All values of a header, as RFC 9421, 2.1 combines them.
+    /// Combines all values of a header as specified in RFC 9421, 2.1.
     fn header(&self, name: &str) -> Result<String, Fault> {
         let mut combined: Option<String> = None;
         for value in self.headers.get_all(name) {
@@ -95,13 +96,13 @@ impl Message<'_> {
     }
 }
 
-/// An inner list as it is written strictly, whatever spaces it came with.
-pub(super) fn written(list: &InnerList) -> Result<String, Fault> {
+/// Serialises an inner list in canonical form, regardless of its original whitespace.
+pub(super) fn serialize_inner_list(list: &InnerList) -> Result<String, Fault> {
     let list: List = vec![ListEntry::InnerList(list.clone())];
     list.serialize().ok_or(Fault::Malformed("Signature-Input cannot be written"))
 }
 
-/// A component of this name.
+/// Returns the identifier of the component `name`.
 pub(super) fn component(name: &str) -> Item {
     let name = sfv::String::from_string(name.to_owned()).expect("components are named in ASCII");
     Item::new(BareItem::String(name))

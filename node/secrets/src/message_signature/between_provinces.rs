@@ -1,5 +1,5 @@
-//! Signatures on messages between provinces: one fixed form of RFC 9421, so that the base can be written again from the few
-//! bytes that the journal keeps. There is no nonce: every message may be repeated without harm.
+//! Signatures on messages between provinces. They use one fixed profile of RFC 9421, so that the signature base can be
+//! rebuilt from the few bytes kept in the journal. There is no nonce, because every message is idempotent.
 
 use aws_lc_rs::signature::{ED25519, UnparsedPublicKey};
 use data_encoding::BASE64;
@@ -14,28 +14,30 @@ use super::{CONTENT_DIGEST, SIGNATURE, SIGNATURE_INPUT};
 pub const CERTIFICATES: &str = "mpss-certificates";
 const PAYMENTS: &str = "/peer/v1/payments";
 
-/// The covered parts of a `POST`.
+/// The components of a `POST` that the signature covers.
 #[derive(Debug)]
 pub struct Covered<'a> {
     path: &'a str,
     to: ProvinceId,
     content: [u8; 32],
-    /// Of a debit: payment, order, payer and fen. They outlast the body.
+    /// For a debit: payment id, order id, payer and amount in fen. They remain verifiable after the body is discarded.
     order: Option<String>,
 }
 
 impl<'a> Covered<'a> {
-    /// Those of a message to province `to`; `None` unless it moves money.
+    /// Returns the components of a request to province `to`, or `None` if it moves no money and needs no signature.
     #[must_use]
     pub fn of(method: &str, path: &'a str, to: ProvinceId, body: &[u8]) -> Option<Self> {
         let moves_money = method == "POST"
             && (path.starts_with(PAYMENTS) || matches!(path, "/peer/v1/transfers" | "/peer/v1/awards"));
         let debit = (path == PAYMENTS).then(|| decode::<PaymentMessage>(body).ok()).flatten();
-        let order = debit.map(|ask| format!("{} {} {} {}", ask.payment_id, ask.order_id, ask.msisdn, ask.amount_fen));
+        let order = debit.map(|payment| {
+            format!("{} {} {} {}", payment.payment_id, payment.order_id, payment.msisdn, payment.amount_fen)
+        });
         moves_money.then(|| Self { path, to, content: Sha256::digest(body).into(), order })
     }
 
-    /// Those of a debit that province `to` has kept.
+    /// Rebuilds the components from a debit that province `to` has stored.
     #[must_use]
     pub fn of_kept(debit: &SignedDebit, to: ProvinceId) -> Self {
         let order = Some(format!("{} {} {} {}", debit.payment, debit.order, debit.msisdn, debit.amount.as_fen()));
@@ -59,14 +61,14 @@ impl<'a> Covered<'a> {
         format!("({});created={created_s};keyid=\"{}\";alg=\"ed25519\"", names.join(" "), hex::encode(key))
     }
 
-    /// The text that is signed.
+    /// Returns the signature base.
     #[must_use]
     pub fn base(&self, created_s: u64, key: [u8; 32]) -> String {
         let lines = self.components().chain([("@signature-params", self.parameters(created_s, key))]);
         lines.map(|(name, value)| format!("\"{name}\": {value}")).collect::<Vec<_>>().join("\n")
     }
 
-    /// The headers of the message whose base has this `signature`.
+    /// Returns the headers for a request with this `signature`.
     pub fn headers(
         &self,
         created_s: u64,
@@ -80,14 +82,14 @@ impl<'a> Covered<'a> {
         self.components().filter(|(name, _)| !name.starts_with('@')).chain(own)
     }
 
-    /// The signature in these two headers, if `key` has made it over these parts.
+    /// Verifies the `Signature-Input` and `Signature` values against `key`. Returns the signature if it is valid.
     #[must_use]
     pub fn verified(&self, input: &str, signature: &str, key: [u8; 32]) -> Option<PeerSignature> {
         let created_s = input.split(';').find_map(|part| part.strip_prefix("created="))?.parse().ok()?;
         let bytes = BASE64.decode(signature.split(':').nth(1)?.as_bytes()).ok()?;
-        // Not `CheckKey`: this is done for each roaming purchase, and aws-lc is the faster one.
-        let is_good =
+        // Uses aws-lc instead of `CheckKey` because it is faster, and this runs for every roaming purchase.
+        let is_valid =
             UnparsedPublicKey::new(&ED25519, key).verify(self.base(created_s, key).as_bytes(), &bytes).is_ok();
-        is_good.then_some(PeerSignature { created_s, content: self.content, key, bytes })
+        is_valid.then_some(PeerSignature { created_s, content: self.content, key, bytes })
     }
 }

@@ -1,4 +1,4 @@
-//! Content-Digest (RFC 9530): what a body must be.
+//! The `Content-Digest` header (RFC 9530).
 
 use data_encoding::BASE64;
 use http::HeaderMap;
@@ -8,13 +8,13 @@ use subtle::ConstantTimeEq;
 
 use super::fault::Fault;
 
-/// The header's value for a body: its SHA-256.
+/// Returns the `Content-Digest` value for `body`, using SHA-256.
 #[must_use]
 pub fn content_digest(body: &[u8]) -> String {
     format!("sha-256=:{}:", BASE64.encode(&Sha256::digest(body)))
 }
 
-/// Is `body` what the header says? Every digest that is known must be right, and one must be known.
+/// Verifies `body` against the header. At least one digest must use a supported algorithm, and all such must match.
 pub(super) fn check(headers: &HeaderMap, body: &[u8]) -> Result<(), Fault> {
     let mut values = headers.get_all(super::CONTENT_DIGEST).iter();
     let value = values.next().ok_or(Fault::DigestMissing)?;

@@ -1,45 +1,45 @@
-//! Why a signature is rejected.
+//! Signature verification errors.
 
 /// Why a signature is rejected, in the order of the checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
-    /// There is none.
+    /// The signature headers are missing.
     #[error("Signature-Input and Signature are missing")]
     Missing,
-    /// Its headers are larger than is read.
+    /// The signature headers or the signature base exceed a size limit.
     #[error("the headers of the signature are too large")]
     TooLarge,
-    /// It can not be read, for this reason.
+    /// The signature is malformed, for the given reason.
     #[error("{0}")]
     Malformed(&'static str),
-    /// It does not cover, or does not say, what it must.
+    /// The named required component or parameter is missing.
     #[error("the signature does not have {0}")]
     Incomplete(&'static str),
-    /// It was made too long ago, or is no longer good by its own word.
+    /// The signature is too old, or its `expires` time has passed.
     #[error("the signature was made more than five minutes ago, or has expired")]
     Expired,
-    /// It was made in the future.
+    /// The creation time is too far in the future.
     #[error("the signature was made more than five minutes from now")]
     FromFuture,
-    /// A change without a digest of its body.
+    /// A request with a body has no `Content-Digest`.
     #[error("Content-Digest is missing")]
     DigestMissing,
-    /// The body is another one than was signed.
+    /// The body does not match `Content-Digest`.
     #[error("the body is not the one of Content-Digest")]
     DigestMismatch,
-    /// Nobody has this key.
+    /// The key id is unknown.
     #[error("no key has this keyid")]
     UnknownKey,
-    /// The key is not good yet, or no longer.
+    /// The key is not valid yet, or no longer valid.
     #[error("the key is not good now")]
     KeyNotGood,
-    /// The key signs in another way than the signature says.
+    /// The signature's `alg` is not the key's algorithm.
     #[error("the key is of another algorithm")]
     AlgorithmMismatch,
-    /// It is not this message's signature by this key.
+    /// The signature does not verify.
     #[error("the signature is wrong")]
     Wrong,
-    /// It was taken before.
+    /// The nonce was already used.
     #[error("the nonce was used before")]
     Replayed,
 }

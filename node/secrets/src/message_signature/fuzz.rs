@@ -1,14 +1,14 @@
-//! Fuzzing of signature headers; for `tests/src/decoders.rs`.
+//! Fuzzing entry point for signature headers, used by `tests/src/decoders.rs`.
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 
 use super::{CONTENT_DIGEST, Kind, Message, Presented, SIGNATURE, SIGNATURE_INPUT};
 
-/// Creation time of the seeds' signatures, in s since 1970.
+/// Creation time of the seed signatures, in seconds since the Unix epoch.
 const NOW_S: u64 = 1_795_399_200;
 
-/// Are these bytes, a header a line (`Signature-Input`, `Signature`, `Content-Digest`), the signature of a change whose
-/// body is `{}`? Whose, is not looked at.
+/// Parses `bytes` as the values of `Signature-Input`, `Signature` and `Content-Digest`, one per line, on a `POST` with
+/// the body `{}`. Returns `true` if they are acceptable; the signature itself is not verified.
 #[must_use]
 pub fn understands(bytes: &[u8]) -> bool {
     let mut headers = HeaderMap::new();

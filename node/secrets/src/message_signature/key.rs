@@ -9,33 +9,33 @@ use sha2::Sha256;
 use sm2::dsa::signature::Verifier as _;
 use zeroize::Zeroizing;
 
-/// The identity that SM2 signs with when nobody agreed on another (GM/T 0009, chapter 10).
+/// The default SM2 signer identity (GM/T 0009, chapter 10).
 const SM2_IDENTITY: &str = "1234567812345678";
 
-/// Bytes of a secret that HMAC is keyed with, at least and at most.
+/// Allowed length of an HMAC secret, in bytes.
 const SECRET_BYTES: std::ops::RangeInclusive<usize> = 16..=64;
 
-/// These bytes are no key of this algorithm.
+/// The bytes are not a valid key for the algorithm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("these bytes are no key of this algorithm")]
 pub struct NoKey;
 
 /// A verification key.
 pub enum CheckKey {
-    /// A secret that both know.
+    /// A shared HMAC-SHA256 secret.
     HmacSha256(Zeroizing<Vec<u8>>),
-    /// A public key of Ed25519.
+    /// An Ed25519 public key.
     Ed25519(Box<VerifyingKey>),
-    /// A public key of SM2.
+    /// An SM2 public key.
     Sm2Sm3(Box<sm2::dsa::VerifyingKey>),
 }
 
 impl CheckKey {
-    /// The key that these bytes are: a secret of 16 to 64 bytes, the 32 bytes of an Ed25519 key, or a point of SM2,
-    /// uncompressed (65 bytes) or compressed (33).
+    /// Parses a key: a secret of 16 to 64 bytes, a 32-byte Ed25519 public key, or an SM2 point, uncompressed (65 bytes)
+    /// or compressed (33).
     ///
     /// # Errors
-    /// [`NoKey`], also for what signs otherwise than by RFC 9421.
+    /// [`NoKey`] if the bytes are invalid or the algorithm is not used with RFC 9421.
     pub fn new(algorithm: SpKeyAlgorithm, bytes: &[u8]) -> Result<Self, NoKey> {
         match algorithm {
             SpKeyAlgorithm::HmacSha256 if SECRET_BYTES.contains(&bytes.len()) => {
@@ -43,7 +43,7 @@ impl CheckKey {
             }
             SpKeyAlgorithm::Ed25519 => {
                 let key = bytes.try_into().ok().and_then(|bytes| VerifyingKey::from_bytes(bytes).ok());
-                // With a key of small order anything is signed by anybody.
+                // Signatures for a small-order key can be forged.
                 key.filter(|key| !key.is_weak()).map(|key| Self::Ed25519(Box::new(key))).ok_or(NoKey)
             }
             SpKeyAlgorithm::Sm2Sm3 => {
@@ -54,7 +54,7 @@ impl CheckKey {
         }
     }
 
-    /// Signature algorithm.
+    /// Returns the signature algorithm.
     #[must_use]
     pub fn algorithm(&self) -> SpKeyAlgorithm {
         match self {
@@ -64,7 +64,7 @@ impl CheckKey {
         }
     }
 
-    /// The public key as it is written: 32 bytes of Ed25519, an uncompressed point of SM2; nothing of a secret.
+    /// Returns the public key (32 bytes for Ed25519, an uncompressed point for SM2), or `None` for a shared secret.
     #[must_use]
     pub fn public_bytes(&self) -> Option<Vec<u8>> {
         match self {
@@ -77,14 +77,14 @@ impl CheckKey {
         }
     }
 
-    /// Is this the signature of these bytes? In constant time as far as anything secret is concerned.
+    /// Returns `true` if `signature` is a valid signature of `bytes`. HMACs are compared in constant time.
     #[must_use]
     pub fn has_signed(&self, bytes: &[u8], signature: &[u8]) -> bool {
         match self {
             Self::HmacSha256(secret) => hmac(secret, bytes).verify_slice(signature).is_ok(),
             Self::Ed25519(key) => {
                 let signature = ed25519_dalek::Signature::from_slice(signature);
-                // Strictly: one message has no second signature that would also do.
+                // Strict verification rules out signature malleability.
                 signature.is_ok_and(|signature| key.verify_strict(bytes, &signature).is_ok())
             }
             Self::Sm2Sm3(key) => {
@@ -96,7 +96,7 @@ impl CheckKey {
 }
 
 impl fmt::Debug for CheckKey {
-    /// Without the key: it may be a secret.
+    /// Omits the key, which may be secret.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "CheckKey({})", self.algorithm().name())
     }
@@ -104,19 +104,19 @@ impl fmt::Debug for CheckKey {
 
 /// A signing key.
 pub enum SignKey {
-    /// A secret that both know.
+    /// A shared HMAC-SHA256 secret.
     HmacSha256(Zeroizing<Vec<u8>>),
-    /// Ed25519.
+    /// An Ed25519 private key.
     Ed25519(Box<ed25519_dalek::SigningKey>),
-    /// SM2.
+    /// An SM2 private key.
     Sm2Sm3(Box<sm2::dsa::SigningKey>),
 }
 
 impl SignKey {
-    /// The key that these bytes are: a secret of 16 to 64 bytes, or the 32 bytes of a private key.
+    /// Parses a key: a secret of 16 to 64 bytes, or a 32-byte private key.
     ///
     /// # Errors
-    /// [`NoKey`], also for what signs otherwise than by RFC 9421.
+    /// [`NoKey`] if the bytes are invalid or the algorithm is not used with RFC 9421.
     pub fn new(algorithm: SpKeyAlgorithm, bytes: &[u8]) -> Result<Self, NoKey> {
         match algorithm {
             SpKeyAlgorithm::HmacSha256 if SECRET_BYTES.contains(&bytes.len()) => {
@@ -134,7 +134,7 @@ impl SignKey {
         }
     }
 
-    /// The matching verification key.
+    /// Returns the matching verification key.
     #[must_use]
     pub fn check_key(&self) -> CheckKey {
         match self {
@@ -144,10 +144,10 @@ impl SignKey {
         }
     }
 
-    /// Signs.
+    /// Signs `bytes`.
     ///
     /// # Panics
-    /// Never: any bytes can be signed.
+    /// Never: any input can be signed.
     #[must_use]
     pub fn sign(&self, bytes: &[u8]) -> Vec<u8> {
         match self {
@@ -162,7 +162,7 @@ impl SignKey {
 }
 
 impl fmt::Debug for SignKey {
-    /// Without the key.
+    /// Omits the key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "SignKey({})", self.check_key().algorithm().name())
     }

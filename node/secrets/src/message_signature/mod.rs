@@ -1,16 +1,15 @@
-//! HTTP Message Signatures (RFC 9421) with Content-Digest (RFC 9530): how SPs sign to us, and we to them
-//! (product §6 "SP direct", §9).
+//! HTTP Message Signatures (RFC 9421) with Content-Digest (RFC 9530), for requests from and to SPs (product §6 "SP
+//! direct", §9).
 //!
 //! ```text
-//!  request ─▶ presented (what it says of its signature) ─▶ its key, by the caller ─▶ is it right? ─▶ is it new?
-//!             window, coverage, digest of the body          known, good now          constant time    nonces
+//!  request ─▶ parse (`Presented`) ──────▶ key lookup, by the caller ─▶ verify ───────▶ replay check
+//!             age, coverage, body digest  known, currently valid       constant time   nonces
 //! ```
 //!
-//! A request is only taken when its signature covers everything that it does: method, target, and of a change the
-//! body's digest, its type and the request id. So nothing of it can be changed on its way, and the whole of it, sent
-//! again at another node, is the same request and gets the same answer: what a node does not know of another's nonces
-//! is no harm. Nothing in here reads a clock or looks up a key; there is no other word for a wrong signature than
-//! [`Fault`].
+//! A signature must cover the method and target and, for a mutating request, the body digest, content type and
+//! idempotency key. Nodes do not share nonces: a request replayed at another node has the same idempotency key, so it
+//! only gets the original response. This module neither reads a clock nor looks up keys, and reports every rejection as
+//! a [`Fault`].
 
 mod base;
 pub mod between_provinces;
@@ -33,9 +32,9 @@ pub use nonces::{NonceFault, Nonces};
 pub use presented::{Kind, Presented, WINDOW_S};
 pub use sign::{Signature, Signer};
 
-/// The header that says what is signed, and how.
+/// Name of the header that lists the covered components and the signature parameters.
 pub const SIGNATURE_INPUT: &str = "signature-input";
-/// The header with the signature itself.
+/// Name of the header that carries the signature.
 pub const SIGNATURE: &str = "signature";
-/// The header with the digest of the body.
+/// Name of the header that carries the body digest.
 pub const CONTENT_DIGEST: &str = "content-digest";

@@ -1,8 +1,8 @@
-//! Replay protection: signatures that were accepted, so that none is accepted twice by this node.
+//! Replay protection: a per-node cache of the nonces of accepted signatures.
 //!
-//! A nonce is remembered until no signature that has it would be taken for its age alone. Only right signatures come
-//! here, so nobody who has no key can fill the memory; when it is full nobody is let in until there is room, because to
-//! forget one early would let it in again.
+//! A nonce is kept until its signature is too old to be accepted anyway. Only verified signatures are recorded, so an
+//! attacker without a key cannot fill the cache. A full cache rejects new signatures, because evicting a nonce early
+//! would allow its replay.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,39 +14,40 @@ use super::presented::WINDOW_S;
 /// Why a nonce is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NonceFault {
-    /// It was taken before.
+    /// The nonce was already used.
     #[error("the nonce was used before")]
     Used,
-    /// More can not be remembered now.
+    /// The cache is full.
     #[error("too many signatures are remembered")]
     Full,
 }
 
-/// Nonces of signatures that were taken.
+/// Cache of the nonces of accepted signatures.
 #[derive(Debug)]
 pub struct Nonces {
     max: usize,
-    seen: Mutex<Seen>,
+    cache: Mutex<Cache>,
 }
 
 #[derive(Debug, Default)]
-struct Seen {
+struct Cache {
     nonces: BTreeSet<u128>,
-    /// By the second after which they are forgotten.
-    until_s: BTreeMap<u64, Vec<u128>>,
+    /// Nonces by the last second in which their signature is acceptable.
+    by_expiry_s: BTreeMap<u64, Vec<u128>>,
 }
 
 impl Nonces {
-    /// Remembers so many at most.
+    /// Creates a cache that holds at most `max` nonces.
     #[must_use]
     pub fn new(max: usize) -> Self {
-        Self { max, seen: Mutex::default() }
+        Self { max, cache: Mutex::default() }
     }
 
-    /// Takes a signature by `key_id`, made at `created_s` and come at `now_s` (s since 1970).
+    /// Records the nonce of a signature by `key_id`, created at `created_s` and received at `now_s` (both in seconds
+    /// since the Unix epoch).
     ///
     /// # Errors
-    /// See [`NonceFault`].
+    /// [`NonceFault::Used`] for a replay, [`NonceFault::Full`] if the cache is full.
     pub fn take(&self, key_id: &str, nonce: &str, created_s: u64, now_s: u64) -> Result<(), NonceFault> {
         let mut digest = Sha256::new();
         for part in [key_id, nonce] {
@@ -54,26 +55,26 @@ impl Nonces {
             digest.update(part.as_bytes());
         }
         let digest = digest.finalize();
-        let known = u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes"));
-        let mut seen = self.seen.lock();
-        seen.forget_before(now_s);
-        if seen.nonces.contains(&known) {
+        let entry = u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes"));
+        let mut cache = self.cache.lock();
+        cache.prune(now_s);
+        if cache.nonces.contains(&entry) {
             return Err(NonceFault::Used);
         }
-        if seen.nonces.len() >= self.max {
+        if cache.nonces.len() >= self.max {
             return Err(NonceFault::Full);
         }
-        seen.nonces.insert(known);
-        seen.until_s.entry(created_s.saturating_add(WINDOW_S)).or_default().push(known);
+        cache.nonces.insert(entry);
+        cache.by_expiry_s.entry(created_s.saturating_add(WINDOW_S)).or_default().push(entry);
         Ok(())
     }
 }
 
-impl Seen {
-    fn forget_before(&mut self, now_s: u64) {
-        while let Some(oldest) = self.until_s.first_entry().filter(|oldest| *oldest.key() < now_s) {
-            for known in oldest.remove() {
-                self.nonces.remove(&known);
+impl Cache {
+    fn prune(&mut self, now_s: u64) {
+        while let Some(oldest) = self.by_expiry_s.first_entry().filter(|oldest| *oldest.key() < now_s) {
+            for entry in oldest.remove() {
+                self.nonces.remove(&entry);
             }
         }
     }
@@ -84,23 +85,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_nonce_is_taken_once_for_as_long_as_its_signature_is_good() {
+    fn nonce_is_single_use_while_signature_is_valid() {
         let nonces = Nonces::new(1_000);
         let take = |key, nonce, created, now| nonces.take(key, nonce, created, now);
         assert_eq!(take("a", "n1", 1_000, 1_000), Ok(()));
         assert_eq!(take("a", "n1", 1_000, 1_300), Err(NonceFault::Used));
         assert_eq!(take("a", "n2", 1_000, 1_000), Ok(()));
         assert_eq!(take("b", "n1", 1_000, 1_000), Ok(()), "another key's");
-        assert_eq!(take("an", "1", 1_000, 1_000), Ok(()), "no part of one is taken for a piece of the next");
-        // By then the signature itself is too old.
+        assert_eq!(take("an", "1", 1_000, 1_000), Ok(()), "key id and nonce are delimited");
+        // By then the original signature has expired.
         assert_eq!(take("a", "n1", 1_301, 1_301), Ok(()));
-        // One that was made in the future is remembered for longer.
+        // The nonce of a future-dated signature is kept longer.
         assert_eq!(take("a", "n3", 1_600, 1_301), Ok(()));
         assert_eq!(take("a", "n3", 1_600, 1_900), Err(NonceFault::Used));
     }
 
     #[test]
-    fn what_is_good_is_never_forgotten_for_want_of_room() {
+    fn full_cache_never_evicts_unexpired_nonces() {
         let nonces = Nonces::new(2);
         assert_eq!(nonces.take("a", "n1", 1_000, 1_000), Ok(()));
         assert_eq!(nonces.take("a", "n2", 1_100, 1_100), Ok(()));

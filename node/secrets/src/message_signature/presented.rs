@@ -1,4 +1,4 @@
-//! Signature headers of a request (RFC 9421), parsed and not yet verified.
+//! Parsing and validation of a request's signature headers (RFC 9421), before cryptographic verification.
 
 use http::HeaderMap;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
@@ -12,31 +12,31 @@ use super::key::CheckKey;
 /// Validity window of a signature, before and after its creation, in seconds.
 pub const WINDOW_S: u64 = 300;
 
-/// Largest headers of signatures together, in bytes.
+/// Maximum combined size of the signature headers, in bytes.
 const HEADERS_BYTES_MAX: usize = 4 << 10;
-/// Components covered at most.
+/// Maximum number of covered components.
 const COMPONENTS_MAX: usize = 32;
-/// Characters of a nonce, at least and at most.
+/// Allowed length of a nonce, in characters.
 const NONCE_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
 
-/// What must be covered of every request: its method, and its target in one of two ways.
+/// Components that every signature must cover: the method, and the target either whole or in parts.
 const METHOD: &str = "@method";
 const TARGET: &str = "@target-uri";
 const TARGET_PARTS: [&str; 2] = ["@authority", "@path"];
 
-/// Kind of request, which decides the components that must be signed.
+/// Kind of request, which determines the components that must be signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// Changes nothing and has no body.
+    /// A read-only request without a body.
     Question,
-    /// Has a body, and a request id.
+    /// A mutating request with a body and an idempotency key.
     Change,
-    /// Has a body with ids of its own.
+    /// A webhook, whose body carries its own ids.
     Notice,
 }
 
 impl Kind {
-    /// Components that must be covered besides method and target.
+    /// Returns the components that must be covered besides method and target.
     const fn covered(self) -> &'static [&'static str] {
         match self {
             Self::Question => &[],
@@ -46,14 +46,14 @@ impl Kind {
     }
 }
 
-/// A signature that is complete and of now, of a body that is what it says; not checked yet.
+/// A parsed signature whose coverage, age and body digest are valid, but which is not verified yet.
 #[derive(Debug)]
 pub struct Presented {
-    /// The key it says it is by.
+    /// Id of the claimed signing key.
     pub key_id: String,
-    /// Different for every signature by one key.
+    /// Nonce, unique per signature and key.
     pub nonce: String,
-    /// Creation time, in s since 1970.
+    /// Creation time, in seconds since the Unix epoch.
     pub created_s: u64,
     algorithm: String,
     base: String,
@@ -61,16 +61,16 @@ pub struct Presented {
 }
 
 impl Presented {
-    /// Reads the signature of a request that came at `now_s` (s since 1970).
+    /// Parses and validates the signature of a request received at `now_s` (seconds since the Unix epoch).
     ///
     /// # Errors
-    /// What is wrong with it, in the order of [`Fault`].
+    /// Returns the first [`Fault`] found.
     pub fn read(message: &Message<'_>, body: &[u8], kind: Kind, now_s: u64) -> Result<Self, Fault> {
-        let (input, signature) = the_one_signature(message.headers)?;
+        let (input, signature) = parse_single_signature(message.headers)?;
         if input.items.len() > COMPONENTS_MAX {
             return Err(Fault::TooLarge);
         }
-        covers_what_it_must(&input, message, kind)?;
+        check_coverage(&input, message, kind)?;
         let (key_id, nonce) = (text(&input, "keyid")?, text(&input, "nonce")?);
         let algorithm = text(&input, "alg")?;
         if !NONCE_CHARS.contains(&nonce.len()) {
@@ -91,10 +91,10 @@ impl Presented {
         Ok(Self { key_id, nonce, created_s, algorithm, base, signature })
     }
 
-    /// Is it a signature by this key?
+    /// Verifies the signature with `key`.
     ///
     /// # Errors
-    /// [`Fault::AlgorithmMismatch`], [`Fault::Wrong`].
+    /// [`Fault::AlgorithmMismatch`] if `alg` is not the key's algorithm, [`Fault::Wrong`] if verification fails.
     pub fn check(&self, key: &CheckKey) -> Result<(), Fault> {
         if !self.is_by(key.algorithm()) {
             return Err(Fault::AlgorithmMismatch);
@@ -102,15 +102,15 @@ impl Presented {
         if key.has_signed(self.base.as_bytes(), &self.signature) { Ok(()) } else { Err(Fault::Wrong) }
     }
 
-    /// Does it say that it was made in this way?
+    /// Returns `true` if the signature's `alg` parameter names `algorithm`.
     #[must_use]
     pub fn is_by(&self, algorithm: SpKeyAlgorithm) -> bool {
         self.algorithm == algorithm.name()
     }
 }
 
-/// Covered components and signature of a request that is signed once.
-fn the_one_signature(headers: &HeaderMap) -> Result<(InnerList, Vec<u8>), Fault> {
+/// Returns the covered components and the signature bytes. The request must have exactly one signature.
+fn parse_single_signature(headers: &HeaderMap) -> Result<(InnerList, Vec<u8>), Fault> {
     let read = |name: &str| {
         let mut texts = Vec::new();
         for value in headers.get_all(name) {
@@ -142,7 +142,7 @@ fn the_one_signature(headers: &HeaderMap) -> Result<(InnerList, Vec<u8>), Fault>
     }
 }
 
-fn covers_what_it_must(input: &InnerList, message: &Message<'_>, kind: Kind) -> Result<(), Fault> {
+fn check_coverage(input: &InnerList, message: &Message<'_>, kind: Kind) -> Result<(), Fault> {
     let covers = |name: &str| {
         let named = |item: &Item| matches!(&item.bare_item, BareItem::String(text) if text.as_str() == name);
         input.items.iter().any(named)
@@ -156,7 +156,7 @@ fn covers_what_it_must(input: &InnerList, message: &Message<'_>, kind: Kind) -> 
     }
     let missing = kind.covered().iter().copied().find(|name| !covers(name));
     match missing {
-        // Without the header itself there is nothing that could be covered.
+        // Report the missing header rather than its missing coverage.
         Some(name) if name == super::CONTENT_DIGEST && !message.headers.contains_key(name) => Err(Fault::DigestMissing),
         Some(name) => Err(Fault::Incomplete(name)),
         None => Ok(()),

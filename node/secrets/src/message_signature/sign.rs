@@ -1,4 +1,4 @@
-//! Signing a message.
+//! Signing of HTTP requests.
 
 use data_encoding::BASE64URL_NOPAD;
 use http::{HeaderMap, HeaderValue};
@@ -10,10 +10,10 @@ use super::key::SignKey;
 
 /// Label of our own signatures.
 const LABEL: &str = "sig1";
-/// Random bytes of a nonce.
+/// Number of random bytes in a nonce.
 const NONCE_BYTES: usize = 18;
 
-/// A key with the name that others know it by.
+/// A signing key and its key id.
 #[derive(Debug)]
 pub struct Signer {
     /// The `keyid` of its signatures.
@@ -25,14 +25,14 @@ pub struct Signer {
 /// Parameters of a new signature: creation time and nonce.
 #[derive(Debug, Clone)]
 pub struct Signature {
-    /// In s since 1970.
+    /// Creation time, in seconds since the Unix epoch.
     pub created_s: u64,
-    /// Different for every signature by one key.
+    /// Nonce, unique per signature and key.
     pub nonce: String,
 }
 
 impl Signature {
-    /// One that nobody has made before.
+    /// Creates parameters with a random nonce.
     #[must_use]
     pub fn draw(created_s: u64, random: &dyn Random) -> Self {
         let mut bytes = [0; NONCE_BYTES];
@@ -42,11 +42,10 @@ impl Signature {
 }
 
 impl Signer {
-    /// Signs a message that covers these components, and gives the two headers that say so.
+    /// Signs `components` of `message` and returns the `Signature-Input` and `Signature` headers.
     ///
     /// # Panics
-    /// When a component is named that the message does not have, or that is not known: what is signed is decided by
-    /// the program, not by anybody's input.
+    /// If a component is unknown or absent from the message. The list comes from code, never from input.
     #[must_use]
     pub fn sign(&self, message: &Message<'_>, components: &[&str], signature: &Signature) -> HeaderMap {
         let text = |text: &str| {
@@ -54,7 +53,7 @@ impl Signer {
             BareItem::String(text)
         };
         let key = |name: &str| Key::from_string(name.to_owned()).expect("a parameter's name");
-        let created = Integer::try_from(signature.created_s).expect("a time of this age of the world");
+        let created = Integer::try_from(signature.created_s).expect("the timestamp fits a structured field integer");
         let mut parameters = Parameters::new();
         parameters.insert(key("created"), BareItem::Integer(created));
         parameters.insert(key("keyid"), text(&self.key_id));
@@ -62,7 +61,7 @@ impl Signer {
         parameters.insert(key("nonce"), text(&signature.nonce));
         let items = components.iter().map(|name| component(name)).collect();
         let input = InnerList::with_params(items, parameters);
-        let base = message.base(&input).expect("the program names components that are there");
+        let base = message.base(&input).expect("the caller lists only components that the message has");
         let bytes = self.key.sign(base.as_bytes());
         let mut headers = HeaderMap::new();
         for (name, entry) in [

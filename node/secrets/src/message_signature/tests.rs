@@ -1,4 +1,4 @@
-//! Signatures that RFC 9421 prints, our own both ways, and every way in which one is refused.
+//! Tests of RFC 9421's vectors, of sign and verify round trips, and of every reason for rejection.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use data_encoding::BASE64;
@@ -41,15 +41,15 @@ fn keys() -> Vec<SignKey> {
     ]
 }
 
-fn drawn(created_s: u64) -> Signature {
+fn parameters(created_s: u64) -> Signature {
     Signature { created_s, nonce: "nonce-0001".to_owned() }
 }
 
-/// A request that was signed with this key, at this time, covering so much.
+/// Returns the headers of a request signed with `key` at time `at`, covering `covered`.
 fn signed(key: SignKey, covered: &[&str], at: u64) -> HeaderMap {
     let mut all = change_headers();
     let signer = Signer { key_id: "S1/k1".to_owned(), key };
-    let added = signer.sign(&message(&all), covered, &drawn(at));
+    let added = signer.sign(&message(&all), covered, &parameters(at));
     all.extend(added);
     all
 }
@@ -59,7 +59,7 @@ fn read(headers: &HeaderMap) -> Result<Presented, Fault> {
 }
 
 #[test]
-fn what_rfc_9421_signs_with_ed25519_and_hmac_is_right() {
+fn rfc_9421_ed25519_and_hmac_vectors_verify() {
     let headers = headers(&[
         ("date", "Tue, 20 Apr 2021 02:07:55 GMT"),
         ("content-type", "application/json"),
@@ -100,7 +100,7 @@ fn what_rfc_9421_signs_with_ed25519_and_hmac_is_right() {
 }
 
 #[test]
-fn derived_components_are_what_rfc_9421_says() {
+fn derived_components_follow_rfc_9421() {
     let headers = headers(&[("x-one", " a "), ("x-two", "b")]);
     let mut headers = headers;
     headers.append("x-one", HeaderValue::from_static("c"));
@@ -130,7 +130,7 @@ fn derived_components_are_what_rfc_9421_says() {
 }
 
 #[test]
-fn what_is_signed_with_a_key_is_right_by_that_key_alone() {
+fn signature_verifies_only_with_its_key() {
     for key in keys() {
         let (name, check) = (format!("{key:?}"), key.check_key());
         assert!(!name.contains('7') || name.contains("256"), "no key is printed: {name}");
@@ -144,11 +144,11 @@ fn what_is_signed_with_a_key_is_right_by_that_key_alone() {
             (SpKeyAlgorithm::Sm2Sm3, [1; 32]),
         ] {
             let other = SignKey::new(other.0, &other.1).unwrap().check_key();
-            let same_way = other.algorithm() == check.algorithm();
-            let fault = if same_way { Fault::Wrong } else { Fault::AlgorithmMismatch };
+            let same_algorithm = other.algorithm() == check.algorithm();
+            let fault = if same_algorithm { Fault::Wrong } else { Fault::AlgorithmMismatch };
             assert_eq!(presented.check(&other), Err(fault), "{name}");
         }
-        // Public keys are read back from what is shown of them.
+        // Public keys round-trip through their exported bytes.
         if let Some(bytes) = check.public_bytes() {
             let again = CheckKey::new(check.algorithm(), &bytes).unwrap();
             assert_eq!(presented.check(&again), Ok(()), "{name}");
@@ -157,57 +157,57 @@ fn what_is_signed_with_a_key_is_right_by_that_key_alone() {
 }
 
 #[test]
-fn nothing_of_a_request_can_be_changed_once_it_is_signed() {
+fn tampered_request_fails_verification() {
     for key in keys() {
         let check = key.check_key();
         let headers = signed(key, &COVERED, NOW);
-        let wrong = |message: Message<'_>| {
+        let verify = |message: Message<'_>| {
             Presented::read(&message, BODY, Kind::Change, NOW).and_then(|presented| presented.check(&check))
         };
-        let good = message(&headers);
-        assert_eq!(wrong(good), Ok(()));
+        let valid = message(&headers);
+        assert_eq!(verify(valid), Ok(()));
         for changed in [
-            Message { method: "PUT", ..good },
-            Message { scheme: "https", ..good },
-            Message { authority: "node-2.example:8080", ..good },
-            Message { path: "/v1/sp/orders/O2/reversal", ..good },
-            Message { query: Some(""), ..good },
+            Message { method: "PUT", ..valid },
+            Message { scheme: "https", ..valid },
+            Message { authority: "node-2.example:8080", ..valid },
+            Message { path: "/v1/sp/orders/O2/reversal", ..valid },
+            Message { query: Some(""), ..valid },
         ] {
-            assert_eq!(wrong(changed), Err(Fault::Wrong), "{changed:?}");
+            assert_eq!(verify(changed), Err(Fault::Wrong), "{changed:?}");
         }
         for (name, value) in [("content-type", "text/plain"), ("idempotency-key", "k-2")] {
             let mut changed = headers.clone();
             changed.insert(name, HeaderValue::from_static(value));
-            assert_eq!(wrong(message(&changed)), Err(Fault::Wrong), "{name}");
+            assert_eq!(verify(message(&changed)), Err(Fault::Wrong), "{name}");
         }
-        // Another body with its own digest.
+        // A different body with a matching digest.
         let mut changed = headers.clone();
         let digest = content_digest(b"{}");
         changed.insert("content-digest", HeaderValue::from_str(&digest).unwrap());
         let other = Presented::read(&message(&changed), b"{}", Kind::Change, NOW).unwrap().check(&check);
         assert_eq!(other, Err(Fault::Wrong));
-        for place in 0..BODY.len() {
+        for index in 0..BODY.len() {
             let mut body = BODY.to_vec();
-            body[place] ^= 1;
-            assert_eq!(Presented::read(&good, &body, Kind::Change, NOW).unwrap_err(), Fault::DigestMismatch);
+            body[index] ^= 1;
+            assert_eq!(Presented::read(&valid, &body, Kind::Change, NOW).unwrap_err(), Fault::DigestMismatch);
         }
-        // Each parameter of the signature is signed too.
+        // The signature parameters are covered too.
         for (from, to) in
             [("nonce-0001", "nonce-0002"), ("S1/k1", "S1/k2"), (";created=1", ";expires=1999999999;created=1")]
         {
             let mut changed = headers.clone();
             let input = changed["signature-input"].to_str().unwrap().replace(from, to);
             changed.insert("signature-input", HeaderValue::from_str(&input).unwrap());
-            assert_eq!(wrong(message(&changed)), Err(Fault::Wrong), "{to}");
+            assert_eq!(verify(message(&changed)), Err(Fault::Wrong), "{to}");
         }
     }
 }
 
 #[test]
-fn a_signature_is_good_for_five_minutes_and_no_longer() {
+fn signature_is_valid_within_five_minutes_only() {
     let at = |created| read(&signed(keys().remove(0), &COVERED, created)).map(|_| ());
-    for good in [NOW - 300, NOW, NOW + 300] {
-        assert_eq!(at(good), Ok(()), "{good}");
+    for valid in [NOW - 300, NOW, NOW + 300] {
+        assert_eq!(at(valid), Ok(()), "{valid}");
     }
     assert_eq!(at(NOW - 301), Err(Fault::Expired));
     assert_eq!(at(NOW + 301), Err(Fault::FromFuture));
@@ -215,7 +215,7 @@ fn a_signature_is_good_for_five_minutes_and_no_longer() {
 }
 
 #[test]
-fn what_must_be_covered_is_named() {
+fn missing_required_component_is_named() {
     let without = |left_out: &str| {
         let covered: Vec<_> = COVERED.into_iter().filter(|name| *name != left_out).collect();
         read(&signed(keys().remove(0), &covered, NOW)).map(|_| ())
@@ -228,7 +228,7 @@ fn what_must_be_covered_is_named() {
     assert!(Presented::read(&message(&headers), BODY, Kind::Change, NOW).is_ok());
     let with_query = Message { query: Some("a=1"), ..message(&headers) };
     assert_eq!(Presented::read(&with_query, BODY, Kind::Change, NOW).unwrap_err(), Fault::Incomplete("@target-uri"));
-    // A question has no body.
+    // A read-only request needs no body digest.
     let headers = signed(keys().remove(0), &["@method", "@target-uri"], NOW);
     assert!(Presented::read(&message(&headers), b"", Kind::Question, NOW).is_ok());
     let mut headers = signed(keys().remove(0), &["@method", "@target-uri", "content-type", "idempotency-key"], NOW);
@@ -240,17 +240,17 @@ fn what_must_be_covered_is_named() {
 }
 
 #[test]
-fn whatever_can_not_be_read_is_refused_by_name() {
-    let good = signed(keys().remove(1), &COVERED, NOW);
-    let input = good["signature-input"].to_str().unwrap().to_owned();
+fn malformed_headers_give_specific_faults() {
+    let valid = signed(keys().remove(1), &COVERED, NOW);
+    let input = valid["signature-input"].to_str().unwrap().to_owned();
     let with = |name: &'static str, value: &str| {
-        let mut headers = good.clone();
+        let mut headers = valid.clone();
         headers.insert(name, HeaderValue::from_str(value).unwrap());
         read(&headers).and_then(|presented| presented.check(&keys()[1].check_key()))
     };
     assert_eq!(with("signature-input", &input), Ok(()));
     for name in ["signature-input", "signature"] {
-        let mut headers = good.clone();
+        let mut headers = valid.clone();
         headers.remove(name);
         assert_eq!(read(&headers).unwrap_err(), Fault::Missing, "{name}");
         assert_eq!(with(name, ""), Err(Fault::Missing));
@@ -297,7 +297,7 @@ fn whatever_can_not_be_read_is_refused_by_name() {
 }
 
 #[test]
-fn bytes_that_are_no_key_are_refused() {
+fn invalid_key_bytes_are_rejected() {
     for (algorithm, bytes) in [
         (SpKeyAlgorithm::HmacSha256, vec![1; 15]),
         (SpKeyAlgorithm::HmacSha256, vec![1; 65]),

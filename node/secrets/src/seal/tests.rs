@@ -1,4 +1,4 @@
-//! Sealing and opening.
+//! Tests of password encryption between provinces.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -34,7 +34,7 @@ fn password(digits: &str) -> PaymentPassword {
 }
 
 #[test]
-fn home_opens_what_was_sealed_for_this_payment_and_for_no_other() {
+fn password_decrypts_only_for_its_payment() {
     let home = keys(&[1], 0);
     let key = HomeKey::read(&home.given_out().unwrap()).unwrap();
     let right = for_payment(1);
@@ -54,7 +54,7 @@ fn home_opens_what_was_sealed_for_this_payment_and_for_no_other() {
 }
 
 #[test]
-fn no_two_seals_are_alike_and_none_shows_the_digits() {
+fn ciphertexts_differ_and_hide_password() {
     let key = HomeKey::read(&keys(&[1], 0).given_out().unwrap()).unwrap();
     let seal = || key.seal(&password("838291"), &for_payment(1), &OsRandom).unwrap();
     let (one, other) = (seal(), seal());
@@ -65,7 +65,7 @@ fn no_two_seals_are_alike_and_none_shows_the_digits() {
 }
 
 #[test]
-fn damage_is_no_password_and_never_a_panic() {
+fn corrupt_ciphertext_fails_without_panic() {
     let home = keys(&[1], 0);
     let key = HomeKey::read(&home.given_out().unwrap()).unwrap();
     let whole = key.seal(&password("838291"), &for_payment(1), &OsRandom).unwrap();
@@ -90,7 +90,7 @@ fn damage_is_no_password_and_never_a_panic() {
 }
 
 #[test]
-fn what_is_sealed_without_being_six_digits_is_none() {
+fn plaintext_other_than_six_digits_is_rejected() {
     let home = keys(&[1], 0);
     let public = hex::decode(home.given_out().unwrap().public_key).unwrap();
     for text in [&b"83829a"[..], b"", b"8382911", &[0xff; 6]] {
@@ -100,7 +100,7 @@ fn what_is_sealed_without_being_six_digits_is_none() {
             INFO,
             text,
             &for_payment(1).bytes(),
-            &mut Drawn(&OsRandom),
+            &mut RngAdapter(&OsRandom),
         )
         .unwrap();
         let sealed = SealedPasswordMessage {
@@ -113,25 +113,25 @@ fn what_is_sealed_without_being_six_digits_is_none() {
 }
 
 #[test]
-fn an_old_key_still_opens_and_a_missing_one_is_told_apart() {
+fn old_key_decrypts_and_missing_key_is_distinct_error() {
     let before = keys(&[1], 0);
     let sealed = HomeKey::read(&before.given_out().unwrap()).unwrap();
     let sealed = sealed.seal(&password("838291"), &for_payment(1), &OsRandom).unwrap();
     let rotated = keys(&[1, 2], 0);
     assert_eq!(rotated.given_out().unwrap().version, 2);
-    assert_eq!(keys(&[1, 2], 1).given_out(), before.given_out(), "the new one is known and not given out yet");
+    assert_eq!(keys(&[1, 2], 1).given_out(), before.given_out(), "the new key is loaded but not active yet");
     assert_eq!(rotated.open(&sealed, &for_payment(1)).unwrap().reveal(), "838291");
     assert_eq!(keys(&[2], 0).open(&sealed, &for_payment(1)).unwrap_err(), NotOpened::KeyUnknown(1));
     assert_eq!(keys(&[], 0).given_out(), None);
 }
 
 #[test]
-fn what_is_no_key_is_not_sealed_to() {
+fn invalid_public_key_cannot_encrypt() {
     let message = |public_key: &str| SealKeyMessage { version: 1, public_key: public_key.to_owned() };
     for digits in ["", "00", "zz", &"ab".repeat(33)] {
         assert!(HomeKey::read(&message(digits)).is_none(), "{digits}");
     }
     let small_order = HomeKey::read(&message(&"00".repeat(32)));
     let sealed = small_order.and_then(|key| key.seal(&password("838291"), &for_payment(1), &OsRandom));
-    assert!(sealed.is_none(), "a point of small order gives away what is sealed to it");
+    assert!(sealed.is_none(), "a point of small order would expose the plaintext");
 }

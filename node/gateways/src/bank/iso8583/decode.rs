@@ -263,8 +263,8 @@ mod tests {
         // The bitmap of this message contains hexadecimal letters.
         let lower = [&upper[..4], &upper[4..20].to_ascii_lowercase(), &upper[20..]].concat();
         assert_ne!(lower, upper);
-        let read = decode(&lower, Coding::TEXT).expect("some banks write so");
-        assert_eq!(encode(&read, Coding::TEXT), lower, "a MAC over its bytes is still one");
+        let read = decode(&lower, Coding::TEXT).expect("lowercase is accepted");
+        assert_eq!(encode(&read, Coding::TEXT), lower, "re-encoding preserves the MAC input");
         assert!(read.fields().eq(decode(&upper, Coding::TEXT).expect("ours").fields()));
         let message = decode(b"08000020000000000000000123", Coding::TEXT).expect("a trace number");
         assert_eq!(message.get(11), Some(&b"000123"[..]));

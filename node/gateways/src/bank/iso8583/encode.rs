@@ -123,7 +123,9 @@ fn put_binary(bytes: &mut Vec<u8>, value: &[u8], coding: Binary, lowercase: bool
     match coding {
         Binary::Raw => bytes.extend_from_slice(value),
         Binary::Hexadecimal => {
-            bytes.extend(value.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).map(|nibble| digits[usize::from(nibble)]));
+            bytes.extend(
+                value.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).map(|nibble| digits[usize::from(nibble)]),
+            );
         }
     }
 }

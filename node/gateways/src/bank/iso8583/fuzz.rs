@@ -41,9 +41,9 @@ fn framings() -> [Framing; 4] {
 }
 
 fn check_frame(framing: &Framing, message: &[u8]) {
-    let frame = framing.frame(message).expect("what was read is short enough to be written");
+    let frame = framing.frame(message).expect("a decoded message fits a frame");
     let again = framing.take(&frame).expect("ours").expect("whole");
-    assert!(matches!(again.0, Frame::Message { message: again, .. } if again == message), "a frame is read again");
+    assert!(matches!(again.0, Frame::Message { message: again, .. } if again == message), "a frame round-trips");
 }
 
 fn message(bytes: &[u8], coding: Coding) -> bool {
@@ -54,7 +54,7 @@ fn message(bytes: &[u8], coding: Coding) -> bool {
             return false;
         }
     };
-    assert_eq!(encode(&message, coding), bytes, "what was read is written byte for byte");
+    assert_eq!(encode(&message, coding), bytes, "re-encoding is byte-exact");
     check_getters(&message);
     let key = MacKey::new(MacAlgorithm::X9_19, b"fedcba98ABCDEFGH").expect("a key");
     for data in [bytes_before_mac(&message, coding), selected_fields(&message, SWITCH_FIELDS)] {
@@ -86,7 +86,7 @@ fn check_getters(message: &Message) {
     }
     if let Some(answer) = message.answer() {
         let keyed = message.get(number::STAN).is_some() && message.get(number::TRANSMISSION_TIME).is_some();
-        assert_eq!(answer.is_answer_to(message), keyed, "an answer answers its request");
+        assert_eq!(answer.is_answer_to(message), keyed, "a response matches its request");
     }
     let _ = (message.stan(), message.transmission_time(), message.local_time(), message.local_date(), message.expiry());
     let _ =

@@ -135,7 +135,8 @@ mod tests {
         let block = plaintext_block(&pin("1234"), &pan("5555555555551234"), PinFormat::Iso3 { random: RANDOM });
         // Padded with A B C D E F A B C D, then ⊕ 555555555123 from the fifth nibble on.
         assert_eq!(hex::encode(*block), "341261fe98bafaee");
-        let longest = plaintext_block(&pin("123456789012"), &pan("5555555555551234"), PinFormat::Iso3 { random: RANDOM });
+        let longest =
+            plaintext_block(&pin("123456789012"), &pan("5555555555551234"), PinFormat::Iso3 { random: RANDOM });
         // The two remaining nibbles are padded with C and D: 8 % 6 and 255 % 6.
         assert_eq!(hex::encode(*longest), "3c1261032dc543ee");
     }
