@@ -1,14 +1,14 @@
-//! A payment code (product §3 付费) at the edge: the only place that sees its digits.
+//! Generation and parsing of one-time payment codes (product §3 付费).
 //!
 //! ```text
-//!  51 44 0123456789012 8     China Telecom's wallet, two digits of the home province, thirteen drawn ones, and one that
-//!                            checks the others
+//!  51 44 0123456789012 8     China Telecom's wallet, two digits of the home province, thirteen random digits and a
+//!                            check digit
 //! ```
 //!
 //! Tills tell wallets apart by the first two digits: 10 to 15 is WeChat, 25 to 30 Alipay, 62 UnionPay.
 //!
-//! The last digit tells a slip of the finger from a guess: what does not check is refused as malformed, and nobody
-//! counts it.
+//! The check digit distinguishes a typo from a guess: a code that fails it is rejected as malformed and does not count
+//! as a failed attempt.
 
 use std::fmt;
 
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_code_names_its_province_and_checks_itself() {
+    fn payment_code_encodes_province_and_detects_typos() {
         let home = ProvinceId::new(44).expect("Guangdong");
         let drawn = CodeDigits::draw(home, &Sevens);
         assert_eq!((drawn.home(), drawn.reveal().len()), (home, 18));
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn no_till_takes_a_code_for_another_wallets() {
+    fn payment_code_starts_with_wallet_prefix() {
         for code in ProvinceId::ALL {
             let drawn = CodeDigits::draw(ProvinceId::new(code).expect("a province"), &Sevens);
             assert_eq!(&drawn.reveal()[..2], "51", "province {code}");

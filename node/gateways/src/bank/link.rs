@@ -227,7 +227,7 @@ impl Connector {
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
             if let Err(reason) = reason {
-                tracing::warn!(bank = self.options.address, %reason, "the line to the bank is down");
+                tracing::warn!(bank = self.options.address, ended = %reason, "the line to the bank is down");
             }
             failures = failures.saturating_add(1);
             let backoff =

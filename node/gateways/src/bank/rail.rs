@@ -122,7 +122,7 @@ impl BankRail {
             Ok(response) if response.is_answer_to(&sent_call.message) => return self.interpret(&response, &sent_call),
             Ok(response) => {
                 // The keys match but the card or amount differs, so the outcome is unknown.
-                tracing::error!(call = %request.call.id, ?response, "the bank answers something it was not asked");
+                tracing::error!(call = %request.call.id, answer = ?response, "the bank answers something it was not asked");
                 Lost::Unknown
             }
             Err(lost) => lost,
@@ -147,10 +147,10 @@ impl BankRail {
             tracing::error!(%error, "a balance cannot be asked for");
             Refusal::CardUnusable
         })?;
-        let sent_call = request.clone();
+        let query = request.clone();
         let response = self.link.exchange(request, BALANCE_TIMEOUT).await.map_err(|_| Refusal::RailUnavailable)?;
-        if !response.is_answer_to(&sent_call) {
-            tracing::error!(?response, "the bank answers something it was not asked");
+        if !response.is_answer_to(&query) {
+            tracing::error!(answer = ?response, "the bank answers something it was not asked");
             return Err(Refusal::RailUnavailable);
         }
         let code = response.response_code().ok().flatten().ok_or(Refusal::RailUnavailable)?;

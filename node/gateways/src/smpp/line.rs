@@ -62,7 +62,7 @@ impl Session {
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
             if let Err(reason) = reason {
-                tracing::warn!(centre = self.options.address, %reason, "the line to the SMS centre is down");
+                tracing::warn!(centre = self.options.address, ended = %reason, "the line to the SMS centre is down");
             }
             metrics::counter!("mpss_smpp_lines_ended_total").increment(1);
             failures = failures.saturating_add(1);

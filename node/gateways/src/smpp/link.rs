@@ -22,8 +22,8 @@ use parking_lot::Mutex;
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
+use super::line::Session;
 use super::receipt::fate_of_state;
-use super::session::Session;
 use super::wire::{Identity, command};
 use crate::message_centre::{Cancelled, Handed, Inbound, Manner, MessageCentre, Submitted};
 use crate::rail::Lost;
