@@ -1,16 +1,16 @@
-//! Deterministic simulation of a country from one seed: the product's real nodes, in one process and in virtual time.
+//! Deterministic simulation of a whole deployment from one seed: the production nodes, in one process and in virtual
+//! time.
 //!
 //! ```text
-//!  scenario, seed ─▶ world (clock, randomness, network, disks) ─▶ country (provinces × replicas, SPs, SMS centre)
-//!                                                                    ▲ people buy      ▲ faults strike
+//!  scenario, seed ─▶ world (clock, randomness, network, disks) ─▶ country (provinces × replicas, SPs, SMSC)
+//!                                                                    ▲ workload        ▲ fault injection
 //!                                                                    └──── trace ──────┴──▶ oracle ─▶ record
 //! ```
 //!
-//! Only clock, randomness, network, disk and the border of a process are simulated; everything
-//! between is what production runs. One run belongs to one process: the same program and the same
-//! seed give the same trace, byte for byte.
+//! Only the clock, randomness, network, disk and process boundaries are simulated; everything else is production code.
+//! Each run needs its own OS process. The same binary and seed produce the same trace, byte for byte.
 //!
-//! [`processes`] is the other country: real processes on real sockets, for what can not be simulated.
+//! [`processes`] runs a deployment of real processes on real sockets, for behaviour that cannot be simulated.
 
 pub mod chaos;
 pub mod command_line;

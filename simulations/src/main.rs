@@ -1,4 +1,4 @@
-//! The binary `mpss-sim`: reads what was typed and hands it to [`mpss_simulations::command_line`].
+//! The `mpss-sim` binary: parses the arguments and calls [`mpss_simulations::command_line`].
 
 use std::process::ExitCode;
 
@@ -7,7 +7,7 @@ use mpss_simulations::command_line::{self, Arguments};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
-/// A simulated country is made of small allocations.
+/// The simulation makes many small allocations, for which mimalloc is fast.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

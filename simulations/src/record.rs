@@ -1,127 +1,127 @@
-//! The record of a run: everything a report, an explanation or a comparison needs, as one value that is written as
-//! JSON. Times are milliseconds of virtual time since the run began unless a name says otherwise.
+//! The record of a run: one JSON-serializable value with all the data for reports, explanations and comparisons. Times
+//! are in ms of virtual time since the start of the run, unless stated otherwise.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The form of the JSON; rises when a field changes its meaning.
+/// Version of the JSON format. Incremented when the meaning of a field changes.
 pub const FORMAT: u32 = 1;
 
-/// One run.
+/// The result and history of one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
-    /// See [`FORMAT`].
+    /// Version of the JSON format ([`FORMAT`]).
     pub format: u32,
-    /// The version of the program.
+    /// Version of the binary.
     pub program: String,
-    /// The scenario's name.
+    /// Name of the scenario.
     pub scenario: String,
-    /// The seed.
+    /// Seed of the run.
     pub seed: u64,
-    /// The command that runs the same again.
+    /// Command line that reproduces the run.
     pub command: String,
-    /// Hash over everything that happened, 32 hexadecimal digits.
+    /// Hash of all trace events, as 32 hexadecimal digits.
     pub trace: String,
     /// Number of events in the hash.
     pub events: u64,
-    /// The wall clock when the run began, in milliseconds since 1970.
+    /// Simulated wall-clock time at the start of the run, in ms since the Unix epoch.
     pub began_at_ms: i64,
-    /// Length of the run in virtual time.
+    /// Duration of the run in virtual time.
     pub virtual_ms: u64,
-    /// Start of the workload.
+    /// Start time of the workload.
     pub open_ms: u64,
-    /// End of the faults.
+    /// Time at which all faults were healed.
     pub healed_ms: u64,
-    /// The machine's own time the run took.
+    /// Duration of the run in real time, in ms.
     pub real_ms: u64,
     /// The provinces, the national platform first.
     pub provinces: Vec<Province>,
-    /// The verdict.
+    /// Overall result of the run.
     pub verdict: Verdict,
-    /// What was not as it must be; empty when the verdict is a pass.
+    /// Property violations; empty if the run passed.
     pub violations: Vec<Violation>,
-    /// Everything anybody asked for, in the order it ended.
+    /// All client operations, in order of completion.
     pub operations: Vec<Operation>,
-    /// The turns of people's lives that were lived, such as `13300046201:7`, sorted.
+    /// Workload turns that were run, as `number:turn` (such as `13300046201:7`), sorted.
     #[serde(default)]
     pub turns: Vec<String>,
-    /// Everything that was broken, in the order it began.
+    /// All injected faults, in order of start time.
     pub faults: Vec<FaultSpan>,
     /// Leadership history of each province.
     pub leaders: Vec<Leadership>,
-    /// The ways of orders; a choice of them, see [`OrderStory::why`].
+    /// Message traces of selected orders; [`OrderStory::why`] gives the reason for each selection.
     pub stories: Vec<OrderStory>,
-    /// How often what happened: crashes, messages lost, leader changes, reversals, …
+    /// Event counters by name: crashes, lost messages, leader changes, reversals, …
     pub counts: BTreeMap<String, u64>,
-    /// What a sweep must have seen at least once, and how often this run saw it.
+    /// Number of times this run reached each coverage item that a sweep must reach.
     pub seen: BTreeMap<String, u64>,
-    /// What a reader of the run wants to know, line by line: time and words.
+    /// Human-readable event log.
     pub lines: Vec<Line>,
 }
 
-/// A province.
+/// A province and its machines.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Province {
-    /// `44`.
+    /// Province code, such as `44`.
     pub code: String,
-    /// `Guangdong`.
+    /// English name, such as `Guangdong`.
     pub name: String,
-    /// `广东`.
+    /// Chinese name, such as `广东`.
     pub name_zh: String,
-    /// Its machines: `44-1`, …
+    /// Machine names, such as `44-1`.
     pub machines: Vec<String>,
 }
 
-/// Verdict of a run.
+/// Overall result of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// Everything was as it must be.
+    /// All properties held.
     #[default]
     Passed,
-    /// Something was not.
+    /// At least one property was violated.
     Violated,
-    /// The run itself went wrong, or did not see what it had to see.
+    /// The run itself failed, or did not reach the required coverage.
     Inconclusive,
 }
 
-/// Something that was not as it must be.
+/// A violation of a property.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Violation {
-    /// The property's name, such as `clearing nets to zero`.
+    /// Name of the property, such as `clearing nets to zero`.
     pub property: String,
-    /// Where the property comes from, such as `product §5, 6.3.3`.
+    /// Source of the property, such as `product §5, 6.3.3`.
     pub clause: String,
     /// Description of the violation.
     pub what: String,
-    /// When it was detected.
+    /// Time of detection.
     pub at_ms: u64,
-    /// The history around it, oldest first.
+    /// Related event log lines, oldest first.
     pub around: Vec<Line>,
 }
 
-/// One thing somebody asked for, with all its tries.
+/// One client operation, including all its attempts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
     /// Time of the first attempt.
     pub at_ms: u64,
-    /// Until its answer, or until its asker gave up.
+    /// Duration until the response arrived or the client gave up.
     pub took_ms: u64,
     /// The client: a subscriber's number, or `operator`.
     pub who: String,
-    /// What kind: `local`, `roaming`, `national`, `transfer`, `top_up`, `limits`, `password`, `freeze`,
-    /// `thaw`, `reversal`, `refund`, `balance`, `statement`, `bad_input`, …
+    /// Kind of operation: `local`, `roaming`, `national`, `transfer`, `top_up`, `limits`, `password`, `freeze`, `thaw`,
+    /// `reversal`, `refund`, `balance`, `statement`, `bad_input`, …
     pub flow: String,
-    /// The province asked.
+    /// Province to which the request was sent.
     pub asked: String,
-    /// `done`, `refused` or `unknown`.
+    /// Outcome: `done`, `refused` or `unknown`.
     pub result: Ending,
-    /// The refusal's code, when refused.
+    /// Error code, if the request was refused.
     pub code: String,
     /// Number of attempts.
     pub tries: u32,
-    /// The order it was about; empty when about none.
+    /// Id of the related order; empty if there is none.
     pub order: String,
 }
 
@@ -129,36 +129,36 @@ pub struct Operation {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Ending {
-    /// Done, and told so.
+    /// The client received a success response.
     Done,
-    /// Refused, and told so.
+    /// The client received a refusal.
     Refused,
-    /// Nobody was told.
+    /// The client received no definite response.
     #[default]
     Unknown,
 }
 
-/// Something broken, from when to when.
+/// An injected fault and its period.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultSpan {
     /// Kind of fault, such as `crash` or `cut`.
     pub kind: String,
-    /// What it struck: a machine, a province, two machines (`44-1 → 44-2`), an SP.
+    /// Target of the fault: a machine, a province, a link (`44-1 → 44-2`) or an external system.
     pub target: String,
-    /// More of it, for a reader.
+    /// Human-readable details.
     pub detail: String,
-    /// Start of the fault.
+    /// Start time of the fault.
     pub from_ms: u64,
-    /// When it ended; the same as the beginning for what has no length.
+    /// End time of the fault; equal to `from_ms` for an instantaneous fault.
     pub to_ms: u64,
 }
 
 /// One period of leadership.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leadership {
-    /// The province.
+    /// Province code.
     pub province: String,
-    /// The machine; empty when nobody led.
+    /// Name of the leader's machine; empty if the province had no leader.
     pub machine: String,
     /// Raft term.
     pub term: u64,
@@ -166,20 +166,20 @@ pub struct Leadership {
     pub from_ms: u64,
 }
 
-/// The way of one order through the country.
+/// The messages and state changes of one order across provinces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderStory {
-    /// The order.
+    /// Order id.
     pub order: String,
-    /// `local`, `roaming` or `national`.
+    /// Scope of the order: `local`, `roaming` or `national`.
     pub flow: String,
-    /// Its status at the end.
+    /// Final status of the order.
     pub status: String,
-    /// Why this order was chosen: `slowest`, `a leader died under it`, `reversed`, …
+    /// Reason for selecting this order, such as `the slowest roaming purchase`.
     pub why: String,
-    /// Every message about it that went between two parties.
+    /// Messages about the order.
     pub hops: Vec<Hop>,
-    /// Journal records about it, of every province.
+    /// State changes of the order and its payment, from all provinces.
     pub steps: Vec<Step>,
 }
 
@@ -188,34 +188,34 @@ pub struct OrderStory {
 pub struct Hop {
     /// Send time.
     pub at_ms: u64,
-    /// Arrival time; nothing when it was lost.
+    /// Arrival time; `None` if the message was lost.
     pub arrived_ms: Option<u64>,
-    /// Who sent it: `street`, a machine such as `44-1`, `SP accepts-44`, `SMSC`.
+    /// Sender: `street` (the clients), a machine such as `44-1`, `SP accepts-44` or `SMSC`.
     pub from: String,
-    /// The receiver.
+    /// Receiver, named like the sender.
     pub to: String,
-    /// The message, such as `POST /v1/orders` or `201 delivering`.
+    /// Summary of the message, such as `POST /v1/orders` or `201 delivering`.
     pub what: String,
 }
 
-/// Something a province wrote down about an order.
+/// An event that a province recorded for an order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
     /// Log time.
     pub at_ms: u64,
-    /// The province.
+    /// Province code.
     pub province: String,
-    /// The log entry.
+    /// Index of the log entry.
     pub index: u64,
     /// The event, such as `paid`.
     pub what: String,
 }
 
-/// One line of what happened.
+/// One line of the event log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
-    /// Time.
+    /// Time of the event.
     pub at_ms: u64,
-    /// Text.
+    /// Description of the event.
     pub what: String,
 }

@@ -1,4 +1,4 @@
-//! The ways of some orders through the country, chosen because somebody would want to look at them.
+//! Selects notable orders and collects their messages and state changes for the report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,19 +9,19 @@ use crate::people::ApiSession;
 use crate::record::{Ending, Leadership, Operation, OrderStory, Step};
 use crate::world::clock::BEGIN_MS;
 
-/// Stories told at most.
+/// Maximum number of stories per run.
 const STORIES_MAX: usize = 8;
-/// Hops of one story at most.
+/// Maximum number of messages per story.
 const HOPS_MAX: usize = 80;
 
-/// An order as its province has it.
-struct Found {
+/// An order as recorded by its serving province.
+struct OrderSummary {
     flow: &'static str,
     status: String,
     steps: Vec<Step>,
 }
 
-fn find(state: &State, order: OrderId) -> Option<Found> {
+fn find(state: &State, order: OrderId) -> Option<OrderSummary> {
     let row = state.order(order)?;
     let province = state.province().to_string();
     let step = |entry: &mpss_domain::orders::TimelineEntry| Step {
@@ -35,10 +35,10 @@ fn find(state: &State, order: OrderId) -> Option<Found> {
         Scope::Roaming => "roaming",
         Scope::National => "national",
     };
-    Some(Found { flow, status: row.status.name().to_owned(), steps: row.timeline.iter().map(step).collect() })
+    Some(OrderSummary { flow, status: row.status.name().to_owned(), steps: row.timeline.iter().map(step).collect() })
 }
 
-/// What the home province wrote down about the order's payment.
+/// Returns the home province's record of the order's payment.
 fn payment_step(state: &State, order: OrderId) -> Option<Step> {
     let payment = state.payments().find(|payment| payment.order == Some(order))?;
     Some(Step {
@@ -49,21 +49,21 @@ fn payment_step(state: &State, order: OrderId) -> Option<Step> {
     })
 }
 
-/// Chooses stories and tells them.
+/// Selects notable orders and builds a story for each.
 pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leadership]) -> Vec<OrderStory> {
-    let (operations, keys) = session.look(|told| {
+    let (operations, keys) = session.look(|observed| {
         let keys: BTreeMap<String, String> =
-            told.orders.iter().map(|(order, acknowledged)| (acknowledged.key.clone(), order.clone())).collect();
-        (told.operations.clone(), keys)
+            observed.orders.iter().map(|(order, acknowledged)| (acknowledged.key.clone(), order.clone())).collect();
+        (observed.operations.clone(), keys)
     });
     let bought = operations.iter().filter(|operation| operation.result == Ending::Done && !operation.order.is_empty());
     let bought: Vec<&Operation> =
         bought.filter(|operation| matches!(operation.flow.as_str(), "local" | "roaming" | "national")).collect();
     let mut chosen: Vec<(String, String)> = Vec::new();
-    let mut told_already = BTreeSet::new();
+    let mut selected = BTreeSet::new();
     let mut choose = |why: &str, operation: Option<&&Operation>| {
         if let Some(operation) = operation
-            && told_already.insert(operation.order.clone())
+            && selected.insert(operation.order.clone())
         {
             chosen.push((operation.order.clone(), why.to_owned()));
         }
@@ -75,14 +75,14 @@ pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leaders
     for flow in ["roaming", "national", "local"] {
         choose(&format!("the slowest {flow} purchase"), slowest(flow));
     }
-    // Of each province whose leader changed, a purchase that was under way then.
+    // For each of the first leaderless periods, a purchase of that province that was in flight at its start.
     for change in leaders.iter().filter(|change| change.machine.is_empty()).take(4) {
-        let under_way = bought.iter().find(|operation| {
+        let in_flight = bought.iter().find(|operation| {
             operation.order.contains(&format!("-{}-", change.province))
                 && operation.at_ms <= change.from_ms
                 && change.from_ms <= operation.at_ms + operation.took_ms
         });
-        choose(&format!("the leader of {} was gone while it was under way", change.province), under_way);
+        choose(&format!("the leader of {} was gone while it was under way", change.province), in_flight);
     }
     let reversed = operations.iter().find(|operation| operation.flow == "reversal" && operation.result == Ending::Done);
     let reversed = reversed.and_then(|reversal| bought.iter().find(|operation| operation.order == reversal.order));
@@ -90,8 +90,8 @@ pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leaders
     let usual = bought.iter().find(|operation| operation.flow == "roaming" && operation.tries == 1);
     choose("a roaming purchase as it usually is", usual);
     chosen.truncate(STORIES_MAX);
-    let mut ways = country.exchanges().ways(&keys);
-    let tell = |(order, why): (String, String)| {
+    let mut hops_by_order = country.exchanges().ways(&keys);
+    let build_story = |(order, why): (String, String)| {
         let id: OrderId = order.parse().ok()?;
         let states = country.plan().provinces.iter().filter_map(|province| country.leader(*province));
         let states: Vec<String> = states.collect();
@@ -100,9 +100,9 @@ pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leaders
         steps
             .extend(states.iter().filter_map(|leader| country.read(leader, |state| payment_step(state, id)).flatten()));
         steps.sort_by_key(|step| step.at_ms);
-        let mut hops = ways.remove(&order).unwrap_or_default();
+        let mut hops = hops_by_order.remove(&order).unwrap_or_default();
         hops.truncate(HOPS_MAX);
         Some(OrderStory { order, flow: found.flow.to_owned(), status: found.status, why, hops, steps })
     };
-    chosen.into_iter().filter_map(tell).collect()
+    chosen.into_iter().filter_map(build_story).collect()
 }

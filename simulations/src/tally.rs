@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// What every sweep must see at least once: rare moments in which mistakes hide. A sweep that missed
-/// one proves nothing about it.
+/// Coverage items that every sweep must reach at least once. They are rare situations in which bugs hide; a sweep that
+/// misses one proves nothing about it.
 pub const MUST_BE_SEEN: &[&str] = &[
     "leader died with unsynced tail",
     "whole province dark",
@@ -49,7 +49,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// Nothing has happened yet.
+    /// Creates a tally with all counts at zero.
     #[must_use]
     pub fn new() -> Self {
         let tally = Self::default();
@@ -57,12 +57,12 @@ impl Tally {
         tally
     }
 
-    /// It happened once more.
+    /// Increments the counter `name`.
     pub fn count(&self, name: &str) {
         self.add(name, 1);
     }
 
-    /// It happened so many times more.
+    /// Adds `times` to the counter `name`.
     pub fn add(&self, name: &str, times: u64) {
         let mut counts = self.counts.lock();
         match counts.get_mut(name) {
@@ -73,22 +73,22 @@ impl Tally {
         }
     }
 
-    /// One of [`MUST_BE_SEEN`] was seen.
+    /// Records one occurrence of the coverage item `name`.
     ///
     /// # Panics
-    /// When it is none of them: then nobody would miss it.
+    /// If `name` is not in [`MUST_BE_SEEN`], because a sweep would not detect that it was missed.
     pub fn see(&self, name: &str) {
         let mut seen = self.seen.lock();
         *seen.get_mut(name).unwrap_or_else(|| panic!("{name:?} is not on the list of what must be seen")) += 1;
     }
 
-    /// All counters.
+    /// Returns all counters.
     #[must_use]
     pub fn counts(&self) -> BTreeMap<String, u64> {
         self.counts.lock().clone()
     }
 
-    /// Occurrences of each of [`MUST_BE_SEEN`].
+    /// Returns the number of occurrences of each item of [`MUST_BE_SEEN`].
     #[must_use]
     pub fn seen(&self) -> BTreeMap<String, u64> {
         self.seen.lock().iter().map(|(name, times)| ((*name).to_owned(), *times)).collect()

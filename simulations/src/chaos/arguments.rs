@@ -1,4 +1,4 @@
-//! The subcommand `chaos`.
+//! The `chaos` subcommand.
 
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -9,8 +9,8 @@ use super::fault::Fault;
 use super::run::{ChaosPlan, run};
 use crate::processes::program;
 
-/// The program that runs chaos when the clocks of this one stand still.
-const APART: &str = "mpss-chaos";
+/// The binary that runs the chaos test if this one's clocks are frozen.
+const CHAOS_BINARY: &str = "mpss-chaos";
 
 /// Strike real processes: kills, stops, a bad network, full and failing disks; then check what callers saw
 ///
@@ -52,10 +52,10 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// The plan they make.
+    /// Validates the arguments and builds the plan.
     ///
     /// # Errors
-    /// When one of them can not be used; the option is named.
+    /// A message that names the invalid option.
     pub fn plan(&self) -> Result<ChaosPlan, String> {
         let mut provinces: Vec<String> = Vec::new();
         for code in self.provinces.split(',').map(str::trim) {
@@ -74,10 +74,10 @@ impl Arguments {
         if self.seconds == 0 {
             return Err("--seconds must be at least 1".to_owned());
         }
-        if let Some(folder) = &self.data_dir {
-            let is_used = std::fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some());
-            if is_used || folder.is_file() {
-                return Err(format!("--data-dir {}: must be an empty folder, or none yet", folder.display()));
+        if let Some(dir) = &self.data_dir {
+            let is_used = std::fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some());
+            if is_used || dir.is_file() {
+                return Err(format!("--data-dir {}: must be an empty folder, or none yet", dir.display()));
             }
         }
         Ok(ChaosPlan {
@@ -94,7 +94,7 @@ impl Arguments {
         })
     }
 
-    /// The words of the command line that say the same.
+    /// Returns the equivalent command-line arguments.
     #[must_use]
     pub fn words(&self) -> Vec<String> {
         let mut words = vec![
@@ -112,22 +112,22 @@ impl Arguments {
     }
 }
 
-/// Nodes are told where their data is, whatever folder they run in.
+/// Makes the data directory absolute, so that it does not depend on a node's working directory.
 fn absolute(path: &Path) -> Result<PathBuf, String> {
     std::path::absolute(path).map_err(|error| format!("--data-dir {}: {error}", path.display()))
 }
 
-/// Runs the subcommand: here, or in a program of its own where the clocks go.
+/// Runs the subcommand and returns its exit code. Delegates to `mpss-chaos` if the system clocks are frozen.
 ///
-/// In `mpss-sim` whoever asks for the time is told that none has passed, so that nothing simulated can
-/// depend on it; real processes need real time.
+/// `mpss-sim` freezes the system clocks so that no simulated code can depend on them, but real processes need real
+/// time.
 ///
 /// # Errors
-/// When the run went wrong: that is no pass.
+/// If the run itself fails, which does not count as a pass.
 #[expect(clippy::print_stdout, reason = "what the command is for")]
 pub fn command(arguments: &Arguments) -> Result<u8, String> {
     if SystemTime::now() == SystemTime::UNIX_EPOCH {
-        return apart(arguments);
+        return run_chaos_binary(arguments);
     }
     let report = run(&arguments.plan()?)?;
     print!("{}", report.told());
@@ -138,14 +138,14 @@ pub fn command(arguments: &Arguments) -> Result<u8, String> {
     Ok(report.exit_code())
 }
 
-fn apart(arguments: &Arguments) -> Result<u8, String> {
+fn run_chaos_binary(arguments: &Arguments) -> Result<u8, String> {
     let here = std::env::current_exe().map_err(|error| error.to_string())?;
-    let program = here.with_file_name(APART);
+    let program = here.with_file_name(CHAOS_BINARY);
     let status = std::process::Command::new(&program).args(arguments.words()).status().map_err(|error| {
         format!(
             "{}: {error}. It runs chaos with clocks that go; build it with cargo build -p mpss-simulations --bins",
             program.display()
         )
     })?;
-    status.code().and_then(|code| u8::try_from(code).ok()).ok_or_else(|| format!("{APART} ended: {status}"))
+    status.code().and_then(|code| u8::try_from(code).ok()).ok_or_else(|| format!("{CHAOS_BINARY} ended: {status}"))
 }

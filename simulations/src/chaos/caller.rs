@@ -1,10 +1,9 @@
-//! Identifies the peer of a connection. The address of a replica is one for its whole group, so a connection to it does
-//! not say who made it; the system does: the port belongs to a socket, and the socket to a process.
+//! Identifies the process that opened a TCP connection. All members of a group use the same address for a replica, so
+//! the caller is found through `/proc`: from source port to socket, and from socket to process.
 
 use std::fs;
 
-/// Which of these processes made the connection that comes from `port` of this machine; `None` when none
-/// did, or it is gone.
+/// Returns the process among `processes` that owns the connection from local `port`, or `None` if none does.
 #[must_use]
 pub(super) fn of_port(port: u16, processes: impl IntoIterator<Item = u32>) -> Option<u32> {
     let inode = socket_of(&fs::read_to_string("/proc/net/tcp").ok()?, port)?;
@@ -12,13 +11,13 @@ pub(super) fn of_port(port: u16, processes: impl IntoIterator<Item = u32>) -> Op
     processes.into_iter().find(|pid| holds(*pid, &link))
 }
 
-/// The socket whose own end is 127.0.0.1:`port`. One that is closing has none.
+/// Returns the inode of the socket whose local address is 127.0.0.1:`port`. A closing socket has none.
 fn socket_of(table: &str, port: u16) -> Option<u64> {
     let own = format!("0100007F:{port:04X}");
     table.lines().skip(1).find_map(|line| {
-        let mut words = line.split_whitespace();
-        let address = words.nth(1)?;
-        let inode: u64 = words.nth(7)?.parse().ok()?;
+        let mut fields = line.split_whitespace();
+        let address = fields.nth(1)?;
+        let inode: u64 = fields.nth(7)?.parse().ok()?;
         (address == own && inode != 0).then_some(inode)
     })
 }
@@ -35,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_connection_belongs_to_the_process_that_made_it() {
+    fn connection_is_attributed_to_its_process() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
         let stream = TcpStream::connect(listener.local_addr().expect("bound")).expect("connected");
         let port = stream.local_addr().expect("connected").port();
@@ -48,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_is_found_in_the_table() {
+    fn socket_inode_is_found_by_port() {
         let table = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n\
                      0: 0100007F:1F90 0100007F:C350 06 00000000:00000000 00:00000000 00000000     0        0 0 1 0\n\
                      1: 0100007F:1F90 0100007F:C351 01 00000000:00000000 00:00000000 00000000     0        0 4711 1 0\n";

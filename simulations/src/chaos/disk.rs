@@ -1,5 +1,4 @@
-//! A small disk for one node, which can be filled: a file system in memory of its own, so that a full one
-//! is nobody else's.
+//! A small tmpfs for one node, which can be filled without affecting other file systems.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
@@ -9,20 +8,20 @@ use rustix::mount::{MountFlags, UnmountFlags};
 
 use crate::processes::reaper;
 
-/// Bytes of ballast written at once, first and when those no longer fit.
+/// Block sizes for writing ballast, in bytes: large blocks first, then small ones for the remainder.
 const BLOCKS_BYTES: [usize; 2] = [1 << 20, 4 << 10];
 
-/// A mounted disk; unmounted when it is dropped.
+/// A mounted tmpfs, unmounted on drop.
 #[derive(Debug)]
 pub struct SmallDisk {
     path: PathBuf,
 }
 
 impl SmallDisk {
-    /// Mounts a disk of this size at `path`, which is made.
+    /// Creates the directory `path` and mounts a tmpfs of `bytes` on it.
     ///
     /// # Errors
-    /// When that is not allowed, with what to do about it.
+    /// If the directory cannot be created or mounting is not permitted; the message names the remedy.
     pub fn mount(path: &Path, bytes: u64) -> Result<Self, String> {
         fs::create_dir_all(path).map_err(|error| format!("{}: {error}", path.display()))?;
         let options = std::ffi::CString::new(format!("size={bytes},mode=0700")).expect("digits and letters");
@@ -39,25 +38,25 @@ impl SmallDisk {
         Ok(Self { path: path.into() })
     }
 
-    /// Takes all room that is left; to be done again while the node lets go of some.
+    /// Fills all free space with ballast. Must be repeated while the node frees space.
     ///
     /// # Errors
-    /// When it can not be written for another reason.
+    /// If writing fails for a reason other than a full disk.
     pub fn fill(&self) -> Result<(), String> {
-        let told = |error: std::io::Error| format!("{}: {error}", self.ballast().display());
-        fs::create_dir_all(self.ballast_folder()).or_else(full_is_enough).map_err(told)?;
+        let describe = |error: std::io::Error| format!("{}: {error}", self.ballast().display());
+        fs::create_dir_all(self.ballast_dir()).or_else(ignore_storage_full).map_err(describe)?;
         let mut ballast = match File::options().create(true).append(true).open(self.ballast()) {
             Ok(ballast) => ballast,
-            Err(error) => return full_is_enough(error).map_err(told),
+            Err(error) => return ignore_storage_full(error).map_err(describe),
         };
         for block in BLOCKS_BYTES {
             let zeros = vec![0; block];
             loop {
-                // A part that still fits is as good as the whole.
+                // A partial write is fine, since it also consumes space.
                 match ballast.write_all(&zeros) {
                     Ok(()) => {}
                     Err(error) => {
-                        full_is_enough(error).map_err(told)?;
+                        ignore_storage_full(error).map_err(describe)?;
                         break;
                     }
                 }
@@ -66,36 +65,35 @@ impl SmallDisk {
         Ok(())
     }
 
-    /// Gives the room back.
+    /// Frees the space by removing the ballast.
     ///
     /// # Errors
-    /// When the ballast can not be removed.
+    /// If the ballast cannot be removed.
     pub fn empty(&self) -> Result<(), String> {
-        match fs::remove_dir_all(self.ballast_folder()) {
+        match fs::remove_dir_all(self.ballast_dir()) {
             Ok(()) => Ok(()),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-            Err(error) => Err(format!("{}: {error}", self.ballast_folder().display())),
+            Err(error) => Err(format!("{}: {error}", self.ballast_dir().display())),
         }
     }
 
-    /// A folder: the node looks at the files beside it.
-    fn ballast_folder(&self) -> PathBuf {
+    /// Returns the ballast's directory. It is a subdirectory because the node inspects the files in its data directory.
+    fn ballast_dir(&self) -> PathBuf {
         self.path.join("ballast")
     }
 
     fn ballast(&self) -> PathBuf {
-        self.ballast_folder().join("zeros")
+        self.ballast_dir().join("zeros")
     }
 }
 
-fn full_is_enough(error: std::io::Error) -> std::io::Result<()> {
+fn ignore_storage_full(error: std::io::Error) -> std::io::Result<()> {
     if error.kind() == ErrorKind::StorageFull { Ok(()) } else { Err(error) }
 }
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // Detached: it goes when the last file in it is closed. What can not be unmounted the reaper tries
-        // again.
+        // Lazy unmount: it completes when the last file is closed. The reaper retries if this fails.
         let _ = rustix::mount::unmount(&self.path, UnmountFlags::DETACH);
     }
 }

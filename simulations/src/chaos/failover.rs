@@ -1,5 +1,5 @@
-//! Failover time as callers see it: somebody buys again and again, from the moment of the kill, until a purchase that
-//! was begun after it is acknowledged.
+//! Measures failover time as clients see it. A probe sends purchases from the moment of the kill until one of them is
+//! acknowledged.
 
 use std::time::{Duration, Instant};
 
@@ -10,37 +10,36 @@ use serde::{Deserialize, Serialize};
 use super::workload::Market;
 use crate::processes::trade::{Errand, Kind, Trade};
 
-/// Time between two purchases of the probe.
-const PAUSE: Duration = Duration::from_millis(20);
-/// Purchases of one probe under way at most.
-const AT_ONCE: usize = 48;
-/// How long the probe goes on. Other faults strike at the same time, so that there is no end is no
-/// violation; it is told.
-const BOUND: Duration = Duration::from_secs(30);
+/// Interval between the probe's purchases.
+const PROBE_INTERVAL: Duration = Duration::from_millis(20);
+/// Maximum number of the probe's purchases in flight.
+const IN_FLIGHT_MAX: usize = 48;
+/// Maximum duration of the probe. A timeout is reported but is not a violation, because other faults run concurrently.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Waits, told together.
+/// Statistics of failover times.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failover {
-    /// Leaders killed whose provinces recovered.
+    /// Number of leader kills after which the province recovered in time.
     pub count: u64,
-    /// Half of the waits were no longer, in ms.
+    /// Median, in ms.
     pub p50_ms: u64,
-    /// 99 of 100.
+    /// 99th percentile, in ms.
     pub p99_ms: u64,
-    /// All.
+    /// Maximum, in ms.
     pub max_ms: u64,
-    /// Failovers that took longer than 30 s, while other faults went on.
+    /// Number of failovers that took longer than 30 s, while other faults continued.
     pub not_seen: u64,
 }
 
 impl Failover {
-    /// Of these waits; nothing is one that did not end.
+    /// Computes the statistics of `waits`, where `None` is a failover that timed out.
     #[must_use]
     pub fn of(waits: &[Option<Duration>]) -> Self {
         let mut ended: Vec<u64> =
             waits.iter().flatten().map(|wait| u64::try_from(wait.as_millis()).unwrap_or(u64::MAX)).collect();
         ended.sort_unstable();
-        // The smallest wait that no fewer than this share of all do not exceed.
+        // Nearest-rank percentile.
         let at = |share: usize| match ended.len() {
             0 => 0,
             count => ended[(count * share).div_ceil(100).max(1) - 1],
@@ -55,24 +54,25 @@ impl Failover {
     }
 }
 
-/// Buys at a province until a purchase that was begun after now is acknowledged: how long that took.
+/// Sends purchases to `province` until one is acknowledged, and returns the time taken, or `None` after 30 s. `number`
+/// makes the idempotency keys unique.
 pub async fn outage(trade: Trade<'_>, market: &Market, province: &str, number: usize) -> Option<Duration> {
     let begun = Instant::now();
     let mut probes = FuturesUnordered::new();
-    for turn in 0_usize.. {
-        if probes.len() < AT_ONCE {
-            let ask = market.plain_purchase(province, &format!("probe{number}-{turn}"), turn);
+    for attempt in 0_usize.. {
+        if probes.len() < IN_FLIGHT_MAX {
+            let ask = market.plain_purchase(province, &format!("probe{number}-{attempt}"), attempt);
             let mut urls = trade.country.urls(province);
-            let first = turn % urls.len();
+            let first = attempt % urls.len();
             urls.rotate_left(first);
             probes.push(async move {
-                let errand = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
-                let answer = trade.client.ask(&urls, &errand.ask, BOUND).await;
-                match &answer {
-                    Ok(answer) => trade.record.note(province, &errand.kind, answer),
-                    Err(_) => trade.record.rows().unknown.push((province.into(), errand)),
+                let job = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
+                let response = trade.client.ask(&urls, &job.ask, PROBE_TIMEOUT).await;
+                match &response {
+                    Ok(response) => trade.record.note(province, &job.kind, response),
+                    Err(_) => trade.record.rows().unknown.push((province.into(), job)),
                 }
-                answer.is_ok_and(|answer| answer.is_success())
+                response.is_ok_and(|response| response.is_success())
             });
         }
         tokio::select! {
@@ -82,9 +82,9 @@ pub async fn outage(trade: Trade<'_>, market: &Market, province: &str, number: u
                 while probes.next().await.is_some() {}
                 return Some(took);
             },
-            () = tokio::time::sleep(PAUSE) => {}
+            () = tokio::time::sleep(PROBE_INTERVAL) => {}
         }
-        if begun.elapsed() > BOUND {
+        if begun.elapsed() > PROBE_TIMEOUT {
             while probes.next().await.is_some() {}
             return None;
         }
@@ -97,10 +97,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_are_told_by_their_ranks() {
+    fn failover_percentiles_use_nearest_rank() {
         let waits: Vec<_> = (1..=200).map(|ms| Some(Duration::from_millis(ms))).chain([None]).collect();
-        let told = Failover::of(&waits);
-        assert_eq!(told, Failover { count: 200, p50_ms: 100, p99_ms: 198, max_ms: 200, not_seen: 1 });
+        let statistics = Failover::of(&waits);
+        assert_eq!(statistics, Failover { count: 200, p50_ms: 100, p99_ms: 198, max_ms: 200, not_seen: 1 });
         assert_eq!(Failover::of(&[]), Failover::default());
         assert_eq!(Failover::of(&[Some(Duration::from_millis(7))]).p50_ms, 7);
     }

@@ -1,29 +1,29 @@
-//! Kinds of fault, and the ways in which each is injected.
+//! Fault categories of a chaos run, and the concrete faults of each.
 
 use serde::{Deserialize, Serialize};
 
-/// Something that can be broken, as `--faults` names it.
+/// A category of faults, as named in `--faults`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
-    /// Processes end by SIGKILL.
+    /// Processes are killed with SIGKILL.
     Kill,
-    /// Processes stand still by SIGSTOP.
+    /// Processes are paused with SIGSTOP.
     Stop,
     /// Connections are refused, reset or held.
     Cut,
     /// Connections are slow.
     Delay,
-    /// A data folder has no room.
+    /// The disk of a data directory is full.
     DiskFull,
-    /// A sync of a data folder fails.
+    /// An fsync in a data directory fails.
     SyncError,
 }
 
 impl Fault {
-    /// All of them.
+    /// All categories.
     pub const ALL: [Self; 6] = [Self::Kill, Self::Stop, Self::Cut, Self::Delay, Self::DiskFull, Self::SyncError];
 
-    /// The word for it on a command line.
+    /// Returns the name used on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -36,10 +36,10 @@ impl Fault {
         }
     }
 
-    /// The faults of a list such as `kill,stop`.
+    /// Parses a comma-separated list such as `kill,stop`.
     ///
     /// # Errors
-    /// When a word is none of them, is there twice, or there is none.
+    /// If the list is empty, or a name is unknown or repeated.
     pub fn list(text: &str) -> Result<Vec<Self>, String> {
         let mut faults = Vec::new();
         for word in text.split(',').map(str::trim) {
@@ -56,7 +56,7 @@ impl Fault {
     }
 }
 
-/// One way in which a fault strikes.
+/// A concrete fault within a [`Fault`] category.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Blow {
@@ -70,37 +70,37 @@ pub enum Blow {
     StopFollower,
     /// SIGSTOP for the leader, SIGCONT later.
     StopLeader,
-    /// Connections one side opens to the other are reset, new ones too.
+    /// Existing and new connections in one direction are reset.
     CutOneWay,
-    /// The same in both directions.
+    /// Existing and new connections in both directions are reset.
     CutBothWays,
-    /// Requests arrive, answers do not.
+    /// Requests are delivered, but responses are held back.
     HoldAnswers,
-    /// Nothing arrives; connections stay open.
+    /// All data is held back; connections stay open.
     HoldAll,
-    /// Every open connection is reset, new ones are not.
+    /// Existing connections are reset; new ones are unaffected.
     Reset,
-    /// Everything arrives late, by more or less.
+    /// All data is delayed, with jitter.
     Delay,
-    /// Little arrives in a second.
+    /// Bandwidth is limited.
     Throttle,
-    /// The disk of a replica has no room.
+    /// The disk of a replica is full.
     FullDisk,
-    /// A sync of a replica fails.
+    /// An fsync of a replica fails.
     SyncError,
 }
 
-/// Who deals a blow. The two deal at the same time, each one blow after the other.
+/// One of the two injectors. They run concurrently, and each injects one fault at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hand {
-    /// Strikes processes and their disks.
+    /// Injects process and disk faults.
     Machines,
-    /// Strikes what is between them.
+    /// Injects network faults.
     Network,
 }
 
 impl Blow {
-    /// All of them.
+    /// All concrete faults.
     pub const ALL: [Self; 14] = [
         Self::KillFollower,
         Self::KillLeader,
@@ -118,7 +118,7 @@ impl Blow {
         Self::SyncError,
     ];
 
-    /// The fault it belongs to.
+    /// Returns the fault's category.
     #[must_use]
     pub const fn fault(self) -> Fault {
         match self {
@@ -131,7 +131,7 @@ impl Blow {
         }
     }
 
-    /// The injector that is responsible for it.
+    /// Returns the injector that is responsible for the fault.
     #[must_use]
     pub const fn hand(self) -> Hand {
         match self.fault() {
@@ -140,7 +140,7 @@ impl Blow {
         }
     }
 
-    /// Its name in reports.
+    /// Returns the name used in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -161,7 +161,8 @@ impl Blow {
         }
     }
 
-    /// How long it lasts at least and at most, in ms; what ends by an event is down for as long after it.
+    /// Returns the minimum and maximum duration, in ms. For a fault that ends with an event, this is the downtime after
+    /// it.
     #[must_use]
     pub const fn lasts_ms(self) -> (u64, u64) {
         match self {
@@ -173,7 +174,7 @@ impl Blow {
         }
     }
 
-    /// True when a province of one replica can be struck by it in the same way as one of many.
+    /// Returns `true` if the fault targets a follower, and so needs more than one replica per province.
     #[must_use]
     pub const fn needs_followers(self) -> bool {
         matches!(self, Self::KillFollower | Self::StopFollower)
@@ -185,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_fault_strikes_in_some_way_and_is_named() {
+    fn every_category_has_a_fault_and_lists_are_validated() {
         for fault in Fault::ALL {
             assert!(Blow::ALL.iter().any(|blow| blow.fault() == fault), "{fault:?}");
             assert_eq!(Fault::list(fault.name()), Ok(vec![fault]));

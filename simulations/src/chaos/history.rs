@@ -1,4 +1,4 @@
-//! Request history: every request with its begin, its end and its outcome.
+//! Request history: every request with its start time, end time and outcome.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,74 +10,74 @@ use crate::processes::client::Answer;
 use crate::processes::trade::province_of;
 use crate::record::Line;
 
-/// Events shown around a violation.
+/// Maximum number of events shown around a violation.
 const AROUND_MAX: usize = 30;
 
-/// One request of a caller, with all its tries.
+/// One client request, including all its attempts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
-    /// The client; each sends one request after the other.
+    /// Number of the client. Each client sends one request at a time.
     pub caller: usize,
     /// Kind of request: `local`, `roaming`, `balance`, …
     pub flow: &'static str,
-    /// The province asked.
+    /// Province to which the request was sent.
     pub asked: String,
-    /// The request id; nothing for a question.
+    /// Idempotency key; `None` for a read.
     pub key: Option<String>,
-    /// Subject: a number, an account, an order.
+    /// Subject of the request: a subscriber number, an account or an order.
     pub about: String,
-    /// Time of the first attempt, since the beginning.
+    /// Time of the first attempt, since the start of the history.
     pub begun: Duration,
     /// Time of the response, or of giving up.
     pub ended: Duration,
-    /// The outcome.
+    /// Outcome of the request.
     pub outcome: Outcome,
 }
 
 /// Outcome of a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// Done, and told so.
+    /// The client received a success response.
     Done {
-        /// The answer's position: whose log, and which entry.
+        /// Log position of the response: the province and the entry index.
         at: Option<(String, u64)>,
-        /// An account's balance there, as it was told.
+        /// Account balance in the response, if any.
         balance: Option<String>,
-        /// It is the first answer to the same request again.
+        /// Whether the response is a replay of an earlier response to the same request.
         again: bool,
     },
-    /// Refused, with the refusal's code.
+    /// The client received a refusal, with this error code.
     Refused(String),
-    /// Nobody was told.
+    /// The client received no definite response, for this reason.
     Unknown(String),
 }
 
 impl Outcome {
     /// Classifies a response: done, refused, or unknown.
     #[must_use]
-    pub fn of(answer: &Result<Answer, String>) -> Self {
-        match answer {
-            Ok(answer) if answer.is_success() => Self::Done {
-                at: position(&answer.body),
-                balance: answer.body["balance"].as_str().map(str::to_owned),
-                again: answer.replayed,
+    pub fn of(response: &Result<Answer, String>) -> Self {
+        match response {
+            Ok(response) if response.is_success() => Self::Done {
+                at: position(&response.body),
+                balance: response.body["balance"].as_str().map(str::to_owned),
+                again: response.replayed,
             },
-            Ok(answer) => Self::Refused(answer.code().to_owned()),
+            Ok(response) => Self::Refused(response.code().to_owned()),
             Err(why) => Self::Unknown(why.clone()),
         }
     }
 }
 
-/// The log entry an answer stands at: the province is the one that the id of what is shown names.
+/// Returns the log position of a response. The province is taken from the id of the returned resource.
 fn position(body: &Value) -> Option<(String, u64)> {
     let index = body["log_index"].as_u64()?;
-    // A refund shows the order beside its own part, a top-up the account.
+    // A refund response has the order id in a nested object; a top-up response has the account id.
     let id = ["order_id", "transfer_id", "account_id"].iter().find_map(|name| body[*name].as_str());
     let id = id.or_else(|| body["order"]["order_id"].as_str())?;
     Some((province_of(id).to_owned(), index))
 }
 
-/// All events so far.
+/// All requests of a run so far.
 #[derive(Debug)]
 pub struct History {
     begun: Instant,
@@ -93,39 +93,39 @@ impl Default for History {
 /// Outcomes of one kind of request.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Endings {
-    /// Done, and told so.
+    /// Number of requests that succeeded.
     pub done: u64,
-    /// Refused, by code.
+    /// Number of refusals, by error code.
     pub refused: BTreeMap<String, u64>,
-    /// Nobody was told.
+    /// Number of requests without a definite response.
     pub unknown: u64,
 }
 
 impl History {
-    /// Since the beginning.
+    /// Returns the time since the start of the history.
     #[must_use]
     pub fn now(&self) -> Duration {
         self.begun.elapsed()
     }
 
-    /// Writes one down.
+    /// Appends an event.
     pub fn note(&self, event: Event) {
         self.lock().push(event);
     }
 
-    /// All, in the order they ended.
+    /// Returns all events, in order of completion.
     #[must_use]
     pub fn events(&self) -> Vec<Event> {
         self.lock().clone()
     }
 
-    /// Number of requests.
+    /// Returns the number of requests.
     #[must_use]
     pub fn count(&self) -> usize {
         self.lock().len()
     }
 
-    /// By kind, how they ended.
+    /// Returns the outcome counts by kind of request.
     #[must_use]
     pub fn endings(&self) -> BTreeMap<String, Endings> {
         let mut endings: BTreeMap<String, Endings> = BTreeMap::new();
@@ -145,8 +145,8 @@ impl History {
     }
 }
 
-/// The events that were under way between these two moments, for a reader, oldest first; the last ones
-/// when there are too many.
+/// Formats the requests that were in flight between `from` and `to`, oldest first. If there are too many, keeps the
+/// latest.
 #[must_use]
 pub fn around(events: &[Event], from: Duration, to: Duration) -> Vec<Line> {
     let mut near: Vec<&Event> = events.iter().filter(|event| event.ended >= from && event.begun <= to).collect();
@@ -155,7 +155,7 @@ pub fn around(events: &[Event], from: Duration, to: Duration) -> Vec<Line> {
     near[dropped..].iter().map(|event| line(event)).collect()
 }
 
-/// One event, for a reader.
+/// Formats one event as a log line.
 #[must_use]
 pub fn line(event: &Event) -> Line {
     let Event { caller, flow, asked, key, about, begun, ended, outcome } = event;

@@ -1,15 +1,15 @@
-//! Chaos: a country of real processes of `mpss` while processes, network and disks are struck, and what
-//! its callers saw is checked.
+//! Chaos testing: runs a deployment of real `mpss` processes under process, network and disk faults, and checks what
+//! its clients observed.
 //!
 //! ```text
-//!  seed ─▶ schedule ─▶ striker ──▶ processes (SIGKILL, SIGSTOP)   disks (full, failing syncs)
+//!  seed ─▶ schedule ─▶ injector ─▶ processes (SIGKILL, SIGSTOP)   disks (full, failing syncs)
 //!                         └──────▶ network: a proxy on every link between two machines
-//!  seed ─▶ street ─▶ callers ─▶ history ─▶ positions, repeated answers ─┐
-//!                        └────▶ record  ─▶ books, orders, deliveries ───┴─▶ report
+//!  seed ─▶ workload ─▶ clients ─▶ history ─▶ log positions, replayed responses ─┐
+//!                          └────▶ record  ─▶ books, orders, deliveries ─────────┴─▶ report
 //! ```
 //!
-//! The choices are a function of the seed; real time is not, so two runs of a seed are alike and not equal.
-//! A fault counts as struck when it was seen to hit: a run in which one was not says nothing.
+//! The seed determines all choices but not the timing, so two runs of a seed are similar but not identical. A fault
+//! counts only if its effect was observed; a run in which some kind of fault had no effect is inconclusive.
 
 mod arguments;
 mod caller;

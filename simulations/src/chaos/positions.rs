@@ -1,9 +1,8 @@
-//! Linearizability of log positions, as callers see them.
+//! Checks that the log positions seen by clients are linearizable.
 //!
-//! Every answer names the log entry it stands at. Whatever was acknowledged before a request was begun must
-//! be in what the request sees or changes, so its position must not lie before any position acknowledged
-//! before it began, to whomever. For one reader it follows that positions never go back. And one account
-//! at one position has one balance.
+//! Every response names the log entry that it reflects. A request must observe everything that was acknowledged to any
+//! client before the request started, so its position must not precede any such position. In particular, the positions
+//! seen by one client never decrease. In addition, an account has exactly one balance at each position.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,47 +10,46 @@ use std::time::Duration;
 use super::history::{self, Event, Outcome};
 use crate::record::Violation;
 
-/// The name of the property.
+/// Names of the checked properties.
 const ORDER: &str = "positions never go back";
 const BALANCE: &str = "one position, one balance";
 
-/// One position somebody was told.
-struct Seen<'a> {
+/// A log position that a client received.
+struct Observation<'a> {
     event: &'a Event,
     index: u64,
 }
 
-/// Every answer whose position lies before one acknowledged before, and every balance that contradicts
-/// another; and how many positions were looked at.
+/// Returns the number of positions checked, and a violation for each stale position and each contradictory balance.
 #[must_use]
 pub fn check(events: &[Event]) -> (u64, Vec<Violation>) {
-    let mut by_province: BTreeMap<&str, Vec<Seen<'_>>> = BTreeMap::new();
+    let mut by_province: BTreeMap<&str, Vec<Observation<'_>>> = BTreeMap::new();
     for event in events {
-        // The first answer again stands where it stood.
+        // A replayed response keeps its original position, so it is skipped.
         if let Outcome::Done { at: Some((province, index)), again: false, .. } = &event.outcome {
-            by_province.entry(province).or_default().push(Seen { event, index: *index });
+            by_province.entry(province).or_default().push(Observation { event, index: *index });
         }
     }
-    let looked_at = by_province.values().map(|seen| seen.len() as u64).sum();
-    let mut wrong = Vec::new();
-    for (province, seen) in &mut by_province {
-        back_in_time(events, province, seen, &mut wrong);
+    let checked = by_province.values().map(|observed| observed.len() as u64).sum();
+    let mut violations = Vec::new();
+    for (province, observed) in &mut by_province {
+        check_order(events, province, observed, &mut violations);
     }
-    balances(events, &mut wrong);
-    (looked_at, wrong)
+    check_balances(events, &mut violations);
+    (checked, violations)
 }
 
-fn back_in_time(events: &[Event], province: &str, seen: &mut [Seen<'_>], wrong: &mut Vec<Violation>) {
-    seen.sort_by_key(|seen| seen.event.ended);
-    // The furthest acknowledged up to and with each.
-    let mut furthest: Vec<usize> = Vec::with_capacity(seen.len());
-    for (place, this) in seen.iter().enumerate() {
-        let before = furthest.last().copied().filter(|before| seen[*before].index >= this.index);
-        furthest.push(before.unwrap_or(place));
+fn check_order(events: &[Event], province: &str, observed: &mut [Observation<'_>], violations: &mut Vec<Violation>) {
+    observed.sort_by_key(|observed| observed.event.ended);
+    // For each prefix of the observations, the one with the highest position.
+    let mut furthest: Vec<usize> = Vec::with_capacity(observed.len());
+    for (position, this) in observed.iter().enumerate() {
+        let before = furthest.last().copied().filter(|before| observed[*before].index >= this.index);
+        furthest.push(before.unwrap_or(position));
     }
-    for this in &*seen {
-        let ended_before = seen.partition_point(|other| other.event.ended < this.event.begun);
-        let Some(known) = ended_before.checked_sub(1).map(|last| &seen[furthest[last]]) else { continue };
+    for this in &*observed {
+        let ended_before = observed.partition_point(|other| other.event.ended < this.event.begun);
+        let Some(known) = ended_before.checked_sub(1).map(|last| &observed[furthest[last]]) else { continue };
         if this.index < known.index {
             let what = format!(
                 "{} of {} stands at {province}/{}, and {} of {} was told {province}/{} before it was asked",
@@ -59,12 +57,12 @@ fn back_in_time(events: &[Event], province: &str, seen: &mut [Seen<'_>], wrong: 
             );
             let mut around = history::around(events, this.event.begun, this.event.ended);
             around.insert(0, history::line(known.event));
-            wrong.push(violation(ORDER, what, this.event.ended, around));
+            violations.push(violation(ORDER, what, this.event.ended, around));
         }
     }
 }
 
-fn balances(events: &[Event], wrong: &mut Vec<Violation>) {
+fn check_balances(events: &[Event], violations: &mut Vec<Violation>) {
     let mut known: BTreeMap<(&str, u64), (&str, &Event)> = BTreeMap::new();
     for event in events.iter().filter(|event| event.flow == "balance") {
         let Outcome::Done { at: Some((_, index)), balance: Some(balance), .. } = &event.outcome else { continue };
@@ -72,7 +70,7 @@ fn balances(events: &[Event], wrong: &mut Vec<Violation>) {
         if first != balance {
             let what = format!("{} holds {first} and {balance} at log entry {index}", event.about);
             let around = vec![history::line(first_event), history::line(event)];
-            wrong.push(violation(BALANCE, what, event.ended, around));
+            violations.push(violation(BALANCE, what, event.ended, around));
         }
     }
 }
@@ -108,28 +106,28 @@ mod tests {
     }
 
     #[test]
-    fn what_overlaps_may_be_in_either_order() {
+    fn concurrent_requests_may_have_any_order() {
         let events = [buy((0, 10), 5), read(1, (9, 20), 4, "1.00"), read(2, (12, 30), 5, "0.90")];
         assert_eq!(check(&events), (3, Vec::new()));
     }
 
     #[test]
-    fn a_read_behind_what_was_acknowledged_is_found() {
+    fn stale_read_is_detected() {
         let stale = found(&[buy((0, 10), 5), read(1, (11, 20), 4, "1.00")]);
         assert_eq!(stale.len(), 1);
         assert!(stale[0].contains("stands at 44/4") && stale[0].contains("told 44/5"), "{stale:?}");
-        let (_, wrong) = check(&[buy((0, 10), 5), read(1, (11, 20), 4, "1.00")]);
-        assert!(wrong[0].around[0].what.contains("local"), "the history around it begins with what was known");
+        let (_, violations) = check(&[buy((0, 10), 5), read(1, (11, 20), 4, "1.00")]);
+        assert!(violations[0].around[0].what.contains("local"), "the context starts with the acknowledged request");
     }
 
     #[test]
-    fn a_reader_that_goes_back_is_found_although_something_newer_ended_between() {
+    fn stale_read_is_detected_despite_later_lower_position() {
         let events = [read(1, (0, 10), 7, "1.00"), read(1, (11, 15), 6, "1.10"), buy((0, 12), 3)];
         assert_eq!(found(&events).len(), 1);
     }
 
     #[test]
-    fn another_province_s_log_is_another_matter_and_a_first_answer_again_stands_where_it_stood() {
+    fn other_provinces_and_replayed_responses_are_not_stale() {
         let mut elsewhere = read(1, (11, 20), 4, "1.00");
         elsewhere.outcome = Outcome::Done { at: Some(("51".into(), 4)), balance: Some("1.00".into()), again: false };
         let mut again = buy((11, 20), 2);
@@ -138,9 +136,9 @@ mod tests {
     }
 
     #[test]
-    fn two_balances_at_one_position_are_found() {
+    fn two_balances_at_one_position_are_detected() {
         assert!(found(&[read(1, (0, 9), 5, "1.00"), read(2, (1, 9), 5, "1.00")]).is_empty());
-        let wrong = found(&[read(1, (0, 9), 5, "1.00"), read(2, (1, 9), 5, "2.00")]);
-        assert_eq!(wrong, ["A1 holds 1.00 and 2.00 at log entry 5"]);
+        let violations = found(&[read(1, (0, 9), 5, "1.00"), read(2, (1, 9), 5, "2.00")]);
+        assert_eq!(violations, ["A1 holds 1.00 and 2.00 at log entry 5"]);
     }
 }

@@ -1,13 +1,12 @@
 //! Fault-injecting TCP proxy: every connection between two machines goes through a link whose condition can be changed.
 //!
 //! ```text
-//!  caller ──▶ door ──▶ link (clear │ cut │ hold │ slow; reset) ──▶ callee
-//!                      request bytes go there, answer bytes come back
+//!  caller ──▶ listener ──▶ link (clear │ cut │ hold │ slow; reset) ──▶ callee
+//!                          request bytes flow to the callee, response bytes flow back
 //! ```
 //!
-//! A link is named after who opens its connections: the connections two machines open to each other are
-//! two links. Bytes are never lost or changed inside a connection that goes on, as TCP would not lose
-//! them: what is held arrives later, what is cut ends the connection.
+//! A link is identified by the side that opens its connections, so each pair of machines has two links. As with TCP, an
+//! open connection never loses or alters bytes: held data arrives later, and a cut closes the connection.
 
 use std::io;
 use std::net::SocketAddr;
@@ -24,61 +23,61 @@ use tokio::time::Instant;
 
 use crate::processes::seeded::Seeded;
 
-/// Bytes taken at once.
+/// Maximum number of bytes per read.
 const CHUNK_BYTES: usize = 16 * 1024;
-/// Chunks on their way in one direction of one connection at most; the sender waits beyond that.
+/// Maximum number of queued chunks per direction of a connection. Beyond it, the sender blocks.
 const CHUNKS_MAX: usize = 64;
-/// Bytes written at once while a link is throttled.
+/// Number of bytes per write while a link is throttled.
 const TRICKLE_BYTES: usize = 512;
 
 /// Condition of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weather {
-    /// Everything passes.
+    /// No fault.
     Clear,
-    /// What is open is reset, and what is opened too.
+    /// Existing and new connections are reset.
     Cut,
-    /// Connections stay and nothing passes this way.
+    /// Connections stay open, but data in the given direction is held back.
     Hold(Way),
-    /// Everything passes late.
+    /// All data is delayed or throttled.
     Slow(Slowness),
 }
 
-/// A direction inside a connection.
+/// A direction within a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
     /// From the caller to the callee.
     There,
     /// From the callee to the caller.
     Back,
-    /// Either.
+    /// Both directions.
     Both,
 }
 
 /// Latency of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Slowness {
-    /// Lowest delay of every chunk.
+    /// Minimum delay of each chunk.
     pub delay: Duration,
-    /// Highest extra delay.
+    /// Maximum additional random delay.
     pub jitter: Duration,
     /// Bandwidth limit in bytes per second, if any.
     pub bytes_per_second: Option<u32>,
 }
 
-/// The way from one machine to another.
+/// The proxy for the connections that one machine opens to another.
 #[derive(Debug)]
 pub struct Link {
     name: String,
     seeded: Seeded,
-    mood: watch::Sender<Mood>,
+    state: watch::Sender<LinkState>,
     counts: Counts,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Mood {
-    weather: Weather,
-    /// Rises with each reset.
+struct LinkState {
+    condition: Weather,
+    /// Incremented by each reset.
     resets: u64,
 }
 
@@ -95,22 +94,22 @@ struct Counts {
 /// Traffic and faults of a link.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Passed {
-    /// Connections carried.
+    /// Connections forwarded.
     pub connections: u64,
-    /// Connections turned away because the link was cut.
+    /// Connections refused because the link was cut.
     pub refused: u64,
     /// Open connections that were reset.
     pub broken: u64,
-    /// Chunks of bytes that had to wait until they were no longer held.
+    /// Chunks that were held back.
     pub held: u64,
-    /// Chunks that came late.
+    /// Chunks that were delayed.
     pub delayed: u64,
-    /// Chunks that came little by little.
+    /// Writes that were throttled.
     pub throttled: u64,
 }
 
 impl Passed {
-    /// Both together.
+    /// Returns the sum of two totals.
     #[must_use]
     pub const fn and(self, other: Self) -> Self {
         Self {
@@ -125,32 +124,32 @@ impl Passed {
 }
 
 impl Link {
-    /// A clear link; its jitter comes from `seeded`.
+    /// Creates a fault-free link whose jitter is drawn from `seeded`.
     #[must_use]
     pub fn new(name: impl Into<String>, seeded: &Seeded) -> Arc<Self> {
         let name = name.into();
         let seeded = seeded.fork(&name);
-        let mood = watch::Sender::new(Mood { weather: Weather::Clear, resets: 0 });
-        Arc::new(Self { name, seeded, mood, counts: Counts::default() })
+        let state = watch::Sender::new(LinkState { condition: Weather::Clear, resets: 0 });
+        Arc::new(Self { name, seeded, state, counts: Counts::default() })
     }
 
-    /// Name of the link: client and server.
+    /// Returns the name of the link, `caller → callee`.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Changes the weather, for open connections too.
-    pub fn set(&self, weather: Weather) {
-        self.mood.send_modify(|mood| mood.weather = weather);
+    /// Sets the link's condition, which also applies to open connections.
+    pub fn set(&self, condition: Weather) {
+        self.state.send_modify(|state| state.condition = condition);
     }
 
     /// Resets every open connection.
     pub fn reset(&self) {
-        self.mood.send_modify(|mood| mood.resets += 1);
+        self.state.send_modify(|state| state.resets += 1);
     }
 
-    /// Totals so far.
+    /// Returns the totals so far.
     #[must_use]
     pub fn passed(&self) -> Passed {
         let read = |count: &AtomicU64| count.load(Ordering::Relaxed);
@@ -165,12 +164,12 @@ impl Link {
         }
     }
 
-    /// Carries one connection to `callee` until it ends. A callee that can not be reached resets the
-    /// caller: whether nobody listens is not seen before the connection is made.
+    /// Forwards one connection to `callee` until it closes. If the callee is unreachable, the caller's connection is
+    /// reset rather than refused, because the proxy has already accepted it.
     pub async fn carry(self: Arc<Self>, caller: TcpStream, callee: SocketAddr) {
-        let mut mood = self.mood.subscribe();
-        let begun = *mood.borrow_and_update();
-        if begun.weather == Weather::Cut {
+        let mut state = self.state.subscribe();
+        let initial = *state.borrow_and_update();
+        if initial.condition == Weather::Cut {
             count(&self.counts.refused);
             reset(&caller);
             return;
@@ -179,26 +178,26 @@ impl Link {
             reset(&caller);
             return;
         };
-        // Late bytes are the weather's to make, not Nagle's; a connection that is gone already shows below.
+        // Disable Nagle's algorithm, so that only the link adds delay. A closed connection is detected below.
         let _ = caller.set_nodelay(true).and_then(|()| callee.set_nodelay(true));
         let number = self.counts.connections.fetch_add(1, Ordering::Relaxed);
-        let dice = |way: Way| self.seeded.fork(&format!("{number} {way:?}"));
+        let random = |direction: Way| self.seeded.fork(&format!("{number} {direction:?}"));
         let ((mut caller_in, mut caller_out), (mut callee_in, mut callee_out)) =
             (caller.into_split(), callee.into_split());
         let ended = tokio::select! {
             biased;
-            // The sender is in `self`, so this can not fail.
-            _ = mood.wait_for(|now| now.weather == Weather::Cut || now.resets != begun.resets) => {
+            // `self` owns the sender, so this cannot fail.
+            _ = state.wait_for(|now| now.condition == Weather::Cut || now.resets != initial.resets) => {
                 count(&self.counts.broken);
                 Err(io::ErrorKind::ConnectionReset.into())
             }
             ended = futures::future::try_join(
-                self.pass(Way::There, &mut caller_in, &mut callee_out, dice(Way::There)),
-                self.pass(Way::Back, &mut callee_in, &mut caller_out, dice(Way::Back)),
+                self.forward(Way::There, &mut caller_in, &mut callee_out, random(Way::There)),
+                self.forward(Way::Back, &mut callee_in, &mut caller_out, random(Way::Back)),
             ) => ended,
         };
-        // A connection that broke on one side breaks on the other, it does not end. Whole again first: half a
-        // connection that is dropped ends in good order.
+        // Propagate a failure to both sides as a reset. Reunite the halves first, because dropping a write half shuts
+        // the connection down cleanly.
         if ended.is_err()
             && let (Ok(caller), Ok(callee)) = (caller_in.reunite(caller_out), callee_in.reunite(callee_out))
         {
@@ -207,13 +206,13 @@ impl Link {
         }
     }
 
-    /// Passes bytes one way until their sender has no more.
-    async fn pass(
+    /// Forwards bytes in one direction until end of stream.
+    async fn forward(
         &self,
-        way: Way,
+        direction: Way,
         from: &mut OwnedReadHalf,
         to: &mut OwnedWriteHalf,
-        mut dice: Seeded,
+        mut random: Seeded,
     ) -> io::Result<()> {
         let (queue, mut queued) = mpsc::channel::<(Instant, Bytes)>(CHUNKS_MAX);
         let reading = async move {
@@ -223,23 +222,23 @@ impl Link {
                 if from.read_buf(&mut chunk).await? == 0 {
                     return Ok(());
                 }
-                // Never before what came before it: a stream keeps its order.
-                due = due.max(Instant::now() + self.late_by(&mut dice));
+                // A chunk is never due before its predecessor, which preserves the stream's order.
+                due = due.max(Instant::now() + self.draw_delay(&mut random));
                 if queue.send((due, chunk.freeze())).await.is_err() {
                     return Ok(());
                 }
             }
         };
         let writing = async {
-            let mut mood = self.mood.subscribe();
+            let mut state = self.state.subscribe();
             while let Some((due, chunk)) = queued.recv().await {
                 if due > Instant::now() {
                     tokio::time::sleep_until(due).await;
                 }
-                if mood.borrow_and_update().holds(way) {
+                if state.borrow_and_update().holds(direction) {
                     count(&self.counts.held);
-                    // The sender is in `self`, so this can not fail.
-                    let _ = mood.wait_for(|now| !now.holds(way)).await;
+                    // `self` owns the sender, so this cannot fail.
+                    let _ = state.wait_for(|now| !now.holds(direction)).await;
                 }
                 self.write(to, chunk).await?;
             }
@@ -248,17 +247,17 @@ impl Link {
         futures::future::try_join(reading, writing).await.map(|_| ())
     }
 
-    fn late_by(&self, dice: &mut Seeded) -> Duration {
-        let Weather::Slow(slowness) = self.mood.borrow().weather else { return Duration::ZERO };
+    fn draw_delay(&self, random: &mut Seeded) -> Duration {
+        let Weather::Slow(slowness) = self.state.borrow().condition else { return Duration::ZERO };
         count(&self.counts.delayed);
         let jitter_us = u64::try_from(slowness.jitter.as_micros()).unwrap_or(u64::MAX - 1);
-        slowness.delay + Duration::from_micros(dice.below(jitter_us + 1))
+        slowness.delay + Duration::from_micros(random.below(jitter_us + 1))
     }
 
     async fn write(&self, to: &mut OwnedWriteHalf, mut chunk: Bytes) -> io::Result<()> {
         while !chunk.is_empty() {
-            let weather = self.mood.borrow().weather;
-            let Weather::Slow(Slowness { bytes_per_second: Some(bytes_per_second), .. }) = weather else {
+            let condition = self.state.borrow().condition;
+            let Weather::Slow(Slowness { bytes_per_second: Some(bytes_per_second), .. }) = condition else {
                 return to.write_all(&chunk).await;
             };
             count(&self.counts.throttled);
@@ -271,9 +270,9 @@ impl Link {
     }
 }
 
-impl Mood {
-    fn holds(&self, way: Way) -> bool {
-        matches!(self.weather, Weather::Hold(held) if held == way || held == Way::Both)
+impl LinkState {
+    fn holds(&self, direction: Way) -> bool {
+        matches!(self.condition, Weather::Hold(held) if held == direction || held == Way::Both)
     }
 }
 
@@ -281,7 +280,7 @@ fn count(count: &AtomicU64) {
     count.fetch_add(1, Ordering::Relaxed);
 }
 
-/// The socket's close will be a reset. One that can not be told is gone already.
+/// Makes closing the socket send a TCP reset. An error means that the socket is already closed.
 fn reset(stream: &TcpStream) {
     let _ = stream.set_zero_linger();
 }

@@ -1,4 +1,4 @@
-//! Report of a chaos run, as one value that is written as JSON and told in words.
+//! Report of a chaos run, as JSON and as text.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,50 +12,50 @@ use super::history::Endings;
 use super::proxy::Passed;
 use crate::record::{FaultSpan, Verdict, Violation};
 
-/// The form of the JSON; rises when a field changes its meaning.
+/// Version of the JSON format. Incremented when the meaning of a field changes.
 pub const FORMAT: u32 = 1;
 
-/// Violations told in words.
+/// Maximum number of violations in the text report.
 const SHOWN_MAX: usize = 6;
 
-/// One run. Times are milliseconds of real time since callers began, unless a name says otherwise.
+/// The result of one chaos run. Times are in ms of real time since the start of the workload, unless stated otherwise.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChaosReport {
-    /// See [`FORMAT`].
+    /// Version of the JSON format ([`FORMAT`]).
     pub format: u32,
-    /// The version of the program that struck.
+    /// Version of the binary that injected the faults.
     pub program: String,
-    /// The program that was struck.
+    /// Path of the `mpss` binary under test.
     pub mpss: String,
-    /// The seed.
+    /// Seed of the run.
     pub seed: u64,
-    /// The command that strikes in the same way again.
+    /// Command line that repeats the run with the same fault schedule.
     pub command: String,
-    /// The wall clock when callers began, in milliseconds since 1970.
+    /// Wall-clock time at the start of the workload, in ms since the Unix epoch.
     pub began_at_ms: u64,
-    /// Time during which faults were injected.
+    /// Duration of fault injection.
     pub struck_ms: u64,
-    /// Real duration, with set-up and checks.
+    /// Total duration, including set-up and checks.
     pub real_ms: u64,
-    /// Nodes there were.
+    /// Number of nodes.
     pub nodes: u64,
-    /// The verdict.
+    /// Overall result of the run.
     pub verdict: Verdict,
-    /// Why the run is inconclusive, when it is.
+    /// Reasons why the run is inconclusive, if any.
     pub inconclusive: Vec<String>,
-    /// By way of striking: how often it was dealt, and how often it was seen to hit.
+    /// Number of injections and of observed effects, by fault name.
     pub blows: BTreeMap<String, Struck>,
     /// Evidence that faults had an effect.
     pub met: Met,
-    /// By kind of request: how they ended.
+    /// Outcome counts by kind of request.
     pub requests: BTreeMap<String, Endings>,
-    /// Tries of all callers together.
+    /// Total number of attempts of all clients.
     pub tries: u64,
     /// Failover times after a leader was killed.
     pub failover: Failover,
     /// Totals of the final check.
     pub checked: Checked,
-    /// Everything that was broken, in the order it ended.
+    /// All injected faults, in order of end time.
     pub faults: Vec<FaultSpan>,
     /// Violations found.
     pub violations: Vec<Violation>,
@@ -64,28 +64,28 @@ pub struct ChaosReport {
 /// Evidence that faults had an effect.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Met {
-    /// Connections between nodes that were carried.
+    /// Connections forwarded between nodes.
     pub connections: u64,
-    /// Connections turned away because their link was cut.
+    /// Connections refused because their link was cut.
     pub refused: u64,
     /// Open connections that were reset.
     pub broken: u64,
-    /// Chunks of bytes that were held.
+    /// Chunks that were held back.
     pub held: u64,
-    /// Chunks that came late.
+    /// Chunks that were delayed.
     pub delayed: u64,
-    /// Chunks that came little by little.
+    /// Writes that were throttled.
     pub throttled: u64,
-    /// Times a node's log spoke of a disk without room.
+    /// Number of full-disk faults that appeared in a node's log.
     pub no_room: u64,
-    /// Times a node did not start while its disk had no room.
+    /// Number of times a node failed to start on a full disk.
     pub not_started: u64,
-    /// Times a node's log spoke of a sync that failed.
+    /// Number of failed syncs that appeared in a node's log.
     pub io_errors: u64,
 }
 
 impl Met {
-    /// Adds the totals of the links.
+    /// Returns `self` with the network counters set from `passed`.
     #[must_use]
     pub const fn with(self, passed: Passed) -> Self {
         let Passed { connections, refused, broken, held, delayed, throttled } = passed;
@@ -93,31 +93,31 @@ impl Met {
     }
 }
 
-/// Totals of the final check, so that a check of nothing shows.
+/// Totals of the final check, which reveal a check that covered nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checked {
-    /// Orders that were acknowledged, each found once and as acknowledged.
+    /// Acknowledged orders, each found exactly once and as acknowledged.
     pub orders: u64,
-    /// Of these, how many in each final status.
+    /// Number of acknowledged orders by final status.
     pub by_status: BTreeMap<String, u64>,
-    /// Transfers that were acknowledged.
+    /// Acknowledged transfers.
     pub transfers: u64,
-    /// Outcomes nobody had been told, known in the end.
+    /// Unknown outcomes that were resolved after the run.
     pub resolved: u64,
-    /// Wallets whose balance is what the acknowledged history says.
+    /// Wallets whose balance matches the acknowledged history.
     pub wallets: u64,
-    /// Everything in all wallets together, in fen.
+    /// Total balance of all wallets, in fen.
     pub in_wallets: i64,
     /// Replicas whose digests were compared.
     pub replicas: u64,
-    /// Answers whose positions in the log were compared.
+    /// Responses whose log positions were compared.
     pub positions: u64,
-    /// Requests that were made again.
+    /// Requests that were repeated with the same idempotency key.
     pub repeated: u64,
 }
 
 impl ChaosReport {
-    /// The exit code of the command.
+    /// Returns the exit code: 0 passed, 1 violated, 2 inconclusive.
     #[must_use]
     pub const fn exit_code(&self) -> u8 {
         match self.verdict {
@@ -127,7 +127,7 @@ impl ChaosReport {
         }
     }
 
-    /// Gives the run its verdict: what was violated counts, even when the rest says nothing.
+    /// Sets the verdict and the reasons for an inconclusive run. A violation takes precedence over those.
     pub fn judge(&mut self) {
         for (name, Struck { dealt, hit }) in &self.blows {
             if *hit == 0 {
@@ -151,19 +151,19 @@ impl ChaosReport {
         };
     }
 
-    /// An entry for each blow, so that one that never came shows.
+    /// Returns the counts of every fault in `wanted`, including those that were never injected.
     #[must_use]
     pub fn blows_of(wanted: &[Blow], struck: &BTreeMap<Blow, Struck>) -> BTreeMap<String, Struck> {
         let count = |blow: &Blow| struck.get(blow).copied().unwrap_or_default();
         wanted.iter().map(|blow| (blow.name().to_owned(), count(blow))).collect()
     }
 
-    /// The report in words.
+    /// Formats the report as text.
     #[must_use]
     pub fn told(&self) -> String {
         let mut text = String::new();
         let mut line = |name: &str, what: String| {
-            writeln!(text, "{name:<13} {what}").expect("a string takes everything");
+            writeln!(text, "{name:<13} {what}").expect("writing to a String cannot fail");
         };
         line("seed", self.seed.to_string());
         line("time", format!("{} ms of faults, {} ms in all, {} nodes", self.struck_ms, self.real_ms, self.nodes));
@@ -230,38 +230,39 @@ impl ChaosReport {
 mod tests {
     use super::*;
 
-    fn good() -> ChaosReport {
+    fn passing_report() -> ChaosReport {
         let blows = BTreeMap::from([("kill leader".to_owned(), Struck { dealt: 2, hit: 2 })]);
         let checked = Checked { orders: 5, positions: 5, repeated: 1, ..Checked::default() };
         ChaosReport { blows, checked, command: "mpss-sim chaos --seed=3".into(), ..ChaosReport::default() }
     }
 
-    fn judged(change: impl FnOnce(&mut ChaosReport)) -> ChaosReport {
-        let mut report = good();
+    fn with_verdict(change: impl FnOnce(&mut ChaosReport)) -> ChaosReport {
+        let mut report = passing_report();
         change(&mut report);
         report.judge();
         report
     }
 
     #[test]
-    fn a_run_that_saw_everything_and_found_nothing_passes() {
-        let report = judged(|_| {});
+    fn run_with_full_coverage_and_no_violation_passes() {
+        let report = with_verdict(|_| {});
         assert_eq!((report.exit_code(), report.told().contains("all as it must be")), (0, true));
     }
 
     #[test]
-    fn a_fault_that_never_hit_is_no_pass() {
-        let missed = judged(|report| report.blows.insert("delay".into(), Struck { dealt: 3, hit: 0 }).map_or((), drop));
+    fn fault_without_effect_makes_run_inconclusive() {
+        let missed =
+            with_verdict(|report| report.blows.insert("delay".into(), Struck { dealt: 3, hit: 0 }).map_or((), drop));
         assert_eq!(missed.exit_code(), 2);
         assert!(missed.told().contains("delay was dealt and never seen to hit"), "{}", missed.told());
-        let never = judged(|report| report.blows = ChaosReport::blows_of(&[Blow::FullDisk], &BTreeMap::new()));
+        let never = with_verdict(|report| report.blows = ChaosReport::blows_of(&[Blow::FullDisk], &BTreeMap::new()));
         assert!(never.inconclusive[0].contains("full disk was never dealt"));
-        assert_eq!(judged(|report| report.checked.positions = 0).exit_code(), 2);
+        assert_eq!(with_verdict(|report| report.checked.positions = 0).exit_code(), 2);
     }
 
     #[test]
-    fn a_violation_counts_more_and_names_the_command() {
-        let report = judged(|report| {
+    fn violation_overrides_inconclusive_and_shows_command() {
+        let report = with_verdict(|report| {
             report.checked.repeated = 0;
             report.violations.push(Violation { what: "lost".into(), ..Violation::default() });
         });
@@ -270,8 +271,8 @@ mod tests {
     }
 
     #[test]
-    fn the_json_is_read_as_it_was_written() {
-        let report = judged(|_| {});
+    fn chaos_report_round_trips_through_json() {
+        let report = with_verdict(|_| {});
         let text = serde_json::to_string(&report).expect("plain data");
         assert_eq!(serde_json::from_str::<ChaosReport>(&text).expect("the same"), report);
     }

@@ -1,4 +1,4 @@
-//! One run, from the first process to the last check.
+//! Orchestrates a chaos run, from starting the nodes to the final checks.
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -28,27 +28,27 @@ use crate::processes::trade::{Record, Trade};
 use crate::processes::{books, deliveries, patience};
 use crate::record::{Line, Violation};
 
-/// Callers.
-const PEOPLE: usize = 14;
-/// A node's disk, when it has one of its own: this and so much for each second of the run. More than a
-/// snapshot leaves alone.
+/// Number of concurrent clients.
+const CLIENTS: usize = 14;
+/// Size of a node's tmpfs: a base size plus an amount per second of the run. It exceeds the data that remains after a
+/// snapshot.
 const DISK_BYTES: u64 = 160 << 20;
 const DISK_BYTES_PER_SECOND: u64 = 256 << 10;
-/// Small, so that a node soon needs room for another.
+/// Log segment size. Small, so that a node soon needs space for a new segment.
 const SEGMENT_BYTES: u64 = 128 << 10;
-/// Small, so that snapshots are taken and the log is let go while faults strike.
+/// Log size that triggers a snapshot. Small, so that snapshots and log compaction happen during faults.
 const SNAPSHOT_LOG_BYTES: u64 = 1 << 20;
 /// Timeout for every node to be ready again after the last fault.
-const REST_BOUND: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Refresh interval of the progress line.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Plan of a chaos run.
 #[derive(Debug, Clone)]
 pub struct ChaosPlan {
-    /// The program.
+    /// Path of the `mpss` binary.
     pub mpss: PathBuf,
-    /// The seed of every choice.
+    /// Seed of all random choices.
     pub seed: u64,
     /// Duration of fault injection, in seconds; longer until each fault took effect and `orders_min` is reached.
     pub seconds: u64,
@@ -58,18 +58,18 @@ pub struct ChaosPlan {
     pub orders_min: usize,
     /// Provinces, without the national platform.
     pub provinces: Vec<String>,
-    /// Replicas of each.
+    /// Replicas per province.
     pub replicas: u64,
     /// Faults to inject.
     pub faults: Vec<Fault>,
-    /// Data folder; a temporary one when not given.
+    /// Data directory; a temporary one if `None`.
     pub data_dir: Option<PathBuf>,
-    /// The command that strikes in the same way again.
+    /// Command line that repeats the run with the same fault schedule.
     pub command: String,
 }
 
 impl ChaosPlan {
-    /// The ways in which its faults strike.
+    /// Returns the concrete faults that apply to this plan.
     #[must_use]
     pub fn blows(&self) -> Vec<Blow> {
         let wanted =
@@ -86,16 +86,16 @@ impl ChaosPlan {
             .setting("replication", "snapshot_interval_ms = 20000")
             .setting("replication", "digest_interval_entries = 100");
         match &self.data_dir {
-            Some(folder) => plan.folder(folder),
+            Some(dir) => plan.folder(dir),
             None => plan,
         }
     }
 }
 
-/// Runs a plan. Prints a line of progress to a terminal, nothing else.
+/// Runs a plan. Prints only a progress line, and only to a terminal.
 ///
 /// # Errors
-/// When the run went wrong: that is no pass.
+/// If the run itself fails, which does not count as a pass.
 pub fn run(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     if SystemTime::now() == SystemTime::UNIX_EPOCH {
         return Err("the clocks of this program stand still; chaos needs real ones".to_owned());
@@ -107,20 +107,20 @@ pub fn run(plan: &ChaosPlan) -> Result<ChaosReport, String> {
         .enable_all()
         .build()
         .map_err(|error| format!("no threads: {error}"))?;
-    // What must hold of the run itself (a node that starts, an SP that is admitted) panics when it does not.
-    let played = runtime.block_on(AssertUnwindSafe(Box::pin(play(plan))).catch_unwind());
-    // Connections that are held would be waited for.
+    // Set-up failures, such as a node that does not start or an SP that is not admitted, are panics.
+    let result = runtime.block_on(AssertUnwindSafe(Box::pin(execute(plan))).catch_unwind());
+    // A normal shutdown would wait for held connections.
     runtime.shutdown_background();
-    played.unwrap_or_else(|panic| {
+    result.unwrap_or_else(|panic| {
         let what = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref().copied());
         Err(format!("the run went wrong: {}", what.unwrap_or("panic")))
     })
 }
 
-async fn play(plan: &ChaosPlan) -> Result<ChaosReport, String> {
+async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     let began = Instant::now();
     let bar = ProgressBar::new(plan.seconds)
-        .with_style(ProgressStyle::with_template("{elapsed:>4} {bar:20} {msg}").expect("a template known to be good"));
+        .with_style(ProgressStyle::with_template("{elapsed:>4} {bar:20} {msg}").expect("the template is valid"));
     bar.set_message("nodes start");
     let country = Country::placed(plan.country());
     let disks = disks(plan, &country)?;
@@ -133,32 +133,32 @@ async fn play(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     let market = Market::open(trade, &plan.provinces, &mut seeded.fork("market")).await;
 
     let began_at_ms = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(0));
-    let (history, watch, scars) = (History::default(), Watch::default(), Mutex::new(FaultReport::default()));
+    let (history, watch, fault_report) = (History::default(), Watch::default(), Mutex::new(FaultReport::default()));
     let contradictions = Mutex::new(Vec::new());
-    let impatient = workload::caller();
+    let workload_client = workload::caller();
     let chaos = Chaos { plan, market: &market, network: &network, disks: &disks, history: &history, watch: &watch };
-    let struck = chaos.strike(trade.with(&impatient), &scars, &contradictions, &bar).await;
+    let struck = chaos.strike(trade.with(&workload_client), &fault_report, &contradictions, &bar).await;
     let struck_ms = ms(history.now());
     let events = history.events();
     let mut violations = watch.found();
     let findings = match struck {
         Ok(()) => {
             bar.set_message("everything comes to rest");
-            look_at_books(trade, &events, ms(history.now()), &mut violations).await
+            check_books(trade, &events, ms(history.now()), &mut violations).await
         }
-        // A node that does not come back is the product's, not the run's; what it holds can not be asked for.
+        // A node that does not recover is a product bug, not a failure of the run. Its data cannot be queried.
         Err(why) => {
             violations.push(violation("a node serves again when its fault ends", "docs/OPERATING.md", why, struck_ms));
             books::Findings::default()
         }
     };
-    let (looked_at, wrong) = positions::check(&events);
-    violations.extend(wrong);
+    let (positions_checked, failures) = positions::check(&events);
+    violations.extend(failures);
     violations.append(&mut contradictions.into_inner().unwrap_or_else(PoisonError::into_inner));
     bar.finish_and_clear();
 
     let FaultReport { struck, spans, waits, no_room, io_errors, not_started, .. } =
-        scars.into_inner().unwrap_or_else(PoisonError::into_inner);
+        fault_report.into_inner().unwrap_or_else(PoisonError::into_inner);
     let requests = history.endings();
     let mut report = ChaosReport {
         format: FORMAT,
@@ -171,9 +171,9 @@ async fn play(plan: &ChaosPlan) -> Result<ChaosReport, String> {
         nodes: country.nodes().len() as u64,
         blows: ChaosReport::blows_of(&plan.blows(), &struck),
         met: Met { no_room, not_started, io_errors, ..Met::default() }.with(network.passed()),
-        tries: (impatient.attempts().count() + country.client().attempts().count()) as u64,
+        tries: (workload_client.attempts().count() + country.client().attempts().count()) as u64,
         failover: Failover::of(&waits),
-        checked: checked(findings, looked_at, &requests),
+        checked: checked(findings, positions_checked, &requests),
         requests,
         faults: spans,
         violations,
@@ -184,8 +184,8 @@ async fn play(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     Ok(report)
 }
 
-/// What the provinces and the SPs hold, beside what was acknowledged.
-async fn look_at_books(
+/// Compares the data of the provinces and SPs with what was acknowledged.
+async fn check_books(
     trade: Trade<'_>,
     events: &[Event],
     at_ms: u64,
@@ -194,17 +194,17 @@ async fn look_at_books(
     let (findings, differences) = books::compare(trade).await;
     let are_final = differences.is_empty();
     violations.extend(differences.into_iter().map(|what| difference(what, events, at_ms)));
-    // Of an order that is not final nobody can say how often it must have been handed out.
+    // The expected number of deliveries is unknown for an order that is not final.
     let provinces = if are_final { trade.country.provinces() } else { Vec::new() };
     for serving in provinces {
-        let wrong = deliveries::not_handed_out_once(trade, &sp_of(&serving), &serving).await;
+        let failures = deliveries::not_handed_out_once(trade, &sp_of(&serving), &serving).await;
         let once = |what| violation("goods are handed out once", "product §5", what, at_ms);
-        violations.extend(wrong.into_iter().map(once));
+        violations.extend(failures.into_iter().map(once));
     }
     findings
 }
 
-/// A disk of its own for every node, when disks are to be filled.
+/// Mounts a tmpfs for each node if the plan includes full disks.
 fn disks(plan: &ChaosPlan, country: &Country) -> Result<BTreeMap<String, SmallDisk>, String> {
     let mut disks = BTreeMap::new();
     if plan.faults.contains(&Fault::DiskFull) {
@@ -227,86 +227,86 @@ struct Chaos<'a> {
 }
 
 impl Chaos<'_> {
-    /// Lets callers live and both hands strike for as long as the plan says, then heals everything.
+    /// Runs the clients and both injectors for the planned duration, then heals all faults.
     async fn strike(
         &self,
         trade: Trade<'_>,
-        scars: &Mutex<FaultReport>,
+        fault_report: &Mutex<FaultReport>,
         contradictions: &Mutex<Vec<Violation>>,
         bar: &ProgressBar,
     ) -> Result<(), String> {
         let Self { plan, market, network, disks, history, watch } = *self;
-        let (stop_striking, stop_living, stop_watching) =
+        let (stop_injecting, stop_workload, stop_watching) =
             (AtomicBool::new(false), AtomicBool::new(false), AtomicBool::new(false));
         let seeded = Seeded::new(plan.seed);
-        let clients: Vec<_> = (0..PEOPLE).map(|_| trade.client.another()).collect();
-        let people = clients.iter().enumerate().map(|(number, client)| {
+        let clients: Vec<_> = (0..CLIENTS).map(|_| trade.client.another()).collect();
+        let subscribers = clients.iter().enumerate().map(|(number, client)| {
             let seeded = seeded.fork(&format!("person {number}"));
-            Person::new(trade.with(client), market, history, contradictions, number, seeded).live(&stop_living)
+            Person::new(trade.with(client), market, history, contradictions, number, seeded).live(&stop_workload)
         });
         let fault_injector =
-            FaultInjector { trade, market, network, disks, watch, history, scars, stop: &stop_striking };
+            FaultInjector { trade, market, network, disks, watch, history, scars: fault_report, stop: &stop_injecting };
         let blows = plan.blows();
         let schedule = |hand| Schedule::new(plan.seed, hand, &blows, &plan.provinces, plan.replicas);
-        let striking = async {
+        let injecting = async {
             let (machines, net) = tokio::join!(
                 fault_injector.strike("machines", schedule(Hand::Machines)),
                 fault_injector.strike("network", schedule(Hand::Network)),
             );
             network.clear();
-            stop_living.store(true, Ordering::Relaxed);
+            stop_workload.store(true, Ordering::Relaxed);
             machines.and(net)
         };
         let timing = async {
-            let (begun, asked_for) = (Instant::now(), Duration::from_secs(plan.seconds));
-            let is_over = || {
+            let (begun, planned) = (Instant::now(), Duration::from_secs(plan.seconds));
+            let is_finished = || {
                 let last = begun.elapsed() >= Duration::from_secs(plan.seconds_max);
                 let has_orders = trade.record.rows().orders.len() >= plan.orders_min;
-                last || stop_living.load(Ordering::Relaxed)
-                    || (begun.elapsed() >= asked_for && has_orders && all_hit(&blows, scars))
+                last || stop_workload.load(Ordering::Relaxed)
+                    || (begun.elapsed() >= planned && has_orders && all_took_effect(&blows, fault_report))
             };
-            while !is_over() {
+            while !is_finished() {
                 tokio::time::sleep(PROGRESS_INTERVAL).await;
                 bar.set_position(begun.elapsed().as_secs());
-                bar.set_message(message(scars, history));
+                bar.set_message(message(fault_report, history));
             }
-            stop_striking.store(true, Ordering::Relaxed);
+            stop_injecting.store(true, Ordering::Relaxed);
         };
-        let living = async {
-            let (_, result, ()) = tokio::join!(futures::future::join_all(people), striking, timing);
-            // Watched to the end: what ends by itself now is a finding as well.
-            let rested = match result {
-                Ok(()) => all_serve(trade).await,
+        let workload_task = async {
+            let (_, result, ()) = tokio::join!(futures::future::join_all(subscribers), injecting, timing);
+            // The watchdog runs until the end, because a node that exits during recovery is also a violation.
+            let recovered = match result {
+                Ok(()) => wait_until_all_ready(trade).await,
                 Err(why) => Err(why),
             };
             stop_watching.store(true, Ordering::Relaxed);
-            rested
+            recovered
         };
-        let (result, ()) = tokio::join!(living, watch.keep(trade.country, history, &stop_watching));
+        let (result, ()) = tokio::join!(workload_task, watch.keep(trade.country, history, &stop_watching));
         result
     }
 }
 
-async fn all_serve(trade: Trade<'_>) -> Result<(), String> {
+async fn wait_until_all_ready(trade: Trade<'_>) -> Result<(), String> {
     for node in trade.country.nodes() {
-        patience::asked(&format!("{} serves again", node.name()), REST_BOUND, async || {
-            let answer = trade.client.once(&node.url(), &Ask::get("/readyz".into())).await?;
-            if answer.status == 200 { Ok(()) } else { Err(format!("{} {}", answer.status, answer.body)) }
+        patience::asked(&format!("{} serves again", node.name()), RECOVERY_TIMEOUT, async || {
+            let response = trade.client.once(&node.url(), &Ask::get("/readyz".into())).await?;
+            if response.status == 200 { Ok(()) } else { Err(format!("{} {}", response.status, response.body)) }
         })
         .await?;
     }
     Ok(())
 }
 
-fn all_hit(blows: &[Blow], scars: &Mutex<FaultReport>) -> bool {
-    let scars = scars.lock().unwrap_or_else(PoisonError::into_inner);
-    blows.iter().all(|blow| scars.struck.get(blow).is_some_and(|struck| struck.hit > 0))
+fn all_took_effect(blows: &[Blow], fault_report: &Mutex<FaultReport>) -> bool {
+    let fault_report = fault_report.lock().unwrap_or_else(PoisonError::into_inner);
+    blows.iter().all(|blow| fault_report.struck.get(blow).is_some_and(|struck| struck.hit > 0))
 }
 
-fn message(scars: &Mutex<FaultReport>, history: &History) -> String {
-    let scars = scars.lock().unwrap_or_else(PoisonError::into_inner);
-    let dealt: u64 = scars.struck.values().map(|struck| struck.dealt).sum();
-    let now: Vec<&str> = scars.now.values().map(String::as_str).collect();
+fn message(fault_report: &Mutex<FaultReport>, history: &History) -> String {
+    let fault_report = fault_report.lock().unwrap_or_else(PoisonError::into_inner);
+    let dealt: u64 = fault_report.struck.values().map(|struck| struck.dealt).sum();
+    let now: Vec<&str> = fault_report.now.values().map(String::as_str).collect();
     let now = if now.is_empty() { "nothing now".to_owned() } else { now.join(" + ") };
     format!("{} requests, {dealt} blows: {now}", history.count())
 }
@@ -328,7 +328,7 @@ fn checked(findings: books::Findings, positions: u64, requests: &BTreeMap<String
     }
 }
 
-/// A difference of the books: its first line says what, the others are its history.
+/// Converts a difference in the books to a violation. Its first line is the description; the others are its history.
 fn difference(what: String, events: &[Event], at_ms: u64) -> Violation {
     let mut lines = what.lines();
     let first = lines.next().unwrap_or_default().to_owned();

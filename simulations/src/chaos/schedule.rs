@@ -1,56 +1,56 @@
-//! Fault schedule: which fault comes next, at what target and for how long, as a function of the seed alone. What
-//! depends on the machine is how far into the schedule a run comes, and who happens to be the leader then.
+//! Fault schedule: the order, targets and durations of faults, determined by the seed alone. Only how far a run gets,
+//! and which replica is the leader at the time, depend on the machine.
 
 use super::fault::{Blow, Hand};
 use crate::processes::country::NATIONAL;
 use crate::processes::seeded::Seeded;
 
-/// Pause before a blow, least and most, in ms.
-const PAUSE_MS: (u64, u64) = (300, 1_500);
+/// Minimum and maximum delay before a fault, in ms.
+const DELAY_MS: (u64, u64) = (300, 1_500);
 
-/// One blow to come.
+/// One scheduled fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Strike {
-    /// How long after the one before has ended, in ms.
+    /// Delay after the end of the previous fault, in ms.
     pub after_ms: u64,
-    /// The fault.
+    /// The fault to inject.
     pub blow: Blow,
-    /// The province it is about.
+    /// Target province.
     pub province: String,
-    /// For a blow at the network: which links.
+    /// Target links, for a network fault.
     pub links: Links,
     /// Duration, in ms.
     pub lasts_ms: u64,
-    /// For whatever else has to be chosen when it strikes.
+    /// Random bits for any further choices at injection time.
     pub dice: u64,
 }
 
 /// Links that a network fault applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Links {
-    /// From whoever leads the province to the others of its group.
+    /// From the province's leader to its followers.
     LeaderToFollowers,
-    /// From the followers to whoever leads.
+    /// From the followers to their leader.
     FollowersToLeader,
-    /// From whoever leads to every machine of the country.
+    /// From the province's leader to all other machines.
     LeaderToAll,
     /// From every machine of the province to every machine of another.
     ToProvince(String),
 }
 
-/// The blows of one hand, without an end.
+/// The endless sequence of faults of one injector.
 #[derive(Debug, Clone)]
 pub struct Schedule {
     seeded: Seeded,
     provinces: Vec<String>,
     has_followers: bool,
     blows: Vec<Blow>,
-    /// What is left of this round; every blow comes once in each.
+    /// Faults remaining in this round. Each round has every fault once.
     round: Vec<Blow>,
 }
 
 impl Schedule {
-    /// The schedule of `hand` for a run with these blows.
+    /// Creates the schedule of the injector `hand`, from those of `blows` that it is responsible for.
     #[must_use]
     pub fn new(seed: u64, hand: Hand, blows: &[Blow], provinces: &[String], replicas: u64) -> Self {
         let blows: Vec<Blow> = blows.iter().copied().filter(|blow| blow.hand() == hand).collect();
@@ -83,15 +83,15 @@ impl Iterator for Schedule {
         }
         if self.round.is_empty() {
             self.round.clone_from(&self.blows);
-            for place in (1..self.round.len()).rev() {
-                let other = self.seeded.index(place + 1);
-                self.round.swap(place, other);
+            for position in (1..self.round.len()).rev() {
+                let other = self.seeded.index(position + 1);
+                self.round.swap(position, other);
             }
         }
         let blow = self.round.pop().expect("filled above");
         let province = self.seeded.pick(&self.provinces).clone();
         Some(Strike {
-            after_ms: self.between(PAUSE_MS),
+            after_ms: self.between(DELAY_MS),
             blow,
             links: self.links(&province),
             province,
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schedule_is_a_function_of_its_seed() {
+    fn schedule_depends_only_on_seed() {
         for hand in [Hand::Machines, Hand::Network] {
             assert_eq!(draw(7, hand), draw(7, hand));
             assert_ne!(draw(7, hand), draw(8, hand));
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn every_blow_comes_once_in_each_round_and_within_its_bounds() {
+    fn each_round_has_every_fault_once_with_valid_duration() {
         for hand in [Hand::Machines, Hand::Network] {
             let mine: Vec<Blow> = Blow::ALL.into_iter().filter(|blow| blow.hand() == hand).collect();
             for round in draw(3, hand).chunks(mine.len()) {
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_asked_for_never_strikes() {
+    fn schedule_has_only_requested_and_applicable_faults() {
         let mut none = Schedule::new(1, Hand::Network, &[Blow::KillLeader], &["44".to_owned()], 1);
         assert_eq!(none.next(), None);
         let one = Schedule::new(1, Hand::Network, &[Blow::Delay], &["44".to_owned()], 1);

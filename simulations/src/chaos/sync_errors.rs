@@ -1,5 +1,5 @@
-//! Injection of fsync errors. Syncs that fail: `strace` answers one sync of a running process with an error, and the
-//! sync is not done. Only one: a process that goes on as if the next sync made up for it is what is looked for.
+//! Injection of fsync errors: `strace` skips one sync of a running process and returns `EIO`. Only one sync fails, in
+//! order to detect a process that continues as if the next sync made up for it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,31 +10,31 @@ use rustix::process::{Pid, Signal};
 
 use crate::processes::{patience, reaper};
 
-/// The calls that make files durable. The log and the small files use `fdatasync`, folders `fsync`.
+/// System calls that make files durable. The log and small files use `fdatasync`; directories use `fsync`.
 const SYNCS: &str = "fsync,fdatasync";
 /// Timeout for attaching to the process.
-const ATTACH_BOUND: Duration = Duration::from_secs(20);
+const ATTACH_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Refuses when processes can not be traced here.
+/// Checks that processes can be traced on this machine.
 ///
 /// # Errors
-/// When `strace` is missing or may not trace.
+/// If `strace` is missing or not permitted to trace.
 pub(super) fn check() -> Result<(), String> {
-    const WITHOUT: &str = "leave sync-error out of --faults to go without";
+    const REMEDY: &str = "leave sync-error out of --faults to go without";
     let tried = Command::new("strace").args(["-qq", "-o", "/dev/null", "-e", "trace=none", "true"]).output();
     match tried {
         Err(error) => Err(format!(
-            "fault sync-error: strace cannot be started: {error}. It is the Debian package strace; {WITHOUT}"
+            "fault sync-error: strace cannot be started: {error}. It is the Debian package strace; {REMEDY}"
         )),
         Ok(output) if !output.status.success() => Err(format!(
-            "fault sync-error: strace cannot trace here: {}. It takes the right to trace (CAP_SYS_PTRACE); {WITHOUT}",
+            "fault sync-error: strace cannot trace here: {}. It takes the right to trace (CAP_SYS_PTRACE); {REMEDY}",
             String::from_utf8_lossy(&output.stderr).trim()
         )),
         Ok(_) => Ok(()),
     }
 }
 
-/// A process one of whose syncs is going to fail.
+/// An `strace` attached to a process in order to fail one of its syncs.
 #[derive(Debug)]
 pub(super) struct Injection {
     strace: Child,
@@ -42,13 +42,13 @@ pub(super) struct Injection {
 }
 
 impl Injection {
-    /// Attaches to a process, so that the `nth` sync from now on fails in each of its threads; `log` tells
-    /// what failed. Returns when it is attached.
+    /// Attaches to a process so that the `nth` sync from now fails in each of its threads. `strace` writes its output
+    /// to `log`. Returns once it is attached.
     ///
     /// # Errors
-    /// When it can not be attached.
+    /// If `strace` cannot be started or does not attach in time.
     pub(super) async fn attach(pid: u32, nth: u64, log: &Path) -> Result<Self, String> {
-        // The log of an earlier one would be taken for this one's.
+        // Remove the log of an earlier injection, which would be mistaken for this one's.
         let _ = fs::remove_file(log);
         let strace = Command::new("strace")
             .args(["-f", "-qq", "-p", &pid.to_string(), "-e", &format!("trace={SYNCS}")])
@@ -61,7 +61,7 @@ impl Injection {
             .map_err(|error| format!("strace cannot be started: {error}"))?;
         reaper::born(strace.id());
         let injection = Self { strace, log: log.into() };
-        let traced = patience::asked(&format!("process {pid} is traced"), ATTACH_BOUND, async || {
+        let traced = patience::asked(&format!("process {pid} is traced"), ATTACH_TIMEOUT, async || {
             let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
             let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:")).unwrap_or_default();
             if matches!(tracer.trim(), "" | "0") { Err("nobody traces it") } else { Ok(()) }
@@ -70,7 +70,7 @@ impl Injection {
         traced.map(|()| injection)
     }
 
-    /// Number of syncs that failed.
+    /// Returns the number of syncs that failed.
     #[must_use]
     pub(super) fn injected(&self) -> usize {
         fs::read_to_string(&self.log).unwrap_or_default().matches("(INJECTED)").count()
@@ -79,7 +79,7 @@ impl Injection {
 
 impl Drop for Injection {
     fn drop(&mut self) {
-        // Asked, it lets the process go; it has ended already when the process has.
+        // On SIGINT, `strace` detaches. If the process has exited, so has `strace`.
         if self.strace.try_wait().is_ok_and(|ended| ended.is_none()) {
             let _ = rustix::process::kill_process(Pid::from_child(&self.strace), Signal::INT);
         }

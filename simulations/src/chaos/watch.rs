@@ -1,5 +1,5 @@
-//! Watchdog of the nodes' processes. Starts nodes that ended by themselves again, as an operator's supervisor would,
-//! and remembers that they did: a node that ends when nothing was done to it is a finding.
+//! Watchdog of the nodes' processes. Restarts nodes that exit unexpectedly, as a process supervisor would, and records
+//! each such exit as a violation.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,21 +11,21 @@ use crate::processes::country::Country;
 use crate::record::{Line, Violation};
 
 /// Polling interval.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Timeout for reaping a process that has ended.
-const ENDED_BOUND: Duration = Duration::from_secs(5);
-/// Lines of a log shown.
+const REAP_TIMEOUT: Duration = Duration::from_secs(5);
+/// Number of log lines attached to a violation.
 const LINES_SHOWN: usize = 25;
 
 /// Watchdog of the nodes' processes.
 #[derive(Debug, Default)]
 pub struct Watch {
-    /// Nodes somebody else is at work on.
-    taken: Mutex<BTreeSet<String>>,
+    /// Nodes that an injector currently controls.
+    excluded: Mutex<BTreeSet<String>>,
     found: Mutex<Vec<Violation>>,
 }
 
-/// Nodes nobody else touches until this is dropped.
+/// A guard that excludes nodes from the watchdog until it is dropped.
 #[derive(Debug)]
 pub struct Taken<'a> {
     watch: &'a Watch,
@@ -33,25 +33,25 @@ pub struct Taken<'a> {
 }
 
 impl Watch {
-    /// Takes these nodes out of the watch.
+    /// Excludes the named nodes from the watchdog while the returned guard lives.
     #[must_use]
     pub fn take(&self, names: impl IntoIterator<Item = String>) -> Taken<'_> {
         let names: Vec<String> = names.into_iter().collect();
-        lock(&self.taken).extend(names.iter().cloned());
+        lock(&self.excluded).extend(names.iter().cloned());
         Taken { watch: self, names }
     }
 
-    /// Looks until told to stop.
+    /// Polls the nodes until `stop` is set.
     pub async fn keep(&self, country: &Country, history: &History, stop: &AtomicBool) {
         while !stop.load(Ordering::Relaxed) {
             for node in country.nodes() {
-                let gone = {
-                    // Held over the look, so that nobody takes and ends the node between.
-                    let taken = lock(&self.taken);
-                    !taken.contains(node.name()) && !node.process.runs()
+                let has_exited = {
+                    // Hold the lock during the check, so that no injector can take and kill the node in between.
+                    let excluded = lock(&self.excluded);
+                    !excluded.contains(node.name()) && !node.process.runs()
                 };
-                if gone {
-                    let status = node.process.ended(ENDED_BOUND).await;
+                if has_exited {
+                    let status = node.process.ended(REAP_TIMEOUT).await;
                     let at_ms = u64::try_from(history.now().as_millis()).unwrap_or(u64::MAX);
                     let around = tail(&node.process.log(), at_ms);
                     lock(&self.found).push(Violation {
@@ -64,17 +64,17 @@ impl Watch {
                     node.process.start();
                 }
             }
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Violations found.
+    /// Removes and returns the violations found so far.
     #[must_use]
     pub fn found(&self) -> Vec<Violation> {
         std::mem::take(&mut lock(&self.found))
     }
 
-    /// Adds something another found.
+    /// Adds a violation that was found elsewhere.
     pub fn add(&self, violation: Violation) {
         lock(&self.found).push(violation);
     }
@@ -82,14 +82,14 @@ impl Watch {
 
 impl Drop for Taken<'_> {
     fn drop(&mut self) {
-        let mut taken = lock(&self.watch.taken);
+        let mut excluded = lock(&self.watch.excluded);
         for name in &self.names {
-            taken.remove(name);
+            excluded.remove(name);
         }
     }
 }
 
-/// The last lines of a log.
+/// Returns the last lines of a log.
 #[must_use]
 pub(super) fn tail(log: &str, at_ms: u64) -> Vec<Line> {
     let lines: Vec<&str> = log.lines().collect();

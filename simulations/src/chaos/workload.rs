@@ -1,5 +1,5 @@
-//! Client workload of a chaos run: subscribers buy, send money, change their minds, look at their balances, and repeat
-//! themselves, each one thing after the other, and everything they see is written down.
+//! Client workload of a chaos run: purchases, transfers, refunds, reversals, balance reads and repeated requests. Each
+//! client runs one operation at a time and records every response.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,24 +15,24 @@ use crate::processes::seeded::Seeded;
 use crate::processes::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
 use crate::record::Violation;
 
-/// Subscribers of each province.
+/// Number of subscribers per province.
 const SUBSCRIBERS_PER_PROVINCE: usize = 10;
-/// What everybody is given at the beginning, in fen. With prices of a few fen nobody comes to a limit.
+/// Initial balance of each account, in fen. With prices of a few fen, no account reaches a limit.
 const FIRST_BALANCE: i64 = 500_000;
 /// Prices, in fen.
 const LOCAL_PRICE: i64 = 3;
 const REFUSED_PRICE: i64 = 4;
 const NATIONAL_PRICE: i64 = 5;
 const ROAMING_PRICE: i64 = 7;
-/// How long one try may take. Shorter than what a node itself allows: people do not wait so long, and ask
-/// another node for the same.
-const TRY_DEADLINE: Duration = Duration::from_secs(3);
-/// Deadline for all attempts of a request; after it the outcome is unknown.
-const PATIENCE: Duration = Duration::from_secs(12);
-/// Time between two requests of one caller: the machine has all the nodes to run as well.
-const PAUSE: Duration = Duration::from_millis(15);
-/// Requests a caller remembers, to make them again.
-const REMEMBERED_MAX: usize = 64;
+/// Timeout of one attempt. It is shorter than the node's own timeout, so that clients retry at another node while the
+/// first may still be working.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Timeout for all attempts of a request, after which the outcome is unknown.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
+/// Delay between two requests of one client, which leaves CPU time for the nodes.
+const THINK_TIME: Duration = Duration::from_millis(15);
+/// Number of requests that a client keeps in order to repeat them.
+const PAST_REQUESTS_MAX: usize = 64;
 
 /// Products on sale, and subscribers by province.
 #[derive(Debug)]
@@ -46,17 +46,17 @@ pub struct Market {
     national: String,
 }
 
-/// The SP whose deliveries are looked at in the end.
+/// Returns the id of the province's SP whose deliveries are checked after the run.
 #[must_use]
 pub fn sp_of(province: &str) -> String {
     format!("sp-{province}")
 }
 
 impl Market {
-    /// Admits SPs, publishes goods, opens accounts.
+    /// Admits SPs, publishes products and opens accounts.
     ///
     /// # Panics
-    /// When any of it is refused: nothing is broken yet.
+    /// If any request is refused, since no fault is active yet.
     pub async fn open(trade: Trade<'_>, provinces: &[String], seeded: &mut Seeded) -> Self {
         let mut market = Self {
             provinces: provinces.to_vec(),
@@ -88,7 +88,7 @@ impl Market {
         market
     }
 
-    /// The `turn`th purchase at `serving` that anybody may make at any time.
+    /// Returns the `turn`th of a series of purchases at `serving` that are valid at any time.
     #[must_use]
     pub fn plain_purchase(&self, serving: &str, key: &str, turn: usize) -> Ask {
         let home = if serving == NATIONAL { &self.provinces[turn % self.provinces.len()] } else { serving };
@@ -98,40 +98,41 @@ impl Market {
     }
 }
 
-/// Somebody who asks.
+/// One client of the workload.
 #[derive(Debug)]
 pub struct Person<'a> {
-    /// Trades and writes down what is acknowledged.
+    /// Business client, which records what is acknowledged.
     pub trade: Trade<'a>,
     /// Products on sale, and subscribers by province.
     pub market: &'a Market,
     /// Destination of all events.
     pub history: &'a History,
-    /// Two answers to one request.
+    /// Violations in which one request received two different responses.
     pub contradictions: &'a std::sync::Mutex<Vec<Violation>>,
     number: usize,
     seeded: Seeded,
-    remembered: VecDeque<Remembered>,
+    past_requests: VecDeque<PastRequest>,
 }
 
-/// A request and its answer, to be made again.
+/// A request and its response, kept in order to repeat it.
 #[derive(Debug, Clone)]
-struct Remembered {
+struct PastRequest {
     province: String,
-    errand: Errand,
-    answer: Answer,
-    /// The whole answer is the same again, not only what it is about: nothing had to be waited for.
-    whole: bool,
+    job: Errand,
+    response: Answer,
+    /// Whether the whole response must be identical on a repeat. Otherwise only the status, ids, amount and code must
+    /// be.
+    is_exact: bool,
 }
 
-/// A caller of a street: impatient.
+/// Returns an HTTP client with the workload's short timeout per attempt.
 #[must_use]
 pub fn caller() -> Client {
-    Client::with_deadline(TRY_DEADLINE)
+    Client::with_deadline(ATTEMPT_TIMEOUT)
 }
 
 impl<'a> Person<'a> {
-    /// Somebody new.
+    /// Creates the client with the given `number`.
     #[must_use]
     pub fn new(
         trade: Trade<'a>,
@@ -141,22 +142,22 @@ impl<'a> Person<'a> {
         number: usize,
         seeded: Seeded,
     ) -> Self {
-        Self { trade, market, history, contradictions, number, seeded, remembered: VecDeque::new() }
+        Self { trade, market, history, contradictions, number, seeded, past_requests: VecDeque::new() }
     }
 
-    /// Does one thing after the other until told to stop.
+    /// Runs random operations, one at a time, until `stop` is set.
     pub async fn live(mut self, stop: &AtomicBool) {
         for turn in 0_u64.. {
             if stop.load(Ordering::Relaxed) {
                 return;
             }
             let key = format!("w{}-{turn}", self.number);
-            self.act(&key).await;
-            tokio::time::sleep(PAUSE).await;
+            self.run_random_operation(&key).await;
+            tokio::time::sleep(THINK_TIME).await;
         }
     }
 
-    async fn act(&mut self, key: &str) {
+    async fn run_random_operation(&mut self, key: &str) {
         let market = self.market;
         let home = self.seeded.pick(&market.provinces).clone();
         let buyer = self.seeded.pick(&market.subscribers[&home]).clone();
@@ -176,12 +177,12 @@ impl<'a> Person<'a> {
             10..13 => self.buy(key, "national", NATIONAL, &buyer, &market.national, None).await,
             13 => {
                 let ask = purchase(key, &buyer, &market.refused_by_sp[&home], None);
-                let errand = Errand { ask, kind: Kind::Purchase { sp_accepts: false } };
-                self.run("refused by SP", &home, &buyer, errand, true).await;
+                let job = Errand { ask, kind: Kind::Purchase { sp_accepts: false } };
+                self.run("refused by SP", &home, &buyer, job, true).await;
             }
-            14..16 => self.send_money(key, &home, &buyer).await,
+            14..16 => self.transfer(key, &home, &buyer).await,
             16 => {
-                if let Some((serving, order, amount)) = self.some_order() {
+                if let Some((serving, order, amount)) = self.random_paid_order() {
                     let part = 1 + i64::try_from(self.seeded.below(amount.unsigned_abs())).expect("an amount");
                     let body = json!({ "amount": yuan(part), "reason": "buyer asked" });
                     let ask = Ask::post(format!("/v1/orders/{order}/refunds"), key, body);
@@ -190,16 +191,16 @@ impl<'a> Person<'a> {
                 }
             }
             17 => {
-                if let Some((serving, order, _)) = self.some_order() {
+                if let Some((serving, order, _)) = self.random_paid_order() {
                     let body = json!({ "reason": "buyer asked" });
                     let ask = Ask::post(format!("/v1/orders/{order}/reversal"), key, body);
                     let kind = Kind::Reversal { order_id: order.clone() };
                     self.run("reversal", &serving, &order, Errand { ask, kind }, false).await;
                 }
             }
-            18 => self.everywhere_at_once(key, &home, &buyer).await,
-            19..21 => self.again().await,
-            _ => self.look(&home, &buyer).await,
+            18 => self.buy_at_all_nodes(key, &home, &buyer).await,
+            19..21 => self.repeat_request().await,
+            _ => self.read_balance(&home, &buyer).await,
         }
     }
 
@@ -212,12 +213,12 @@ impl<'a> Person<'a> {
         product: &str,
         location: Option<&str>,
     ) {
-        let errand = Errand { ask: purchase(key, buyer, product, location), kind: Kind::Purchase { sp_accepts: true } };
-        // Another province has to pay for the others: their first answer may come before it has.
-        self.run(flow, serving, buyer, errand, flow == "local").await;
+        let job = Errand { ask: purchase(key, buyer, product, location), kind: Kind::Purchase { sp_accepts: true } };
+        // Other purchases are paid by another province, so their first response may precede the payment.
+        self.run(flow, serving, buyer, job, flow == "local").await;
     }
 
-    async fn send_money(&mut self, key: &str, home: &str, payer: &str) {
+    async fn transfer(&mut self, key: &str, home: &str, payer: &str) {
         let to = self.seeded.pick(&self.market.provinces).clone();
         let payee = self.seeded.pick(&self.market.subscribers[&to]).clone();
         let amount = 1 + i64::try_from(self.seeded.below(50)).expect("small");
@@ -225,91 +226,91 @@ impl<'a> Person<'a> {
             "payer_msisdn": payer, "payee_msisdn": payee, "amount": yuan(amount), "payment_password": PASSWORD,
         });
         let kind = Kind::Transfer { payer: payer.into(), payee };
-        let errand = Errand { ask: Ask::post("/v1/transfers", key, body), kind };
-        self.run("transfer", home, payer, errand, false).await;
+        let job = Errand { ask: Ask::post("/v1/transfers", key, body), kind };
+        self.run("transfer", home, payer, job, false).await;
     }
 
-    /// The same request at every node of a province at once: one purchase.
-    async fn everywhere_at_once(&mut self, key: &str, home: &str, buyer: &str) {
+    /// Sends the same purchase to all nodes of a province concurrently. It must create only one order.
+    async fn buy_at_all_nodes(&mut self, key: &str, home: &str, buyer: &str) {
         let ask = purchase(key, buyer, &self.market.local[home], None);
-        let errand = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
+        let job = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
         let begun = self.history.now();
-        let (client, errand_ask) = (self.trade.client, &errand.ask);
+        let (client, request) = (self.trade.client, &job.ask);
         let sent = self
             .trade
             .country
             .urls(home)
             .into_iter()
-            .map(|url| async move { client.ask(&[url], errand_ask, TRY_DEADLINE).await });
-        let answers: Vec<_> = futures::future::join_all(sent).await;
-        for answer in &answers {
-            self.write_down("at all nodes", home, buyer, &errand, begun, answer);
+            .map(|url| async move { client.ask(&[url], request, ATTEMPT_TIMEOUT).await });
+        let responses: Vec<_> = futures::future::join_all(sent).await;
+        for response in &responses {
+            self.record_outcome("at all nodes", home, buyer, &job, begun, response);
         }
-        let done: Vec<&Answer> = answers.iter().flatten().filter(|answer| answer.is_success()).collect();
+        let done: Vec<&Answer> = responses.iter().flatten().filter(|response| response.is_success()).collect();
         for pair in done.windows(2) {
-            self.compare(&errand, pair[0], pair[1], true);
+            self.compare(&job, pair[0], pair[1], true);
         }
     }
 
-    /// A request made before, at any node: the same answer.
-    async fn again(&mut self) {
-        if self.remembered.is_empty() {
+    /// Repeats an earlier request at a random node. The response must be the same.
+    async fn repeat_request(&mut self) {
+        if self.past_requests.is_empty() {
             return;
         }
-        let which = self.seeded.index(self.remembered.len());
-        let Remembered { province, errand, answer, whole } = self.remembered[which].clone();
+        let which = self.seeded.index(self.past_requests.len());
+        let PastRequest { province, job, response, is_exact } = self.past_requests[which].clone();
         let begun = self.history.now();
-        let repeated = self.ask(&province, &errand.ask).await;
-        self.note("the same again", &province, "a request made before", errand.ask.key.as_deref(), begun, &repeated);
+        let repeated = self.send(&province, &job.ask).await;
+        self.note("the same again", &province, "a request made before", job.ask.key.as_deref(), begun, &repeated);
         if let Ok(repeated) = repeated {
-            self.compare(&errand, &answer, &repeated, whole);
+            self.compare(&job, &response, &repeated, is_exact);
         }
     }
 
-    /// A balance, from any node.
-    async fn look(&mut self, home: &str, msisdn: &str) {
+    /// Reads a balance from a random node.
+    async fn read_balance(&mut self, home: &str, msisdn: &str) {
         let account = self.trade.record.rows().wallets[msisdn].account_id.clone();
         let begun = self.history.now();
-        let answer = self.ask(home, &Ask::get(format!("/v1/accounts/{account}"))).await;
-        self.note("balance", home, &account, None, begun, &answer);
+        let response = self.send(home, &Ask::get(format!("/v1/accounts/{account}"))).await;
+        self.note("balance", home, &account, None, begun, &response);
     }
 
-    async fn run(&mut self, flow: &'static str, province: &str, about: &str, errand: Errand, whole: bool) {
+    async fn run(&mut self, flow: &'static str, province: &str, about: &str, job: Errand, is_exact: bool) {
         let begun = self.history.now();
-        let answer = self.ask(province, &errand.ask).await;
-        self.write_down(flow, province, about, &errand, begun, &answer);
-        if let Ok(answer) = answer {
-            if self.remembered.len() == REMEMBERED_MAX {
-                self.remembered.pop_front();
+        let response = self.send(province, &job.ask).await;
+        self.record_outcome(flow, province, about, &job, begun, &response);
+        if let Ok(response) = response {
+            if self.past_requests.len() == PAST_REQUESTS_MAX {
+                self.past_requests.pop_front();
             }
-            self.remembered.push_back(Remembered { province: province.into(), errand, answer, whole });
+            self.past_requests.push_back(PastRequest { province: province.into(), job, response, is_exact });
         }
     }
 
-    /// Asks the nodes of a province one after the other, beginning with any.
-    async fn ask(&mut self, province: &str, ask: &Ask) -> Result<Answer, String> {
+    /// Sends a request to the nodes of a province in turn, starting with a random one.
+    async fn send(&mut self, province: &str, request: &Ask) -> Result<Answer, String> {
         let mut urls = self.trade.country.urls(province);
         let first = self.seeded.index(urls.len());
         urls.rotate_left(first);
-        let answer = self.trade.client.ask(&urls, ask, PATIENCE).await?;
-        // A node that broke does not say what happened.
-        if answer.status >= 500 { Err(format!("{} {}", answer.status, answer.body)) } else { Ok(answer) }
+        let response = self.trade.client.ask(&urls, request, REQUEST_TIMEOUT).await?;
+        // After a server error the outcome is unknown.
+        if response.status >= 500 { Err(format!("{} {}", response.status, response.body)) } else { Ok(response) }
     }
 
-    fn write_down(
+    fn record_outcome(
         &self,
         flow: &'static str,
         province: &str,
         about: &str,
-        errand: &Errand,
+        job: &Errand,
         begun: Duration,
-        answer: &Result<Answer, String>,
+        response: &Result<Answer, String>,
     ) {
-        match answer {
-            Ok(answer) => self.trade.record.note(province, &errand.kind, answer),
-            Err(_) => self.trade.record.rows().unknown.push((province.into(), errand.clone())),
+        match response {
+            Ok(response) => self.trade.record.note(province, &job.kind, response),
+            Err(_) => self.trade.record.rows().unknown.push((province.into(), job.clone())),
         }
-        self.note(flow, province, about, errand.ask.key.as_deref(), begun, answer);
+        self.note(flow, province, about, job.ask.key.as_deref(), begun, response);
     }
 
     fn note(
@@ -319,7 +320,7 @@ impl<'a> Person<'a> {
         about: &str,
         key: Option<&str>,
         begun: Duration,
-        answer: &Result<Answer, String>,
+        response: &Result<Answer, String>,
     ) {
         self.history.note(Event {
             caller: self.number,
@@ -329,13 +330,13 @@ impl<'a> Person<'a> {
             about: about.into(),
             begun,
             ended: self.history.now(),
-            outcome: Outcome::of(answer),
+            outcome: Outcome::of(response),
         });
     }
 
-    fn compare(&self, errand: &Errand, first: &Answer, again: &Answer, whole: bool) {
-        let Some(what) = contradiction(first, again, whole) else { return };
-        let key = errand.ask.key.clone().unwrap_or_default();
+    fn compare(&self, job: &Errand, first: &Answer, repeated: &Answer, is_exact: bool) {
+        let Some(what) = contradiction(first, repeated, is_exact) else { return };
+        let key = job.ask.key.clone().unwrap_or_default();
         let at_ms = u64::try_from(self.history.now().as_millis()).unwrap_or(u64::MAX);
         let around = self.trade.client.attempts().about(&key);
         let around = around.lines().map(|what| crate::record::Line { at_ms, what: what.into() }).collect();
@@ -348,8 +349,9 @@ impl<'a> Person<'a> {
         });
     }
 
-    /// An order somebody bought and that was not given back yet, as far as is known.
-    fn some_order(&mut self) -> Option<(String, String, i64)> {
+    /// Picks a random order that is recorded as paid and accepted by its SP. Returns its serving province, id and
+    /// amount.
+    fn random_paid_order(&mut self) -> Option<(String, String, i64)> {
         let rows = self.trade.record.rows();
         let orders: Vec<_> = rows.orders.iter().filter(|(_, order)| order.paid && order.sp_accepts).collect();
         if orders.is_empty() {
@@ -360,38 +362,39 @@ impl<'a> Person<'a> {
     }
 }
 
-/// Difference between two answers to one request, if any.
-fn contradiction(first: &Answer, again: &Answer, whole: bool) -> Option<String> {
+/// Describes the difference between two responses to one request, if any.
+fn contradiction(first: &Answer, repeated: &Answer, is_exact: bool) -> Option<String> {
     const NAMES: [&str; 6] = ["order_id", "payment_id", "refund_id", "transfer_id", "amount", "code"];
-    let told = |answer: &Answer| format!("{} {}", answer.status, answer.body);
-    let differs = if whole {
-        (first.status, &first.body) != (again.status, &again.body)
+    let describe = |response: &Answer| format!("{} {}", response.status, response.body);
+    let differs = if is_exact {
+        (first.status, &first.body) != (repeated.status, &repeated.body)
     } else {
         let part = |body: &Value, name: &str| body[name].clone();
-        first.status != again.status || NAMES.iter().any(|name| part(&first.body, name) != part(&again.body, name))
+        first.status != repeated.status
+            || NAMES.iter().any(|name| part(&first.body, name) != part(&repeated.body, name))
     };
-    differs.then(|| format!("first {}, then {}", told(first), told(again)))
+    differs.then(|| format!("first {}, then {}", describe(first), describe(repeated)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn answer(status: u16, body: Value) -> Answer {
+    fn response(status: u16, body: Value) -> Answer {
         Answer { status, replayed: false, body, content_type: String::new(), retry_after: None, tries: 1 }
     }
 
     #[test]
-    fn an_answer_that_is_not_the_first_one_again_is_found() {
-        let first = answer(201, json!({"order_id": "O1", "status": "paying", "log_index": 4}));
-        let moved_on = answer(201, json!({"order_id": "O1", "status": "paid", "log_index": 5}));
-        let other = answer(201, json!({"order_id": "O2", "status": "paying", "log_index": 4}));
-        let refused = answer(422, json!({"code": "insufficient_funds"}));
+    fn differing_repeated_response_is_detected() {
+        let first = response(201, json!({"order_id": "O1", "status": "paying", "log_index": 4}));
+        let moved_on = response(201, json!({"order_id": "O1", "status": "paid", "log_index": 5}));
+        let other = response(201, json!({"order_id": "O2", "status": "paying", "log_index": 4}));
+        let refused = response(422, json!({"code": "insufficient_funds"}));
         assert_eq!(contradiction(&first, &first, true), None);
-        assert_eq!(contradiction(&first, &moved_on, false), None, "only what it is about");
+        assert_eq!(contradiction(&first, &moved_on, false), None, "only status, ids, amount and code are compared");
         assert!(contradiction(&first, &moved_on, true).is_some());
         assert!(contradiction(&first, &other, false).is_some_and(|what| what.contains("O2")));
         assert!(contradiction(&first, &refused, false).is_some());
-        assert!(contradiction(&refused, &answer(422, json!({"code": "wrong_password"})), false).is_some());
+        assert!(contradiction(&refused, &response(422, json!({"code": "wrong_password"})), false).is_some());
     }
 }

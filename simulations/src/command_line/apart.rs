@@ -1,4 +1,4 @@
-//! Seeds run apart: each in a process of its own, as many at once as there are processors.
+//! Runs seeds in parallel, each in its own child process.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,11 +11,11 @@ use crate::record::Record;
 /// Result of one seed.
 pub(super) struct Outcome {
     pub(super) seed: u64,
-    /// The record, or what the process said instead.
+    /// The record, or the process's exit status and output if it produced none.
     pub(super) record: Result<Box<Record>, String>,
 }
 
-/// Runs one seed in a process of its own.
+/// Runs one seed in a child process of `program`, by default this binary.
 pub(super) fn run(program: Option<&Path>, seed: u64, arguments: &[String]) -> Result<Box<Record>, String> {
     let own = std::env::current_exe().map_err(|error| error.to_string())?;
     let output = Command::new(program.unwrap_or(&own))
@@ -26,34 +26,35 @@ pub(super) fn run(program: Option<&Path>, seed: u64, arguments: &[String]) -> Re
         .output()
         .map_err(|error| error.to_string())?;
     let text = String::from_utf8_lossy(&output.stdout);
-    let told = text.lines().rev().find(|line| line.starts_with('{'));
-    told.and_then(|line| serde_json::from_str(line).ok())
+    let json_line = text.lines().rev().find(|line| line.starts_with('{'));
+    json_line
+        .and_then(|line| serde_json::from_str(line).ok())
         .map(Box::new)
         .ok_or_else(|| format!("seed {seed}: {}\n{text}{}", output.status, String::from_utf8_lossy(&output.stderr)))
 }
 
-/// Number of parallel processes: as asked for, else one for each processor.
-pub(super) fn at_once(jobs: Option<usize>) -> usize {
+/// Returns the number of parallel processes: `jobs` if given, otherwise one per CPU.
+pub(super) fn parallelism(jobs: Option<usize>) -> usize {
     jobs.or_else(|| std::thread::available_parallelism().map(std::num::NonZero::get).ok()).unwrap_or(1).max(1)
 }
 
-/// Runs seeds, `jobs` at once, and hands over what came of each as it comes. Once `go_on` has said no, no seed is begun;
-/// those that are under way are still handed over.
+/// Runs seeds in parallel and passes each outcome to `on_outcome` as it arrives. Once `on_outcome` returns `false`, no
+/// further seed starts; the outcomes of running seeds are still delivered.
 pub(super) fn run_all(
     seeds: &Seeds,
     jobs: Option<usize>,
     work: impl Fn(u64) -> Result<Box<Record>, String> + Sync,
-    go_on: impl FnMut(Outcome) -> bool + Send,
+    on_outcome: impl FnMut(Outcome) -> bool + Send,
 ) {
-    let shared = Mutex::new((Some(seeds.first..=seeds.last), go_on));
+    let shared = Mutex::new((Some(seeds.first..=seeds.last), on_outcome));
     let next = || shared.lock().0.as_mut()?.next();
     std::thread::scope(|scope| {
-        for _ in 0..at_once(jobs) {
+        for _ in 0..parallelism(jobs) {
             scope.spawn(|| {
                 while let Some(seed) = next() {
                     let outcome = Outcome { seed, record: work(seed) };
-                    let (waiting, go_on) = &mut *shared.lock();
-                    if !go_on(outcome) {
+                    let (waiting, on_outcome) = &mut *shared.lock();
+                    if !on_outcome(outcome) {
                         *waiting = None;
                     }
                 }
@@ -69,25 +70,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn after_a_no_nothing_is_begun_and_nothing_that_was_begun_is_lost() {
+    fn stop_starts_no_new_seed_and_reports_running_ones() {
         for jobs in [1, 3] {
-            let (begun, all_are_busy, mut told) = (Mutex::new(Vec::new()), Barrier::new(jobs), Vec::new());
+            let (started, all_are_busy, mut reported) = (Mutex::new(Vec::new()), Barrier::new(jobs), Vec::new());
             let first: Vec<u64> = (1..).take(jobs).collect();
             let work = |seed| {
-                begun.lock().push(seed);
+                started.lock().push(seed);
                 if first.contains(&seed) {
                     all_are_busy.wait();
                 }
                 Err(String::new())
             };
             run_all(&Seeds { first: 1, last: 9 }, Some(jobs), work, |outcome| {
-                told.push(outcome.seed);
+                reported.push(outcome.seed);
                 false
             });
-            let mut begun = begun.into_inner();
-            begun.sort_unstable();
-            told.sort_unstable();
-            assert_eq!((&begun, &told), (&first, &first));
+            let mut started = started.into_inner();
+            started.sort_unstable();
+            reported.sort_unstable();
+            assert_eq!((&started, &reported), (&first, &first));
         }
     }
 }

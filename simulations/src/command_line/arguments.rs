@@ -1,4 +1,4 @@
-//! The arguments.
+//! Command-line arguments of `mpss-sim`.
 
 use std::path::PathBuf;
 
@@ -39,7 +39,7 @@ pub(super) enum Command {
     Explain(Explain),
     /// Run every seed that ever failed, each as its scenario is kept
     Pinned(Pinned),
-    // These two say themselves what they do: words here would replace theirs.
+    // No doc comments on these two: they would replace the help text of the argument structs.
     Chaos(crate::chaos::Arguments),
     Edge(crate::edge::Arguments),
     /// List the scenarios that come with the program, or print one
@@ -52,9 +52,9 @@ pub(super) enum Command {
 
 /// Scenario and seeds to run.
 #[derive(Debug, Clone, Args)]
-pub(super) struct Scene {
+pub(super) struct ScenarioOptions {
     /// A scenario file, or the name of one that comes with the program
-    #[arg(default_value = USUAL)]
+    #[arg(default_value = DEFAULT_SCENARIO)]
     pub(super) scenario: String,
     /// Provinces, by code, such as 11,44,51; the national platform is always there
     #[arg(long, value_name = "CODES")]
@@ -73,18 +73,18 @@ pub(super) struct Scene {
     calm: bool,
 }
 
-/// The scenario when none is named.
-pub(super) const USUAL: &str = "everything";
+/// Name of the default scenario.
+pub(super) const DEFAULT_SCENARIO: &str = "everything";
 
-impl Scene {
-    /// No scenario was named.
-    pub(super) fn is_usual(&self) -> bool {
-        self.scenario == USUAL
+impl ScenarioOptions {
+    /// Returns `true` if the default scenario is selected.
+    pub(super) fn is_default(&self) -> bool {
+        self.scenario == DEFAULT_SCENARIO
     }
 
-    /// The scenario, with what the command line says otherwise.
+    /// Loads the scenario and applies the command-line overrides.
     pub(super) fn scenario(&self) -> Result<Scenario, String> {
-        let mut scenario = if self.is_usual() {
+        let mut scenario = if self.is_default() {
             Scenario::default()
         } else if let Some(scenario) = named(&self.scenario) {
             scenario.map_err(|error| format!("{}: {error}", self.scenario))?
@@ -115,7 +115,7 @@ impl Scene {
         Ok(scenario)
     }
 
-    /// The arguments that make the same scene in another process.
+    /// Returns the arguments that select the same scenario in a child process.
     pub(super) fn arguments(&self) -> Vec<String> {
         let mut arguments = vec![self.scenario.clone()];
         arguments.extend(self.provinces.as_ref().map(|provinces| format!("--provinces={provinces}")));
@@ -132,7 +132,7 @@ impl Scene {
 #[derive(Debug, Args)]
 pub(super) struct Run {
     #[command(flatten)]
-    pub(super) scene: Scene,
+    pub(super) scenario_options: ScenarioOptions,
     /// The seed; the scenario's own, or 1, when not given
     #[arg(long)]
     pub(super) seed: Option<u64>,
@@ -159,7 +159,7 @@ pub(super) struct Run {
 #[derive(Debug, Args)]
 pub(super) struct Sweep {
     #[command(flatten)]
-    pub(super) scene: Scene,
+    pub(super) scenario_options: ScenarioOptions,
     /// First and last seed, such as 1..1000; `fresh` and a count, such as fresh:20, draws new ones
     #[arg(long, default_value = "1..20")]
     pub(super) seeds: Seeds,
@@ -183,7 +183,7 @@ pub(super) struct Sweep {
 #[derive(Debug, Args)]
 pub(super) struct Twice {
     #[command(flatten)]
-    pub(super) scene: Scene,
+    pub(super) scenario_options: ScenarioOptions,
     /// First and last seed, such as 1..100
     #[arg(long, default_value = "1..5")]
     pub(super) seeds: Seeds,
@@ -198,7 +198,7 @@ pub(super) struct Twice {
 #[derive(Debug, Args)]
 pub(super) struct Hunt {
     #[command(flatten)]
-    pub(super) scene: Scene,
+    pub(super) scenario_options: ScenarioOptions,
     /// First and last seed, such as 1..100
     #[arg(long, default_value = "1..50")]
     pub(super) seeds: Seeds,
@@ -216,7 +216,7 @@ pub(super) struct Hunt {
 #[derive(Debug, Args)]
 pub(super) struct Shrink {
     #[command(flatten)]
-    pub(super) scene: Scene,
+    pub(super) scenario_options: ScenarioOptions,
     /// The seed that fails
     #[arg(long)]
     pub(super) seed: u64,
@@ -227,7 +227,7 @@ pub(super) struct Shrink {
     #[arg(long, value_name = "FILE")]
     pub(super) to: PathBuf,
     /// Runs at most
-    #[arg(long, default_value_t = super::shrink::RUNS_USUAL)]
+    #[arg(long, default_value_t = super::shrink::DEFAULT_RUNS)]
     pub(super) runs: u32,
     /// Processes at once; as many as there are processors when not given
     #[arg(long)]

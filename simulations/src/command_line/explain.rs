@@ -1,4 +1,4 @@
-//! Explains a run from its record.
+//! The `explain` subcommand: prints the timeline of a recorded run.
 
 use std::io::IsTerminal;
 
@@ -9,14 +9,14 @@ use crate::report::explain::{ExplainOptions, tell};
 use crate::report::json;
 
 #[expect(clippy::print_stdout, reason = "what the command is for")]
-pub(super) fn run(asked: &Explain) -> Result<u8, String> {
-    let record: Record = json::read(&asked.record).map_err(|error| error.to_string())?;
+pub(super) fn run(args: &Explain) -> Result<u8, String> {
+    let record: Record = json::read(&args.record).map_err(|error| error.to_string())?;
     let options = ExplainOptions {
-        order: asked.order.clone(),
-        from_ms: asked.from,
-        to_ms: asked.to,
-        who: asked.who.clone(),
-        property: asked.property.clone(),
+        order: args.order.clone(),
+        from_ms: args.from,
+        to_ms: args.to,
+        who: args.who.clone(),
+        property: args.property.clone(),
         colour: std::io::stdout().is_terminal(),
     };
     print!("{}", tell(&record, &options));

@@ -1,4 +1,5 @@
-//! Mutation testing: deliberate faults, each planted in turn: after how many seeds it is found, and by what.
+//! The `hunt` subcommand (mutation testing): enables each mutant in turn and reports how many seeds it takes to detect
+//! it, and which property does.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -10,28 +11,28 @@ use super::{PASSED, VIOLATED, mutants};
 use crate::record::Verdict;
 
 #[expect(clippy::print_stdout, reason = "what the command is for")]
-pub(super) fn run(asked: &Hunt) -> Result<u8, String> {
-    asked.scene.scenario()?;
+pub(super) fn run(args: &Hunt) -> Result<u8, String> {
+    args.scenario_options.scenario()?;
     let known = mutants::names();
     if known.is_empty() {
         return Err("hunt: this build has no deliberate faults; build it with --features mutants".to_owned());
     }
-    if let Some(unknown) = asked.mutant.iter().find(|name| !known.contains(&name.as_str())) {
+    if let Some(unknown) = args.mutant.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!("--mutant: {unknown:?} is none of {}", known.join(", ")));
     }
-    let wanted: Vec<_> = asked
+    let wanted: Vec<_> = args
         .share
         .of(known)
-        .filter(|name| asked.mutant.is_empty() || asked.mutant.iter().any(|asked| asked == name))
+        .filter(|name| args.mutant.is_empty() || args.mutant.iter().any(|mutant| mutant == name))
         .collect();
-    // Most are found by their first seed, so a processor does more with another fault than with another seed.
-    let jobs = apart::at_once(asked.jobs);
+    // Most mutants are detected by their first seed, so parallelize over mutants rather than seeds.
+    let jobs = apart::parallelism(args.jobs);
     let (next, escaped) = (AtomicUsize::new(0), AtomicUsize::new(0));
     std::thread::scope(|scope| {
         for _ in 0..jobs.min(wanted.len()) {
             scope.spawn(|| {
                 while let Some(mutant) = wanted.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let (line, is_found) = look_for(mutant, asked, (jobs / wanted.len()).max(1));
+                    let (line, is_found) = hunt_mutant(mutant, args, (jobs / wanted.len()).max(1));
                     println!("{line}");
                     escaped.fetch_add(usize::from(!is_found), Ordering::Relaxed);
                 }
@@ -43,19 +44,19 @@ pub(super) fn run(asked: &Hunt) -> Result<u8, String> {
     Ok(if escaped == 0 { PASSED } else { VIOLATED })
 }
 
-/// Runs seeds with one fault until it is found: the line that tells of it, and whether it was.
-fn look_for(mutant: &str, asked: &Hunt, jobs: usize) -> (String, bool) {
-    let mut arguments = asked.scene.arguments();
-    // Who names a scenario gets it; else each fault is looked for where it can strike.
-    if asked.scene.is_usual() {
+/// Runs seeds with one mutant until it is detected. Returns the report line and whether it was detected.
+fn hunt_mutant(mutant: &str, args: &Hunt, jobs: usize) -> (String, bool) {
+    let mut arguments = args.scenario_options.arguments();
+    // Unless a scenario was named, use one that can trigger this mutant.
+    if args.scenario_options.is_default() {
         mutants::scenario_of(mutant).clone_into(&mut arguments[0]);
     }
     arguments.push(format!("--mutant={mutant}"));
     let begun = real_time();
     let (mut tried, mut found) = (0_u64, None);
-    let likely = mutants::likely_seed(mutant).filter(|seed| (asked.seeds.first..=asked.seeds.last).contains(seed));
+    let likely = mutants::likely_seed(mutant).filter(|seed| (args.seeds.first..=args.seeds.last).contains(seed));
     let likely = likely.map(|seed| Seeds { first: seed, last: seed });
-    for seeds in likely.iter().chain([&asked.seeds]) {
+    for seeds in likely.iter().chain([&args.seeds]) {
         apart::run_all(
             seeds,
             Some(jobs),
@@ -68,7 +69,7 @@ fn look_for(mutant: &str, asked: &Hunt, jobs: usize) -> (String, bool) {
                 match record {
                     Ok(record) if record.verdict == Verdict::Passed => {}
                     Ok(record) => found = record.violations.first().map(|violation| (seed, violation.clone())),
-                    // A process that dies of the fault has shown it, too.
+                    // A crash of the process also counts as detection.
                     Err(what) => found = Some((seed, crate::record::Violation { what, ..Default::default() })),
                 }
                 found.is_none()

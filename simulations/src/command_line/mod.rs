@@ -24,31 +24,31 @@ use arguments::Command;
 
 use crate::{chaos, edge};
 
-/// Everything was as it must be.
+/// Exit code: all properties held.
 const PASSED: u8 = 0;
-/// Something was violated.
+/// Exit code: a property was violated.
 const VIOLATED: u8 = 1;
-/// The run itself went wrong, or did not see what it had to see: that is no pass.
+/// Exit code: the run itself failed or did not reach the required coverage. This is not a pass.
 const INCONCLUSIVE: u8 = 2;
 
-/// Gives whoever asks the system for random bytes those of a seed. It comes from the program: a library
-/// that named it would stop the clocks of everything it is linked into.
+/// A function that seeds the process's source of OS randomness. The binary supplies it, because a library that linked
+/// the interposing crate would freeze the clocks of every program that uses the library.
 pub type Entropy = fn(u64);
 
-/// Does what was typed.
+/// Runs the subcommand and returns its exit code.
 #[must_use]
 pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
     let result = match arguments.command {
-        Command::Run(asked) => run_one::run(&asked, entropy),
-        Command::Sweep(asked) => sweep::run(&asked),
-        Command::Twice(asked) => twice::run(&asked),
-        Command::Hunt(asked) => hunt::run(&asked),
-        Command::Shrink(asked) => shrink::run(&asked),
-        Command::Explain(asked) => explain::run(&asked),
-        Command::Pinned(asked) => pinned::run(&asked),
-        Command::Chaos(asked) => chaos::command(&asked),
-        Command::Edge(asked) => Ok(edge::command(&asked, &["edge"], entropy)),
-        Command::Scenarios(asked) => words::scenarios(asked.name.as_deref()),
+        Command::Run(args) => run_one::run(&args, entropy),
+        Command::Sweep(args) => sweep::run(&args),
+        Command::Twice(args) => twice::run(&args),
+        Command::Hunt(args) => hunt::run(&args),
+        Command::Shrink(args) => shrink::run(&args),
+        Command::Explain(args) => explain::run(&args),
+        Command::Pinned(args) => pinned::run(&args),
+        Command::Chaos(args) => chaos::command(&args),
+        Command::Edge(args) => Ok(edge::command(&args, &["edge"], entropy)),
+        Command::Scenarios(args) => words::scenarios(args.name.as_deref()),
         Command::Faults => words::faults(),
         Command::Properties => words::properties(),
     };

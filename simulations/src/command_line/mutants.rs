@@ -1,16 +1,16 @@
-//! Deliberate faults, when this build has them.
+//! Mutants (deliberate bugs), available in builds with the cargo feature `mutants`.
 
-use super::arguments::USUAL;
+use super::arguments::DEFAULT_SCENARIO;
 
-/// Their names; none in a build without the cargo feature `mutants`.
+/// Returns the names of the mutants that the simulation can trigger; none without the cargo feature `mutants`.
 #[cfg(feature = "mutants")]
 pub(super) fn names() -> Vec<&'static str> {
     use mpss_domain::base::mutant::Mutant;
 
-    // A recharge platform that is silent past its bound would have to be so although everybody answers in the end: a
-    // test of the domain finds it.
-    let strikes = |mutant: &&Mutant| **mutant != Mutant::RechargeLostPastBound;
-    let domain = Mutant::ALL.iter().filter(strikes).map(|mutant| mutant.name());
+    // This mutant needs a recharge platform that stays silent past its timeout, but in the simulation every system
+    // responds eventually. A domain test covers it.
+    let can_trigger = |mutant: &&Mutant| **mutant != Mutant::RechargeLostPastBound;
+    let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());
     let cluster = mpss_cluster::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());
     let runtime = mpss_runtime::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());
     domain
@@ -25,7 +25,7 @@ pub(super) const fn names() -> Vec<&'static str> {
     Vec::new()
 }
 
-/// The scenario that comes with the program in which one of them can strike.
+/// Returns the built-in scenario that can trigger `mutant`.
 pub(super) fn scenario_of(mutant: &str) -> &'static str {
     match mutant {
         "timeout-taken-for-refusal"
@@ -62,12 +62,12 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         }
         "sp-oversold" => "rush",
         "code-pays-twice" | "replaced-card-asked" => "all-parties",
-        _ => USUAL,
+        _ => DEFAULT_SCENARIO,
     }
 }
 
-/// The seed that found one of them when few others did. It is tried first; a seed that no longer finds it costs a
-/// run and nothing else.
+/// Returns a seed that detected `mutant` when few others did. It is tried first; if it no longer works, it costs only
+/// one extra run.
 pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
     match mutant {
         "limit-outside-apply" => Some(11),
@@ -82,7 +82,7 @@ pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
     }
 }
 
-/// Plants one in this process.
+/// Enables a mutant in this process.
 #[cfg(feature = "mutants")]
 pub(super) fn plant(name: &str) -> Result<(), String> {
     use mpss_domain::base::mutant::{Mutant, plant_everywhere};

@@ -1,12 +1,12 @@
-//! Files that are written at the end of long work: whether they can be is found out before it.
+//! Checks that output files are writable before a long run starts.
 
 use std::fs::OpenOptions;
 use std::path::Path;
 
-/// Makes sure that the file an option names can be written; it is created, and what is in it stays.
+/// Checks that the file named by `option` is writable. Creates it if necessary, and keeps its content.
 ///
 /// # Errors
-/// The option, the file and why not.
+/// A message with the option, the path and the I/O error.
 pub(super) fn check(option: &str, file: Option<&Path>) -> Result<(), String> {
     let Some(file) = file else { return Ok(()) };
     let opened = OpenOptions::new().append(true).create(true).open(file);

@@ -1,4 +1,4 @@
-//! Regression seeds: every seed that ever failed is run again.
+//! The `pinned` subcommand: reruns every seed that ever failed, as a regression test.
 
 use std::sync::Mutex;
 
@@ -21,54 +21,54 @@ struct List {
     pinned: Vec<Entry>,
 }
 
-/// One thing that was found.
+/// One regression case.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
-    /// A word for it.
+    /// Short name of the case.
     name: String,
-    /// The bug, and its fix.
+    /// Description of the bug and its fix.
     found: String,
-    /// What the run is: a scenario as a file would have it, with its seed.
+    /// Scenario that reproduces the bug, including its seed.
     scenario: Scenario,
 }
 
 #[expect(clippy::print_stdout, reason = "what the command is for")]
-pub(super) fn run(asked: &Pinned) -> Result<u8, String> {
+pub(super) fn run(args: &Pinned) -> Result<u8, String> {
     let list: List = toml::from_str(LIST).map_err(|error| format!("pinned.toml: {error}"))?;
     for entry in &list.pinned {
         entry.scenario.check().map_err(|error| format!("pinned.toml, {}: {error}", entry.name))?;
     }
-    let folder = tempfile_folder()?;
+    let dir = create_temp_dir()?;
     let seeds = Seeds { first: 1, last: list.pinned.len() as u64 };
-    let mut progress = Progress::over(seeds.count(), "pinned runs");
+    let mut progress = Progress::new(seeds.count(), "pinned runs");
     let entries = Mutex::new(&list.pinned);
     let work = |number: u64| {
-        let place = usize::try_from(number - 1).map_err(|error| error.to_string())?;
+        let index = usize::try_from(number - 1).map_err(|error| error.to_string())?;
         let (scenario, file) = {
             let entries = entries.lock().map_err(|error| error.to_string())?;
-            (entries[place].scenario.clone(), folder.join(format!("{number}.toml")))
+            (entries[index].scenario.clone(), dir.join(format!("{number}.toml")))
         };
         std::fs::write(&file, scenario.to_toml()).map_err(|error| error.to_string())?;
         apart::run(None, scenario.seed.unwrap_or(1), &[file.display().to_string()])
     };
     let mut failed = None;
-    apart::run_all(&seeds, asked.jobs, work, |Outcome { seed: number, record }| {
-        progress.one_more("");
+    apart::run_all(&seeds, args.jobs, work, |Outcome { seed: number, record }| {
+        progress.increment("");
         if failed.is_none() && !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
             failed = Some((number, record));
         }
         failed.is_none()
     });
-    // What can not be removed is in the folder for such things.
-    let _ = std::fs::remove_dir_all(&folder);
+    // A failure only leaves files in the temporary directory.
+    let _ = std::fs::remove_dir_all(&dir);
     if let Some((number, record)) = failed {
-        progress.leave();
+        progress.end_line();
         let entry = &list.pinned[usize::try_from(number - 1).unwrap_or(0)];
         println!("{}: {}", entry.name, entry.found);
         return match record {
             Ok(record) => {
-                print!("{}", words::told(&record));
+                print!("{}", words::format_record(&record));
                 Ok(VIOLATED)
             }
             Err(what) => {
@@ -81,8 +81,8 @@ pub(super) fn run(asked: &Pinned) -> Result<u8, String> {
     Ok(PASSED)
 }
 
-fn tempfile_folder() -> Result<std::path::PathBuf, String> {
-    let folder = std::env::temp_dir().join(format!("mpss-sim-pinned-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    Ok(folder)
+fn create_temp_dir() -> Result<std::path::PathBuf, String> {
+    let dir = std::env::temp_dir().join(format!("mpss-sim-pinned-{}", std::process::id()));
+    std::fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+    Ok(dir)
 }

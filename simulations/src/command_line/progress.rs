@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// Characters of the bar.
+/// Width of the bar, in characters.
 const BAR_CHARS: u64 = 30;
 
-/// The machine's own time.
+/// Returns real monotonic time. It bypasses the standard library's clocks, which are frozen in this binary.
 pub(super) fn real_time() -> Duration {
     let now = clock_gettime(ClockId::Monotonic);
     Duration::new(now.tv_sec.unsigned_abs(), u32::try_from(now.tv_nsec).unwrap_or(0))
@@ -18,46 +18,46 @@ pub(super) fn real_time() -> Duration {
 pub(super) struct Progress {
     begun: Duration,
     done: u64,
-    all: u64,
+    total: u64,
     what: &'static str,
     shown: bool,
 }
 
 impl Progress {
-    pub(super) fn over(all: u64, what: &'static str) -> Self {
-        Self { begun: real_time(), done: 0, all, what, shown: std::io::stderr().is_terminal() }
+    pub(super) fn new(total: u64, what: &'static str) -> Self {
+        Self { begun: real_time(), done: 0, total, what, shown: std::io::stderr().is_terminal() }
     }
 
     pub(super) fn took(&self) -> Duration {
         real_time().saturating_sub(self.begun)
     }
 
-    pub(super) fn one_more(&mut self, note: &str) {
+    pub(super) fn increment(&mut self, note: &str) {
         self.done += 1;
         if !self.shown {
-            // Not a terminal: a line now and then.
-            if self.done.is_multiple_of(50) || self.done == self.all {
-                eprintln!("{} of {} {}, {} s {note}", self.done, self.all, self.what, self.took().as_secs());
+            // Without a terminal, print a line every 50 steps and at the end.
+            if self.done.is_multiple_of(50) || self.done == self.total {
+                eprintln!("{} of {} {}, {} s {note}", self.done, self.total, self.what, self.took().as_secs());
             }
             return;
         }
-        let full = BAR_CHARS * self.done / self.all.max(1);
+        let full = BAR_CHARS * self.done / self.total.max(1);
         let bar: String = (0..BAR_CHARS).map(|at| if at < full { '█' } else { '·' }).collect();
-        let left = self.took().as_secs() * self.all.saturating_sub(self.done) / self.done;
+        let left = self.took().as_secs() * self.total.saturating_sub(self.done) / self.done;
         eprint!(
             "\r{bar} {} of {} {}, {} s, about {left} s left {note}\x1b[K",
             self.done,
-            self.all,
+            self.total,
             self.what,
             self.took().as_secs()
         );
-        if self.done == self.all {
+        if self.done == self.total {
             eprintln!();
         }
     }
 
-    /// Leaves the line, for something else to be printed.
-    pub(super) fn leave(&self) {
+    /// Ends the progress line, so that other output can follow.
+    pub(super) fn end_line(&self) {
         if self.shown {
             eprintln!();
         }

@@ -32,7 +32,7 @@ mod tests {
     use super::Share;
 
     #[test]
-    fn all_shares_together_hold_each_item_once() {
+    fn shares_partition_the_list() {
         let items: Vec<_> = (0..59).collect();
         let share = |number| format!("{number}/6").parse::<Share>().expect("a share").of(items.clone());
         let mut together: Vec<_> = (1..=6).flat_map(share).collect();

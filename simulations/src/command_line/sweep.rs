@@ -1,4 +1,4 @@
-//! Many seeds, until one fails or all have passed; what they did together, and what they have not seen.
+//! The `sweep` subcommand: runs many seeds until one fails, then reports totals and missing coverage.
 
 use super::apart::{self, Outcome};
 use super::arguments::Sweep;
@@ -10,31 +10,31 @@ use crate::report::{json, sweep_html};
 use crate::scenario::{FaultKind, Scenario};
 use crate::world::clock::BEGIN_MS;
 
-/// Rare moments, and kinds of fault of the scenario, that were never met.
+/// Returns the coverage items and the scenario's kinds of faults that never occurred.
 fn missed(summary: &SweepSummary, scenario: &Scenario) -> Vec<String> {
-    let moments = summary.never_seen().into_iter().map(str::to_owned);
+    let items = summary.never_seen().into_iter().map(str::to_owned);
     let rules = scenario.faults.holding(scenario.machines());
-    let struck = |kind: FaultKind| summary.counts.contains_key(&format!("fault: {kind}"));
-    let faults = rules.iter().map(|rule| rule.kind).filter(|kind| !struck(*kind));
-    moments.chain(faults.map(|kind| format!("fault {kind}"))).collect()
+    let was_injected = |kind: FaultKind| summary.counts.contains_key(&format!("fault: {kind}"));
+    let faults = rules.iter().map(|rule| rule.kind).filter(|kind| !was_injected(*kind));
+    items.chain(faults.map(|kind| format!("fault {kind}"))).collect()
 }
 
 #[expect(clippy::print_stdout, reason = "what the command is for")]
-pub(super) fn run(asked: &Sweep) -> Result<u8, String> {
-    let scenario = asked.scene.scenario()?;
-    outputs::check("--json", asked.json.as_deref())?;
-    outputs::check("--html", asked.html.as_deref())?;
-    if let Some(folder) = &asked.shrink_to {
-        std::fs::create_dir_all(folder).map_err(|error| format!("--shrink-to {}: {error}", folder.display()))?;
+pub(super) fn run(args: &Sweep) -> Result<u8, String> {
+    let scenario = args.scenario_options.scenario()?;
+    outputs::check("--json", args.json.as_deref())?;
+    outputs::check("--html", args.html.as_deref())?;
+    if let Some(dir) = &args.shrink_to {
+        std::fs::create_dir_all(dir).map_err(|error| format!("--shrink-to {}: {error}", dir.display()))?;
     }
-    let arguments = asked.scene.arguments();
-    let command = format!("mpss-sim sweep {} --seeds={}", arguments.join(" "), asked.seeds);
-    println!("scenario {}, seeds {}", scenario.name, asked.seeds);
-    let mut progress = Progress::over(asked.seeds.count(), "seeds");
+    let arguments = args.scenario_options.arguments();
+    let command = format!("mpss-sim sweep {} --seeds={}", arguments.join(" "), args.seeds);
+    println!("scenario {}, seeds {}", scenario.name, args.seeds);
+    let mut progress = Progress::new(args.seeds.count(), "seeds");
     let mut summary = SweepSummary::new(env!("CARGO_PKG_VERSION"), &scenario.name, &command, BEGIN_MS);
     let mut failed = None;
     let work = |seed| apart::run(None, seed, &arguments);
-    apart::run_all(&asked.seeds, asked.jobs, work, |Outcome { seed, record }| {
+    apart::run_all(&args.seeds, args.jobs, work, |Outcome { seed, record }| {
         match &record {
             Ok(record) => summary.add(record),
             Err(what) => summary.add_lost(seed, &format!("mpss-sim run {} --seed={seed}", arguments.join(" ")), what),
@@ -42,46 +42,46 @@ pub(super) fn run(asked: &Sweep) -> Result<u8, String> {
         if failed.is_none() && !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
             failed = Some((seed, record));
         }
-        progress.one_more("");
+        progress.increment("");
         failed.is_none()
     });
     summary.real_ms = u64::try_from(progress.took().as_millis()).unwrap_or(u64::MAX);
-    if let Some(path) = &asked.json {
+    if let Some(path) = &args.json {
         json::write(path, &summary).map_err(|error| format!("--json {error}"))?;
     }
-    if let Some(path) = &asked.html {
+    if let Some(path) = &args.html {
         std::fs::write(path, sweep_html::page(&summary))
             .map_err(|error| format!("--html {}: {error}", path.display()))?;
     }
     match failed {
         Some((_, Err(what))) => {
-            progress.leave();
+            progress.end_line();
             println!("{what}");
             return Ok(INCONCLUSIVE);
         }
         Some((seed, Ok(record))) => {
-            progress.leave();
-            print!("{}", words::told(&record));
-            if let Some(folder) = &asked.shrink_to {
-                let file = folder.join(format!("{}-{seed}.toml", scenario.name));
-                let (scenario, jobs) = (&scenario, asked.jobs);
-                let failing = shrink::Failing { scenario, seed, mutant: None, runs: shrink::RUNS_USUAL, jobs };
+            progress.end_line();
+            print!("{}", words::format_record(&record));
+            if let Some(dir) = &args.shrink_to {
+                let file = dir.join(format!("{}-{seed}.toml", scenario.name));
+                let (scenario, jobs) = (&scenario, args.jobs);
+                let failing = shrink::Failing { scenario, seed, mutant: None, runs: shrink::DEFAULT_RUNS, jobs };
                 shrink::shrink(failing, &file)?;
             }
             return Ok(VIOLATED);
         }
         None => {}
     }
-    print!("{}", told(&summary));
+    print!("{}", format_summary(&summary));
     let missed = missed(&summary, &scenario);
-    if asked.require == "all" && !missed.is_empty() {
+    if args.require == "all" && !missed.is_empty() {
         println!("inconclusive  never seen: {}", missed.join("; "));
         return Ok(INCONCLUSIVE);
     }
     Ok(PASSED)
 }
 
-fn told(summary: &SweepSummary) -> String {
+fn format_summary(summary: &SweepSummary) -> String {
     let of = |prefix: &str| {
         let counts = summary.counts.iter();
         let counts = counts.filter_map(|(name, times)| Some(format!("{} {times}", name.strip_prefix(prefix)?)));

@@ -1,4 +1,5 @@
-//! Determinism check: every seed twice, in two processes, perhaps of two builds: one trace.
+//! The `twice` subcommand (determinism check): runs each seed in two processes, optionally of different builds, and
+//! compares the traces.
 
 use super::apart::{self, Outcome};
 use super::arguments::Twice;
@@ -6,14 +7,14 @@ use super::progress::Progress;
 use super::{INCONCLUSIVE, PASSED, VIOLATED};
 
 #[expect(clippy::print_stdout, reason = "what the command is for")]
-pub(super) fn run(asked: &Twice) -> Result<u8, String> {
-    asked.scene.scenario()?;
-    let arguments = asked.scene.arguments();
-    let mut progress = Progress::over(asked.seeds.count(), "seeds twice");
-    let (mut equal, mut wrong) = (0_u64, None);
+pub(super) fn run(args: &Twice) -> Result<u8, String> {
+    args.scenario_options.scenario()?;
+    let arguments = args.scenario_options.arguments();
+    let mut progress = Progress::new(args.seeds.count(), "seeds twice");
+    let (mut equal, mut failure) = (0_u64, None);
     let work = |seed| {
         let first = apart::run(None, seed, &arguments)?;
-        let second = apart::run(asked.with.as_deref(), seed, &arguments)?;
+        let second = apart::run(args.with.as_deref(), seed, &arguments)?;
         if first.trace == second.trace && first.events == second.events {
             return Ok(first);
         }
@@ -22,31 +23,30 @@ pub(super) fn run(asked: &Twice) -> Result<u8, String> {
             first.trace, first.events, second.trace, second.events
         ))
     };
-    apart::run_all(&asked.seeds, asked.jobs, work, |Outcome { record, .. }: Outcome| {
-        progress.one_more("");
+    apart::run_all(&args.seeds, args.jobs, work, |Outcome { record, .. }: Outcome| {
+        progress.increment("");
         match record {
             Ok(_) => equal += 1,
-            Err(what) => wrong = wrong.take().or(Some(what)),
+            Err(what) => failure = failure.take().or(Some(what)),
         }
-        wrong.is_none()
+        failure.is_none()
     });
-    if let Some(what) = wrong {
-        progress.leave();
+    if let Some(what) = failure {
+        progress.end_line();
         println!("{what}");
         return Ok(if what.contains(", then ") { VIOLATED } else { INCONCLUSIVE });
     }
-    let builds = if asked.with.is_some() { " by two builds" } else { "" };
+    let builds = if args.with.is_some() { " by two builds" } else { "" };
     println!("{equal} seeds twice{builds}: {equal} equal traces, in {} s", progress.took().as_secs());
     Ok(PASSED)
 }
 
-/// Only so much is compared.
 #[cfg(test)]
 mod tests {
     use crate::record::Record;
 
     #[test]
-    fn a_record_names_its_trace() {
+    fn trace_hash_round_trips_through_json() {
         let record = Record { trace: "ab".to_owned(), events: 3, ..Record::default() };
         let text = serde_json::to_string(&record).expect("a record is plain data");
         assert_eq!(serde_json::from_str::<Record>(&text).expect("read back"), record);

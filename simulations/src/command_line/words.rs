@@ -1,4 +1,4 @@
-//! A run in words, and what there is to choose from.
+//! Text output: the summary of a run, and the lists of scenarios, faults and properties.
 
 use std::fmt::Write as _;
 
@@ -7,11 +7,11 @@ use crate::oracle;
 use crate::record::{Record, Verdict};
 use crate::scenario::{FaultKind, NAMED, Scenario, named};
 
-/// Lines of history shown with a violation.
+/// Number of event log lines shown with a violation.
 const AROUND_SHOWN: usize = 40;
 
-/// A run in words.
-pub(super) fn told(record: &Record) -> String {
+/// Formats the summary of a run.
+pub(super) fn format_record(record: &Record) -> String {
     let mut text = String::new();
     let mut line = |name: &str, what: String| {
         let _ = writeln!(text, "{name:<13} {what}");

@@ -1,4 +1,5 @@
-//! Attackers with a valid certificate. Everything they make up has the amount [`FORGED`], by which the oracle knows it.
+//! Attackers with a valid certificate. Every forged message has the amount [`FORGED`], by which the oracle identifies
+//! it.
 
 use std::time::Duration;
 
@@ -10,74 +11,75 @@ use mpss_routing::PeerCall;
 use mpss_runtime::NodeName;
 use serde_json::{Value, json};
 
-use super::Hand;
+use super::Injector;
 use crate::country::province_of;
 use crate::oracle::rights::{FORGED, IMPOSTOR};
 use crate::scenario::{Strike, Target};
 use crate::world::SimSpawner;
 
-const DEADLINE: Duration = Duration::from_secs(1);
-/// No group of a run comes to have this number.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// A replica id that no group reaches in a run; stands for a retired replica.
 const RETIRED: u64 = 999_999;
 
-impl Hand {
-    /// The name of a new machine that has this certificate.
+impl Injector {
+    /// Registers a new machine with the certificate of replica `number` of `province`, and returns its name.
     fn impostor(&self, province: ProvinceId, number: u64) -> String {
         let name = format!("{IMPOSTOR}-{province}-{number}");
         self.country.network().certify(&name, NodeName { province: province.code(), number });
         name
     }
 
-    pub(super) async fn lie(&self, strike: &Strike) {
-        let Target::Province(liar) = strike.target else { return self.spared(strike) };
+    pub(super) async fn forge_peer_requests(&self, strike: &Strike) {
+        let Target::Province(liar) = strike.target else { return self.skip(strike) };
         let (span, link) =
-            (self.broken(strike, &liar.to_string(), ""), self.country.network().link(&self.impostor(liar, 1)));
+            (self.begin_span(strike, &liar.to_string(), ""), self.country.network().link(&self.impostor(liar, 1)));
         for payee in self.movers.iter().filter(|payee| payee.home != liar) {
             let Some(victim) = self.country.leader(payee.home) else { continue };
             for (method, path, body) in
-                self.country.read(&victim, |state| self.lies(state, liar, &payee.msisdn)).unwrap_or_default()
+                self.country.read(&victim, |state| self.forged_requests(state, liar, &payee.msisdn)).unwrap_or_default()
             {
                 let call =
                     PeerCall { method: method.to_owned(), path, headers: Vec::new(), body: body.to_string().into() };
-                if let Ok(reply) = link.ask(&format!("http://{victim}:81"), &call, DEADLINE).await {
+                if let Ok(reply) = link.ask(&format!("http://{victim}:81"), &call, TIMEOUT).await {
                     self.country.tally().count(&format!("lies answered {}", reply.status));
                 }
             }
         }
-        self.mended(span);
+        self.end_span(span);
     }
 
-    /// Messages that the province of `state` would take from the provinces that they name.
-    fn lies(&self, state: &State, liar: ProvinceId, payee: &str) -> Vec<(&'static str, String, Value)> {
+    /// Builds requests that the province of `state` would accept if they came from the provinces that they name.
+    fn forged_requests(&self, state: &State, liar: ProvinceId, payee: &str) -> Vec<(&'static str, String, Value)> {
         let is_third = |province: ProvinceId| province != liar && province != state.province();
-        let mut lies = Vec::new();
+        let mut forged_requests = Vec::new();
         for payer in self.movers.iter().filter(|payer| is_third(payer.home)) {
             let transfer = json!({
                 "transfer_id": TransferId::issue(state.now(), payer.home, u16::MAX).to_string(),
                 "payer": payer.msisdn, "payee": payee, "amount_fen": FORGED.as_fen(), "epoch": state.plan().epoch,
             });
-            lies.push(("POST", "/peer/v1/transfers".to_owned(), transfer));
+            forged_requests.push(("POST", "/peer/v1/transfers".to_owned(), transfer));
         }
         if let Some(payment) = state.payments().filter(|payment| is_third(payment.serving)).last() {
             let (path, id) =
                 (format!("/peer/v1/payments/{}", payment.id), RefundId::issue(state.now(), payment.serving, u16::MAX));
             let refund = json!({ "refund_id": id.to_string(), "amount_fen": FORGED.as_fen(), "serving": payment.serving.to_string() });
-            lies.extend([("POST", format!("{path}/refunds"), refund), ("GET", path, Value::Null)]);
+            forged_requests.extend([("POST", format!("{path}/refunds"), refund), ("GET", path, Value::Null)]);
         }
-        lies
+        forged_requests
     }
 
-    /// Under the stolen number itself, at its own province, the thief is that replica until it is replaced; that is not tried.
-    pub(super) async fn steal(&self, strike: &Strike) {
+    /// Sends forged proposals to all replicas, using a stolen certificate. Skips the use of the stolen replica id in
+    /// its own province, where the attacker is indistinguishable from that replica until it is replaced.
+    pub(super) async fn forge_proposals(&self, strike: &Strike) {
         let robbed = self.machine(&strike.target).and_then(|machine| Some((province_of(&machine)?, machine)));
-        let Some((province, machine)) = robbed else { return self.spared(strike) };
-        let (span, stolen) = (self.broken(strike, &machine, ""), self.country.number_of(&machine));
+        let Some((province, machine)) = robbed else { return self.skip(strike) };
+        let (span, stolen) = (self.begin_span(strike, &machine, ""), self.country.number_of(&machine));
         for payee in self.movers.iter() {
             let Ok(account) = payee.account.parse() else { continue };
             let cash =
                 Command::internal(Verb::TopUpCash(TopUpCash { account, amount: FORGED, agent: IMPOSTOR.to_owned() }));
             let victims = self.country.names_of(payee.home);
-            // A machine that waits to be added knows no group yet.
+            // A machine that has not joined its group yet has no membership to check against.
             let is_member = |name: &&String| {
                 self.country.context(name).is_some_and(|node| !node.replica.watch().borrow().voters.is_empty())
             };
@@ -91,12 +93,12 @@ impl Hand {
                     let transport =
                         self.country.network().transport(&self.impostor(province, has), SimSpawner::default());
                     let frame = forged_proposal(payee.home, [claims, to], stops, &cash);
-                    // The oracle judges by what the victim does, not by what it answers.
-                    let _ = transport.call(to, &format!("{victim}:82"), frame, DEADLINE).await;
+                    // The oracle checks the victim's state, so the response is irrelevant.
+                    let _ = transport.call(to, &format!("{victim}:82"), frame, TIMEOUT).await;
                     self.country.tally().count("forged frames");
                 }
             }
         }
-        self.mended(span);
+        self.end_span(span);
     }
 }

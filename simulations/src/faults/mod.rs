@@ -1,5 +1,5 @@
-//! Fault injection: each fault is a task of its own that breaks something, waits, and mends it. When faults are over
-//! everything is mended at once.
+//! Fault injection. Each fault runs as its own task that injects the fault, waits, and heals it. At the end of the
+//! fault phase all remaining faults are healed at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,75 +27,75 @@ mod supervisor;
 
 pub use supervisor::Supervisor;
 
-/// A fault that lasts until the end lasts this long at most.
+/// Maximum duration of a fault, including one that lasts until the end of the run.
 const FOREVER: Duration = Duration::from_secs(7 * 86_400);
 
-/// Carries strikes out.
+/// Runs and tracks the faults of a run.
 pub struct Faults {
-    hand: Hand,
+    injector: Injector,
     running: JoinSet<()>,
-    over: watch::Sender<bool>,
+    healed: watch::Sender<bool>,
 }
 
-/// Context of a fault. Cheap to clone.
+/// Shared state and helpers of a fault task. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Hand {
+pub(crate) struct Injector {
     country: Country,
     session: ApiSession,
     supervisor: Supervisor,
     random: Arc<SeededRandom>,
-    over: watch::Receiver<bool>,
+    healed: watch::Receiver<bool>,
     spans: Arc<Mutex<Vec<FaultSpan>>>,
-    /// Those whose number moves to another province with a new plan, and those who carry it away.
+    /// Subscribers whose home province changes with a new number plan; `porters` port their number to another operator.
     movers: Arc<Vec<Person>>,
     porters: Arc<Vec<Person>>,
-    /// The machine of each province whose clock may be wrong by days.
+    /// For each province, the one machine whose clock may be wrong by days.
     wrong_clocks: Arc<Mutex<BTreeMap<ProvinceId, String>>>,
 }
 
 impl Faults {
-    /// Nothing has been struck yet. Of each province the last person moves with new plans, and the
-    /// first carries the number to another operator.
+    /// Creates an injector with no faults. In each province, the last subscriber is moved by new number plans and the
+    /// first is used for number portability.
     #[must_use]
     pub fn new(session: &ApiSession, supervisor: Supervisor, people: &[Person]) -> Self {
         let country = session.country().clone();
-        let (over, over_seen) = watch::channel(false);
+        let (healed, healed_receiver) = watch::channel(false);
         let homes: BTreeSet<ProvinceId> = people.iter().map(|person| person.home).collect();
         let of = |home: &ProvinceId| people.iter().filter(|person| person.home == *home).cloned().collect::<Vec<_>>();
         let porters = homes.iter().filter_map(|home| of(home).first().cloned()).collect();
         let movers = homes.iter().filter_map(|home| of(home).pop()).collect();
-        let hand = Hand {
+        let injector = Injector {
             random: country.random().named("strikes"),
             country,
             session: session.clone(),
             supervisor,
-            over: over_seen,
+            healed: healed_receiver,
             spans: Arc::default(),
             movers: Arc::new(movers),
             porters: Arc::new(porters),
             wrong_clocks: Arc::default(),
         };
-        Self { hand, running: JoinSet::new(), over }
+        Self { injector, running: JoinSet::new(), healed }
     }
 
-    /// Strikes.
+    /// Starts a fault in its own task. `number` selects its random stream.
     pub fn strike(&mut self, number: usize, strike: Strike) {
-        let hand = Hand { random: self.hand.random.named(&number.to_string()), ..self.hand.clone() };
-        self.running.spawn(async move { hand.carry_out(strike).await });
+        let injector = Injector { random: self.injector.random.named(&number.to_string()), ..self.injector.clone() };
+        self.running.spawn(async move { injector.inject(strike).await });
     }
 
-    /// Mends everything, and waits until it is.
+    /// Heals all faults and waits for their tasks to finish.
     pub async fn end_all(&mut self) {
-        self.over.send_replace(true);
+        self.healed.send_replace(true);
         while self.running.join_next().await.is_some() {}
-        self.hand.country.sps().wake();
-        self.hand.country.trace().tell("all faults are over");
+        self.injector.country.sps().wake();
+        self.injector.country.trace().tell("all faults are over");
     }
 
-    /// Faults injected so far, in order.
+    /// Returns the faults injected so far, in order of start time.
     #[must_use]
     pub fn spans(&self) -> Vec<FaultSpan> {
-        let mut spans = self.hand.spans.lock().clone();
+        let mut spans = self.injector.spans.lock().clone();
         spans.sort_by(|one, other| {
             (one.from_ms, &one.kind, &one.target).cmp(&(other.from_ms, &other.kind, &other.target))
         });
@@ -103,11 +103,11 @@ impl Faults {
     }
 }
 
-/// A fault that holds: ends when dropped out of [`Hand::mended`].
+/// Index of an active fault in the recorded spans. [`Injector::end_span`] records its end.
 struct Span(usize);
 
-impl Hand {
-    async fn carry_out(mut self, strike: Strike) {
+impl Injector {
+    async fn inject(mut self, strike: Strike) {
         match strike.kind {
             FaultKind::Crash
             | FaultKind::Restart
@@ -115,7 +115,7 @@ impl Hand {
             | FaultKind::Pause
             | FaultKind::SlowNode
             | FaultKind::ClockJump
-            | FaultKind::WrongClock => self.strike_machine(&strike).await,
+            | FaultKind::WrongClock => self.inject_machine_fault(&strike).await,
             FaultKind::SlowDisk
             | FaultKind::StalledSync
             | FaultKind::FullDisk
@@ -123,7 +123,7 @@ impl Hand {
             | FaultKind::BitFlipLog
             | FaultKind::BitFlipSnapshot
             | FaultKind::OlderDisk
-            | FaultKind::SecondCopy => self.strike_disk(&strike).await,
+            | FaultKind::SecondCopy => self.inject_disk_fault(&strike).await,
             FaultKind::Cut
             | FaultKind::Isolation
             | FaultKind::DeafLeader
@@ -132,7 +132,7 @@ impl Hand {
             | FaultKind::Delay
             | FaultKind::Duplication
             | FaultKind::Reordering
-            | FaultKind::TurnedBits => self.strike_network(&strike).await,
+            | FaultKind::TurnedBits => self.inject_network_fault(&strike).await,
             FaultKind::SpLoses
             | FaultKind::SpLate
             | FaultKind::SpBusy
@@ -157,20 +157,20 @@ impl Hand {
             | FaultKind::UppLoses
             | FaultKind::UppLate
             | FaultKind::UppTwice
-            | FaultKind::UppRefuses => self.strike_outside(&strike).await,
+            | FaultKind::UppRefuses => self.inject_external_fault(&strike).await,
             FaultKind::MachineReplaced
             | FaultKind::ProvinceReplaced
             | FaultKind::NewPlan
             | FaultKind::PortedNumber
             | FaultKind::RollingUpgrade
-            | FaultKind::LeadershipHandedOver => self.operate(&strike).await,
+            | FaultKind::LeadershipHandedOver => self.run_operator_action(&strike).await,
             FaultKind::CrashAtWork => self.crash_at_work(&strike).await,
-            FaultKind::LyingProvince => self.lie(&strike).await,
-            FaultKind::StolenCertificate => self.steal(&strike).await,
+            FaultKind::LyingProvince => self.forge_peer_requests(&strike).await,
+            FaultKind::StolenCertificate => self.forge_proposals(&strike).await,
         }
     }
 
-    /// The machine a target names now, when there is one.
+    /// Returns the machine that `target` currently refers to, if any.
     fn machine(&self, target: &Target) -> Option<String> {
         match target {
             Target::Machine(province, place) => Some(crate::country::name_of(*province, *place)),
@@ -179,7 +179,7 @@ impl Hand {
         }
     }
 
-    fn broken(&self, strike: &Strike, target: &str, detail: impl Into<String>) -> Span {
+    fn begin_span(&self, strike: &Strike, target: &str, detail: impl Into<String>) -> Span {
         let detail = detail.into();
         let (kind, now) = (strike.kind.name(), self.country.clock().elapsed_ms());
         self.country.trace().tell(format!("{kind} strikes {target} {detail}").trim_end().to_owned());
@@ -190,22 +190,21 @@ impl Hand {
         Span(spans.len() - 1)
     }
 
-    fn mended(&self, span: Span) {
+    fn end_span(&self, span: Span) {
         self.spans.lock()[span.0].to_ms = self.country.clock().elapsed_ms();
     }
 
-    /// A strike that could not be made: nobody was there, or it would have broken what is not to be
-    /// broken.
-    fn spared(&self, strike: &Strike) {
+    /// Counts a fault that was skipped because its target was unavailable or it would have exceeded the fault model.
+    fn skip(&self, strike: &Strike) {
         self.country.tally().count(&format!("spared: {}", strike.kind.name()));
     }
 
-    /// Waits as long as the fault lasts, or until faults are over.
-    async fn last(&mut self, ms: u64) {
+    /// Waits for `ms`, or until all faults are healed.
+    async fn wait(&mut self, ms: u64) {
         let lasts = self.country.clock().sleep(Duration::from_millis(ms).min(FOREVER));
         tokio::select! {
             biased;
-            _ = self.over.wait_for(|over| *over) => {}
+            _ = self.healed.wait_for(|healed| *healed) => {}
             () = lasts => {}
         }
     }

@@ -5,74 +5,78 @@ use std::time::Duration;
 use mpss_domain::ProvinceId;
 use mpss_runtime::Clock;
 
-use super::Hand;
+use super::Injector;
 use crate::country::province_of;
 use crate::people::STREET;
 use crate::scenario::{FaultKind, Strike, Target};
 use crate::world::{About, Condition};
 
-/// Longest time until another leads when nothing keeps the others from an election.
+/// Maximum time to elect a new leader if no other fault prevents the election.
 const ELECTION_MAX: Duration = Duration::from_secs(12);
-const LOOK_MS: u64 = 250;
+const POLL_MS: u64 = 250;
 
-impl Hand {
-    pub(super) async fn strike_network(&mut self, strike: &Strike) {
+impl Injector {
+    pub(super) async fn inject_network_fault(&mut self, strike: &Strike) {
         match (strike.kind, &strike.target) {
             (FaultKind::Cut, Target::Link(from, to)) => {
                 self.cut(strike, format!("{from} → {to}"), "", vec![(from.clone(), to.clone())]).await;
             }
             (FaultKind::Isolation, _) => {
-                let Some(name) = self.machine(&strike.target) else { return self.spared(strike) };
+                let Some(name) = self.machine(&strike.target) else { return self.skip(strike) };
                 let mut others: Vec<String> = self.country.names().into_iter().filter(|other| *other != name).collect();
-                // Its callers may reach it still.
+                // In half of the cases, clients can still reach the machine.
                 if self.below(2) == 0 {
                     others.push(STREET.to_owned());
                 }
                 let (to, from) = (strike.strength != 2, strike.strength != 1);
                 let inward = others.iter().filter(|_| to).map(|other| (other.clone(), name.clone()));
                 let outward = others.iter().filter(|_| from).map(|other| (name.clone(), other.clone()));
-                let way = ["both ways", "nothing reaches it", "nothing leaves it"];
-                let way = way[usize::try_from(strike.strength.min(2)).unwrap_or(0)];
-                self.cut(strike, name.clone(), way, inward.chain(outward).collect()).await;
+                let detail = ["both ways", "nothing reaches it", "nothing leaves it"];
+                let detail = detail[usize::try_from(strike.strength.min(2)).unwrap_or(0)];
+                self.cut(strike, name.clone(), detail, inward.chain(outward).collect()).await;
             }
             (FaultKind::DeafLeader, Target::Province(province)) => self.deafen_leader(strike, *province).await,
             (FaultKind::ProvinceCut, Target::Province(province)) => self.cut_province(strike, *province).await,
-            _ => self.weather(strike).await,
+            _ => self.degrade_network(strike).await,
         }
     }
 
-    async fn cut(&mut self, strike: &Strike, target: String, way: &str, links: Vec<(String, String)>) {
+    async fn cut(&mut self, strike: &Strike, target: String, detail: &str, links: Vec<(String, String)>) {
         let network = self.country.network().clone();
         for (from, to) in &links {
             network.cut(from, to);
         }
-        let span = self.broken(strike, &target, way);
-        self.last(strike.lasts_ms).await;
+        let span = self.begin_span(strike, &target, detail);
+        self.wait(strike.lasts_ms).await;
         for (from, to) in &links {
             network.join(from, to);
         }
-        self.mended(span);
+        self.end_span(span);
     }
 
-    /// The heartbeats of a leader that hears nobody keep the others from an election: it has to make way by itself.
+    /// Drops all messages from the followers to the leader. The leader's heartbeats prevent an election, so it must
+    /// step down by itself.
     async fn deafen_leader(&mut self, strike: &Strike, province: ProvinceId) {
         let Some(leader) = self.country.leader(province).filter(|_| self.country.plan().replicas >= 3) else {
-            return self.spared(strike);
+            return self.skip(strike);
         };
         let (country, clock) = (self.country.clone(), self.country.clock().clone());
         let others: Vec<String> = country.names_of(province).into_iter().filter(|name| *name != leader).collect();
         for other in &others {
             country.network().cut(other, &leader);
         }
-        let span = self.broken(strike, &leader, "");
+        let span = self.begin_span(strike, &leader, "");
         let until = clock.monotonic() + Duration::from_millis(strike.lasts_ms);
-        // Since when nothing else has kept the others from an election.
+        // Start of the period in which no other fault has prevented an election.
         let mut undisturbed_since = clock.monotonic();
-        while clock.monotonic() < until && country.leader(province).as_ref() == Some(&leader) && !*self.over.borrow() {
-            self.last(LOOK_MS).await;
-            let is_well = |name: &String| country.runs(name) && !country.is_held(name) && country.has_usual_disk(name);
-            let hears = |one: &String| others.iter().all(|other| one == other || country.network().is_fair(one, other));
-            if !others.iter().all(|other| is_well(other) && hears(other)) {
+        while clock.monotonic() < until && country.leader(province).as_ref() == Some(&leader) && !*self.healed.borrow()
+        {
+            self.wait(POLL_MS).await;
+            let is_healthy =
+                |name: &String| country.runs(name) && !country.is_held(name) && country.has_usual_disk(name);
+            let is_connected =
+                |one: &String| others.iter().all(|other| one == other || country.network().is_fair(one, other));
+            if !others.iter().all(|other| is_healthy(other) && is_connected(other)) {
                 undisturbed_since = clock.monotonic();
             } else if clock.monotonic() > undisturbed_since + ELECTION_MAX {
                 let what = format!("{leader} leads on though it has heard nobody for {ELECTION_MAX:?}");
@@ -83,11 +87,11 @@ impl Hand {
         if country.leader(province).is_some_and(|now| now != leader) {
             country.tally().count("deaf leaders that made way");
         }
-        self.last(u64::try_from(until.saturating_sub(clock.monotonic()).as_millis()).unwrap_or(0)).await;
+        self.wait(u64::try_from(until.saturating_sub(clock.monotonic()).as_millis()).unwrap_or(0)).await;
         for other in &others {
             country.network().join(other, &leader);
         }
-        self.mended(span);
+        self.end_span(span);
     }
 
     async fn cut_province(&mut self, strike: &Strike, province: ProvinceId) {
@@ -97,17 +101,17 @@ impl Hand {
         let links: Vec<_> = links.flat_map(|(one, other)| [(one.clone(), other.clone()), (other, one)]).collect();
         if province.is_national() {
             self.country.tally().see("national platform cut off");
-        } else if self.is_asked_to_pay(province) {
+        } else if self.has_payment_in_flight(province) {
             self.country.tally().see("home cut off in the middle of a purchase");
         }
         self.cut(strike, province.to_string(), "from all other provinces", links).await;
-        if !province.is_national() && self.is_asked_to_pay(province) {
+        if !province.is_national() && self.has_payment_in_flight(province) {
             self.country.tally().see("home cut off in the middle of a purchase");
         }
     }
 
-    /// Somebody waits for a payment of this province.
-    fn is_asked_to_pay(&self, home: ProvinceId) -> bool {
+    /// Returns `true` if another province is waiting for a payment from `home`.
+    fn has_payment_in_flight(&self, home: ProvinceId) -> bool {
         let waits = |state: &mpss_domain::State| {
             state.orders().any(|order| order.home == home && order.status == mpss_domain::OrderStatus::Paying)
         };
@@ -117,7 +121,7 @@ impl Hand {
             .any(|leader| self.country.read(&leader, waits) == Some(true))
     }
 
-    async fn weather(&mut self, strike: &Strike) {
+    async fn degrade_network(&mut self, strike: &Strike) {
         let (about, target) = match self.machine(&strike.target) {
             Some(name) => (About::Machine(name.clone()), name),
             None => (About::All, "all".to_owned()),
@@ -134,9 +138,9 @@ impl Hand {
             _ => (Condition { reordered: parts, delay_ms: (0, 20), ..fair }, format!("{parts} of a million")),
         };
         let number = self.country.network().begin(condition);
-        let span = self.broken(strike, &target, detail);
-        self.last(strike.lasts_ms).await;
+        let span = self.begin_span(strike, &target, detail);
+        self.wait(strike.lasts_ms).await;
         self.country.network().end(number);
-        self.mended(span);
+        self.end_span(span);
     }
 }

@@ -1,5 +1,5 @@
-//! Operations work during a run: replacing machines, installing a newer program, handing leadership over, putting a
-//! newer number plan in force, noting a ported number.
+//! Operator actions during a run: machine replacement, rolling upgrade, leadership transfer, number plan updates and
+//! number portability.
 
 use std::time::Duration;
 
@@ -10,35 +10,35 @@ use mpss_routing::plan_file::render_plan;
 use mpss_runtime::Clock;
 use serde_json::{Value, json};
 
-use super::{Hand, Supervisor};
+use super::{Injector, Supervisor};
 use crate::country::{Country, province_of};
 use crate::people::{Answer, ApiSession, Body, Question};
 use crate::scenario::{FaultKind, Strike, Target};
 
-/// How long an operator tries before giving up; by then faults are long over.
-const PATIENCE: Duration = Duration::from_secs(180);
-/// Pause between two tries.
-const PAUSE: Duration = Duration::from_millis(500);
-/// Deadline for all attempts of one request.
-const ASK_MAX: Duration = Duration::from_secs(10);
+/// Time after which the operator gives up. Faults have ended long before.
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(180);
+/// Interval between attempts.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// Timeout for all attempts of one request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-impl Hand {
-    pub(super) async fn operate(&mut self, strike: &Strike) {
+impl Injector {
+    pub(super) async fn run_operator_action(&mut self, strike: &Strike) {
         match (strike.kind, &strike.target) {
             (FaultKind::MachineReplaced, _) => {
-                let Some(name) = self.machine(&strike.target) else { return self.spared(strike) };
+                let Some(name) = self.machine(&strike.target) else { return self.skip(strike) };
                 if province_of(&name).is_none_or(|province| !self.supervisor.may_lose(province, &name)) {
-                    return self.spared(strike);
+                    return self.skip(strike);
                 }
-                let span = self.broken(strike, &name, "");
+                let span = self.begin_span(strike, &name, "");
                 self.lose_and_replace(&name, strike.lasts_ms).await;
-                self.mended(span);
+                self.end_span(span);
             }
             (FaultKind::ProvinceReplaced, Target::Province(province)) => {
                 if self.country.plan().replicas < 3 {
-                    return self.spared(strike);
+                    return self.skip(strike);
                 }
-                let span = self.broken(strike, &province.to_string(), "");
+                let span = self.begin_span(strike, &province.to_string(), "");
                 let mut replaced = 0;
                 for name in self.country.names_of(*province) {
                     if self.wait_until_it_may_be_lost(*province, &name).await {
@@ -49,9 +49,11 @@ impl Hand {
                 if replaced == self.country.plan().replicas {
                     self.country.tally().see("province replaced machine by machine");
                 }
-                self.mended(span);
+                self.end_span(span);
             }
-            (FaultKind::LeadershipHandedOver, Target::Province(province)) => self.hand_over(strike, *province).await,
+            (FaultKind::LeadershipHandedOver, Target::Province(province)) => {
+                self.transfer_leadership(strike, *province).await
+            }
             (FaultKind::RollingUpgrade, Target::Province(province)) => self.upgrade(strike, *province).await,
             (FaultKind::PortedNumber, Target::Province(province)) => self.port(strike, *province).await,
             _ => self.install_plan(strike).await,
@@ -60,62 +62,62 @@ impl Hand {
 
     async fn wait_until_it_may_be_lost(&self, province: ProvinceId, name: &str) -> bool {
         let clock = self.country.clock().clone();
-        let until = clock.monotonic() + PATIENCE;
+        let until = clock.monotonic() + OPERATOR_TIMEOUT;
         while clock.monotonic() < until {
             if self.supervisor.may_lose(province, name) {
                 return true;
             }
-            clock.sleep(PAUSE).await;
+            clock.sleep(RETRY_INTERVAL).await;
         }
         false
     }
 
-    async fn lose_and_replace(&mut self, name: &str, dark_ms: u64) {
-        self.supervisor.lose(name);
+    async fn lose_and_replace(&mut self, name: &str, down_ms: u64) {
+        self.supervisor.mark_lost(name);
         self.country.crash(name, mpss_runtime::memory::Crash::Lost);
-        self.last(dark_ms).await;
+        self.wait(down_ms).await;
         replace(&self.country, &self.session, &self.supervisor, name).await;
     }
 
-    async fn hand_over(&mut self, strike: &Strike, province: ProvinceId) {
-        let Some(leader) = self.country.leader(province) else { return self.spared(strike) };
+    async fn transfer_leadership(&mut self, strike: &Strike, province: ProvinceId) {
+        let Some(leader) = self.country.leader(province) else { return self.skip(strike) };
         let numbers = self.country.names_of(province).into_iter().filter(|name| *name != leader);
         let numbers: Vec<u64> = numbers.map(|name| self.country.number_of(&name)).collect();
         if numbers.is_empty() {
-            return self.spared(strike);
+            return self.skip(strike);
         }
         let to = *self.random.pick(&numbers);
-        let span = self.broken(strike, &leader, format!("to replica {to}"));
+        let span = self.begin_span(strike, &leader, format!("to replica {to}"));
         let body = json!({ "change": "transfer_leadership", "node": to });
         change_group(&self.session, province, &format!("hand-{province}-{}", strike.at_ms), body).await;
-        self.mended(span);
+        self.end_span(span);
     }
 
-    /// Every machine of a province gets the newest program, one after the other: stopped in good order,
-    /// changed, started. Replicas that are lost meanwhile come back with the new one.
+    /// Upgrades the machines of a province one at a time: graceful stop, newest binary, start. Replicas that are lost
+    /// meanwhile return with the new binary.
     async fn upgrade(&mut self, strike: &Strike, province: ProvinceId) {
         let names = self.country.names_of(province);
         if names.iter().all(|name| self.country.has_newest_program(name)) {
-            return self.spared(strike);
+            return self.skip(strike);
         }
-        let span = self.broken(strike, &province.to_string(), "");
+        let span = self.begin_span(strike, &province.to_string(), "");
         for name in &names {
             if self.country.has_newest_program(name) {
                 continue;
             }
             self.country.install_newest_program(name);
             self.country.trace().tell(format!("{name} gets the newest program"));
-            // One that starts or stops just now can not be stopped; one whose process is off starts
-            // with the new program.
+            // A process that is starting or stopping cannot be stopped yet. One that is down will start with the new
+            // binary.
             while self.country.runs_older_program(name) {
                 if self.country.stop(name).await {
                     self.supervisor.start_again(name, self.country.generation(name)).await;
                 } else {
-                    self.country.clock().sleep(PAUSE).await;
+                    self.country.clock().sleep(RETRY_INTERVAL).await;
                 }
             }
             let before = self.decided_by_old_rules(province);
-            self.last(strike.lasts_ms).await;
+            self.wait(strike.lasts_ms).await;
             let mixed = names
                 .iter()
                 .any(|name| self.country.runs_older_program(name) || !self.country.has_newest_program(name));
@@ -123,10 +125,10 @@ impl Hand {
                 self.country.tally().see("mixed versions decided by the old rules");
             }
         }
-        self.mended(span);
+        self.end_span(span);
     }
 
-    /// The last entry of a province, while the rules before are in force.
+    /// Returns the province's last applied index, or `None` if it has no leader or is at the newest state version.
     fn decided_by_old_rules(&self, province: ProvinceId) -> Option<u64> {
         let leader = self.country.leader(province)?;
         let (version, index) = self.country.read(&leader, |state| (state.version(), state.index()))?;
@@ -135,19 +137,19 @@ impl Hand {
 
     async fn port(&mut self, strike: &Strike, province: ProvinceId) {
         let Some(person) = self.porters.iter().find(|person| person.home == province).cloned() else {
-            return self.spared(strike);
+            return self.skip(strike);
         };
-        let span = self.broken(strike, &person.msisdn, "");
+        let span = self.begin_span(strike, &person.msisdn, "");
         self.port_everywhere(&person.msisdn, "china-mobile", strike.at_ms).await;
-        self.last(strike.lasts_ms).await;
+        self.wait(strike.lasts_ms).await;
         self.port_everywhere(&person.msisdn, "china-telecom", strike.at_ms).await;
-        self.mended(span);
+        self.end_span(span);
     }
 
     async fn port_everywhere(&self, msisdn: &str, operator: &str, at_ms: u64) {
         for province in self.country.plan().provinces.clone() {
             let body = json!({ "msisdn": msisdn, "operator": operator });
-            let question = Question {
+            let request = Question {
                 who: "operator".to_owned(),
                 flow: "port_number",
                 province,
@@ -156,16 +158,16 @@ impl Hand {
                 key: format!("port-{msisdn}-{operator}-{at_ms}"),
                 body: Body::Json(body),
             };
-            self.session.ask(&question).await;
+            self.session.ask(&request).await;
         }
     }
 
-    /// Puts the next plan in force, province by province: those who move belong to the next province
-    /// by every other plan, and home by those between.
+    /// Activates the next number plan, one province at a time. Even epochs assign the `movers` to the next province;
+    /// odd epochs return them to their original home.
     async fn install_plan(&mut self, strike: &Strike) {
         let epochs = self.country.plan().provinces.iter().filter_map(|province| self.country.leader(*province));
         let newest = epochs.filter_map(|leader| self.country.read(&leader, |state| state.plan().epoch)).max();
-        let Some(epoch) = newest.map(|newest| newest + 1) else { return self.spared(strike) };
+        let Some(epoch) = newest.map(|newest| newest + 1) else { return self.skip(strike) };
         let provinces: Vec<ProvinceId> =
             self.country.plan().provinces.iter().copied().filter(|province| !province.is_national()).collect();
         let away = epoch % 2 == 0 && provinces.len() > 1;
@@ -176,13 +178,13 @@ impl Hand {
         });
         let plan = with_moved(crate::country::number_plan(), moved.collect());
         let span =
-            self.broken(strike, "all", format!("epoch {epoch}, {} move", if away { self.movers.len() } else { 0 }));
+            self.begin_span(strike, "all", format!("epoch {epoch}, {} move", if away { self.movers.len() } else { 0 }));
         let csv = Bytes::from(render_plan(&plan));
         let mut all = self.country.plan().provinces.clone();
         let first = usize::try_from(self.below(all.len() as u64)).unwrap_or(0);
         all.rotate_left(first);
         for province in all {
-            let question = Question {
+            let request = Question {
                 who: "operator".to_owned(),
                 flow: "new_plan",
                 province,
@@ -191,22 +193,21 @@ impl Hand {
                 key: format!("plan-{epoch}-{}", strike.at_ms),
                 body: Body::Other("text/csv", csv.clone()),
             };
-            self.session.ask(&question).await;
-            self.last(strike.lasts_ms / 4).await;
+            self.session.ask(&request).await;
+            self.wait(strike.lasts_ms / 4).await;
         }
-        self.mended(span);
+        self.end_span(span);
     }
 }
 
-/// Puts another machine in the place of one, and brings it into the group: started, caught up, voting
-/// instead of the one that is gone.
+/// Replaces a machine: starts a new replica, adds it as a learner, and makes it a voter instead of the old one.
 pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor: &Supervisor, name: &str) {
     let Some(province) = province_of(name) else { return };
-    supervisor.lose(name);
+    supervisor.mark_lost(name);
     let old = country.number_of(name);
     country.crash(name, mpss_runtime::memory::Crash::Lost);
     let new = country.replace(name);
-    supervisor.has_another_disk(name);
+    supervisor.clear_disk_errors(name);
     country.trace().tell(format!("{name} is another machine now, replica {new} instead of {old}"));
     let generation = country.generation(name);
     supervisor.start_again(name, generation).await;
@@ -215,34 +216,34 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
         "raft_address": format!("{name}:82"), "http_url": format!("http://{name}:80"),
     });
     let clock = country.clock();
-    let until = clock.monotonic() + PATIENCE;
-    let mut turn = 0;
+    let until = clock.monotonic() + OPERATOR_TIMEOUT;
+    let mut attempt = 0;
     while clock.monotonic() < until {
-        turn += 1;
-        let key = |what: &str| format!("{what}-{name}-{new}-{turn}");
-        // What was meant before is meant still: each change names what is wanted.
+        attempt += 1;
+        let key = |what: &str| format!("{what}-{name}-{new}-{attempt}");
+        // Retrying is safe, because each request states the desired membership.
         let added = change_group(session, province, &key("add"), address.clone()).await;
-        if added.is_some_and(|answer| answer.is_done())
+        if added.is_some_and(|response| response.is_done())
             && let Some(voters) = voters_without(session, province, old, new).await
         {
             let body = json!({ "change": "change_voters", "voters": voters });
             let changed = change_group(session, province, &key("voters"), body).await;
-            if changed.is_some_and(|answer| answer.is_done()) {
+            if changed.is_some_and(|response| response.is_done()) {
                 country.trace().tell(format!("replica {new} votes on {name}"));
                 country.tally().see("group changed under faults");
                 country.tally().count("machines replaced");
-                supervisor.found(name);
+                supervisor.mark_replaced(name);
                 return;
             }
         }
-        clock.sleep(PAUSE).await;
+        clock.sleep(RETRY_INTERVAL).await;
     }
-    let what = format!("{name}: replica {new} could not take the place of {old} in {PATIENCE:?}");
+    let what = format!("{name}: replica {new} could not take the place of {old} in {OPERATOR_TIMEOUT:?}");
     country.oracles().object("a lost machine can be replaced", "product §8: replace a dead node", what);
 }
 
 async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, new: u64) -> Option<Vec<u64>> {
-    let question = Question {
+    let request = Question {
         who: "operator".to_owned(),
         flow: "show_cluster",
         province,
@@ -251,8 +252,8 @@ async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, ne
         key: String::new(),
         body: Body::Nothing,
     };
-    let answer = session.ask_for(&question, ASK_MAX).await.filter(Answer::is_done)?;
-    let replicas = answer.body["replicas"].as_array()?;
+    let response = session.ask_for(&request, REQUEST_TIMEOUT).await.filter(Answer::is_done)?;
+    let replicas = response.body["replicas"].as_array()?;
     let votes =
         replicas.iter().filter(|replica| replica["votes"] == true).filter_map(|replica| replica["node"].as_u64());
     let mut voters: Vec<u64> = votes.filter(|node| *node != old && *node != new).collect();
@@ -261,7 +262,7 @@ async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, ne
 }
 
 async fn change_group(session: &ApiSession, province: ProvinceId, key: &str, body: Value) -> Option<Answer> {
-    let question = Question {
+    let request = Question {
         who: "operator".to_owned(),
         flow: "change_group",
         province,
@@ -270,22 +271,22 @@ async fn change_group(session: &ApiSession, province: ProvinceId, key: &str, bod
         key: key.to_owned(),
         body: Body::Json(body),
     };
-    session.ask_for(&question, ASK_MAX).await
+    session.ask_for(&request, REQUEST_TIMEOUT).await
 }
 
-/// The plan with some prefixes in other provinces.
+/// Returns `plan` with each prefix in `moved` assigned to the given province.
 fn with_moved(mut plan: NumberPlan, moved: Vec<(u32, ProvinceId)>) -> NumberPlan {
     for (prefix, province) in moved {
-        let Some(place) = plan.ranges.iter().position(|range| range.first <= prefix && prefix <= range.last) else {
+        let Some(index) = plan.ranges.iter().position(|range| range.first <= prefix && prefix <= range.last) else {
             continue;
         };
-        let range = plan.ranges[place];
+        let range = plan.ranges[index];
         let parts = [
             NumberRange { last: prefix.saturating_sub(1), ..range },
             NumberRange { first: prefix, last: prefix, province, ..range },
             NumberRange { first: prefix + 1, ..range },
         ];
-        plan.ranges.splice(place..=place, parts.into_iter().filter(|part| part.first <= part.last));
+        plan.ranges.splice(index..=index, parts.into_iter().filter(|part| part.first <= part.last));
     }
     plan
 }
@@ -295,10 +296,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_plan_in_which_a_prefix_moves_is_the_old_one_but_for_that() {
+    fn moving_a_prefix_leaves_other_prefixes_unchanged() {
         let plan = crate::country::number_plan();
         let (guangdong, sichuan) = (ProvinceId::new(44).expect("44"), ProvinceId::new(51).expect("51"));
-        let prefix = mpss_routing::subscribers_of(&plan, guangdong).next().expect("somebody").prefix();
+        let prefix = mpss_routing::subscribers_of(&plan, guangdong).next().expect("a subscriber").prefix();
         let moved = with_moved(plan.clone(), vec![(prefix, sichuan)]);
         let read = mpss_routing::parse_plan_bytes(render_plan(&moved).as_bytes(), 2).expect("a plan");
         let home = |plan: &NumberPlan, prefix: u32| {

@@ -1,6 +1,6 @@
 //! Faults of external systems.
 
-use super::Hand;
+use super::Injector;
 use crate::outside::{Mood, Peer};
 use crate::scenario::{FaultKind, Strike};
 
@@ -12,22 +12,22 @@ enum Party {
     Rail(Peer),
 }
 
-impl Hand {
-    pub(super) async fn strike_outside(&mut self, strike: &Strike) {
+impl Injector {
+    pub(super) async fn inject_external_fault(&mut self, strike: &Strike) {
         use FaultKind as K;
-        let parts = u32::try_from(strike.strength).unwrap_or(u32::MAX);
-        let mood = match strike.kind {
+        let ppm = u32::try_from(strike.strength).unwrap_or(u32::MAX);
+        let profile = match strike.kind {
             K::SpLoses | K::SmscLoses | K::IsmpLoses | K::BankLoses | K::RechargeLoses | K::UppLoses => {
-                Mood { lost: parts, ..Mood::default() }
+                Mood { lost: ppm, ..Mood::default() }
             }
             K::SpLate | K::SmscLate | K::IsmpLate | K::BankLate | K::RechargeLate | K::UppLate => {
                 Mood { late_ms: strike.strength, ..Mood::default() }
             }
             K::SpBusy => Mood { each_ms: strike.strength, ..Mood::default() },
             K::SpTwice | K::SmscTwice | K::IsmpTwice | K::BankTwice | K::RechargeTwice | K::UppTwice => {
-                Mood { twice: parts, ..Mood::default() }
+                Mood { twice: ppm, ..Mood::default() }
             }
-            _ => Mood { refused: parts, ..Mood::default() },
+            _ => Mood { refused: ppm, ..Mood::default() },
         };
         let (party, name) = match strike.kind {
             K::SpLoses | K::SpLate | K::SpBusy | K::SpTwice | K::SpRefuses => (Party::Sps, "all SPs"),
@@ -42,17 +42,17 @@ impl Hand {
         let (sps, smsc, rails) =
             (self.country.sps().clone(), self.country.smsc().clone(), self.country.rails().clone());
         let number = match party {
-            Party::Sps => sps.begin(mood),
-            Party::Smsc => smsc.begin(mood),
-            Party::Rail(peer) => rails.begin(peer, mood),
+            Party::Sps => sps.begin(profile),
+            Party::Smsc => smsc.begin(profile),
+            Party::Rail(peer) => rails.begin(peer, profile),
         };
-        let span = self.broken(strike, name, strike.strength.to_string());
-        self.last(strike.lasts_ms).await;
+        let span = self.begin_span(strike, name, strike.strength.to_string());
+        self.wait(strike.lasts_ms).await;
         match party {
             Party::Sps => sps.end(number),
             Party::Smsc => smsc.end(number),
             Party::Rail(peer) => rails.end(peer, number),
         }
-        self.mended(span);
+        self.end_span(span);
     }
 }

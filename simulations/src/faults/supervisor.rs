@@ -1,5 +1,5 @@
-//! Process supervision as operators have it: starts a process again that ended, tries again while a disk is full, and
-//! has a machine replaced whose disk is damaged.
+//! Simulated process supervisor. Restarts processes that exit, retries while a disk is full, and replaces machines
+//! whose disk is damaged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,75 +14,75 @@ use super::operator;
 use crate::country::{Country, LOG, NotStarted, province_of};
 use crate::people::ApiSession;
 
-/// Time before a process that could not go on is started again.
-const RESTART_PAUSE: Duration = Duration::from_secs(1);
-/// How long after a fault a disk may still give trouble.
-const TROUBLE_MAX: Duration = Duration::from_secs(60);
+/// Delay before a failed process is restarted.
+const RESTART_DELAY: Duration = Duration::from_secs(1);
+/// Time after a disk fault during which disk errors are still expected.
+const DISK_ERROR_WINDOW: Duration = Duration::from_secs(60);
 
-/// What a replica says that the others have refused because it remembers less than it promised.
+/// Part of the fatal error of a replica that its peers refused because it lost acknowledged state.
 pub(super) const FROM_A_COPY: &str = "was started from a copy or has lost a part of its log";
-/// How long the others may take to refuse one, or one to catch up.
-const COPY_PATIENCE: Duration = Duration::from_secs(180);
-const LOOK_PAUSE: Duration = Duration::from_millis(250);
+/// Time allowed for a copied or rolled-back replica to be refused or to catch up.
+const COPY_TIMEOUT: Duration = Duration::from_secs(180);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Default)]
-struct Known {
-    /// Machines whose disk may give trouble, until when.
-    trouble: BTreeMap<String, Duration>,
-    /// Machines whose disk holds another bit than was written.
+struct MachineHealth {
+    /// For each machine with a disk fault, the time until which disk errors are expected.
+    disk_errors_until: BTreeMap<String, Duration>,
+    /// Machines with a flipped bit on disk.
     damaged: BTreeSet<String>,
-    /// Machines that came back with an older disk, or whose disk runs twice.
+    /// Machines that were restarted from an older disk, or whose disk also runs as a copy.
     copies: BTreeSet<String>,
-    /// Machines that are lost, or being replaced.
+    /// Machines that are lost or being replaced.
     lost: BTreeSet<String>,
 }
 
-/// Starts what ended. Cheap to clone.
+/// Restarts failed processes and replaces damaged machines. Cheap to clone.
 #[derive(Clone)]
 pub struct Supervisor {
     country: Country,
     session: ApiSession,
-    known: Arc<Mutex<Known>>,
+    health: Arc<Mutex<MachineHealth>>,
 }
 
 impl Supervisor {
-    /// A supervisor of all machines.
+    /// Creates a supervisor for all machines.
     #[must_use]
     pub fn new(session: &ApiSession) -> Self {
-        Self { country: session.country().clone(), session: session.clone(), known: Arc::default() }
+        Self { country: session.country().clone(), session: session.clone(), health: Arc::default() }
     }
 
-    pub(super) fn expect_disk_trouble(&self, name: &str) {
-        let until = self.country.clock().monotonic() + TROUBLE_MAX;
-        self.known.lock().trouble.insert(name.to_owned(), until);
+    pub(super) fn expect_disk_errors(&self, name: &str) {
+        let until = self.country.clock().monotonic() + DISK_ERROR_WINDOW;
+        self.health.lock().disk_errors_until.insert(name.to_owned(), until);
     }
 
     pub(super) fn expect_damage(&self, name: &str) {
-        self.known.lock().damaged.insert(name.to_owned());
+        self.health.lock().damaged.insert(name.to_owned());
     }
 
     pub(super) fn expect_copy(&self, name: &str) {
-        self.known.lock().copies.insert(name.to_owned());
+        self.health.lock().copies.insert(name.to_owned());
     }
 
-    /// Waits until the machine was replaced, or has all that its group has; false when it takes too long.
-    pub(super) async fn see_copy_settled(&self, name: &str, number: u64) -> bool {
+    /// Waits until the machine has been replaced or has caught up. Returns `false` on timeout.
+    pub(super) async fn wait_until_copy_settled(&self, name: &str, number: u64) -> bool {
         let clock = self.country.clock();
-        let until = clock.monotonic() + COPY_PATIENCE;
+        let until = clock.monotonic() + COPY_TIMEOUT;
         while clock.monotonic() < until {
             if self.country.number_of(name) != number || self.has_caught_up(name) {
-                self.known.lock().copies.remove(name);
+                self.health.lock().copies.remove(name);
                 return true;
             }
-            clock.sleep(LOOK_PAUSE).await;
+            clock.sleep(POLL_INTERVAL).await;
         }
         false
     }
 
-    /// Waits until a machine or the copy of it was refused; false when it takes too long.
-    pub(super) async fn see_one_refused(&self, name: &str, number: u64, copy: &str) -> bool {
+    /// Waits until the machine or its copy has been refused. Returns `false` on timeout.
+    pub(super) async fn wait_until_one_refused(&self, name: &str, number: u64, copy: &str) -> bool {
         let clock = self.country.clock();
-        let until = clock.monotonic() + COPY_PATIENCE;
+        let until = clock.monotonic() + COPY_TIMEOUT;
         while clock.monotonic() < until {
             let refused = self.country.fatal(copy);
             if let Some(why) = &refused {
@@ -92,12 +92,12 @@ impl Supervisor {
             if refused.is_some() || self.country.number_of(name) != number {
                 return true;
             }
-            clock.sleep(LOOK_PAUSE).await;
+            clock.sleep(POLL_INTERVAL).await;
         }
         false
     }
 
-    /// The machine is led, and has applied what its leader has committed.
+    /// Returns `true` if the province has a leader and the machine has applied all that the leader has committed.
     fn has_caught_up(&self, name: &str) -> bool {
         let status = |name: &String| {
             let context = self.country.context(name)?;
@@ -110,39 +110,39 @@ impl Supervisor {
         committed.is_some() && applied >= committed
     }
 
-    fn is_in_trouble(&self, name: &str) -> bool {
+    fn may_have_disk_errors(&self, name: &str) -> bool {
         let now = self.country.clock().monotonic();
-        self.known.lock().trouble.get(name).is_some_and(|until| now < *until)
+        self.health.lock().disk_errors_until.get(name).is_some_and(|until| now < *until)
     }
 
-    /// A machine of the province is lost, or being replaced, or will be when it starts again and finds
-    /// its disk damaged.
+    /// Returns `true` if a machine of the province is lost or being replaced, or may need replacement because its disk
+    /// is damaged, rolled back or copied.
     #[must_use]
     pub fn has_lost(&self, province: ProvinceId) -> bool {
-        let known = self.known.lock();
-        known.lost.iter().chain(&known.damaged).chain(&known.copies).any(|name| province_of(name) == Some(province))
+        let health = self.health.lock();
+        health.lost.iter().chain(&health.damaged).chain(&health.copies).any(|name| province_of(name) == Some(province))
     }
 
-    /// May this machine's disk be lost now? Only when every other machine of the province runs and
-    /// trusts its log: what the province knows is then on them.
+    /// Returns `true` if the machine's disk can be lost without losing committed data. This requires a leader and at
+    /// least two other machines, all of them running, caught up and with a log that is not suspect.
     #[must_use]
     pub fn may_lose(&self, province: ProvinceId, name: &str) -> bool {
         let others: Vec<_> = self.country.names_of(province).into_iter().filter(|other| other != name).collect();
-        let sound = |other: &String| {
+        let is_healthy = |other: &String| {
             let names = self.country.device(other).names(LOG);
             self.country.runs(other)
                 && !self.country.is_held(other)
                 && !names.iter().any(|file| file == "doubt")
-                && !self.known.lock().damaged.contains(other)
+                && !self.health.lock().damaged.contains(other)
         };
         others.len() >= 2
             && !self.has_lost(province)
-            && others.iter().all(sound)
+            && others.iter().all(is_healthy)
             && self.country.leader(province).is_some()
             && self.is_caught_up(province, name)
     }
 
-    /// Everything that is committed is on every machine of the province but this one.
+    /// Returns `true` if every other running machine of the province has all committed entries.
     fn is_caught_up(&self, province: ProvinceId, name: &str) -> bool {
         let others = self.country.names_of(province).into_iter().filter(|other| other != name);
         let status =
@@ -153,36 +153,36 @@ impl Supervisor {
         statuses.iter().all(|status| status.last_log >= committed)
     }
 
-    /// A machine's disk is lost from now on.
-    pub(super) fn lose(&self, name: &str) {
-        let mut known = self.known.lock();
-        known.lost.insert(name.to_owned());
-        known.damaged.remove(name);
+    /// Marks a machine's disk as lost.
+    pub(super) fn mark_lost(&self, name: &str) {
+        let mut health = self.health.lock();
+        health.lost.insert(name.to_owned());
+        health.damaged.remove(name);
     }
 
-    /// Another machine is in its place, whose disk gives no trouble. Until then the old one may run once more.
-    pub(super) fn has_another_disk(&self, name: &str) {
-        self.known.lock().trouble.remove(name);
+    /// Stops expecting disk errors once a machine is replaced. Until then, the old machine may still restart.
+    pub(super) fn clear_disk_errors(&self, name: &str) {
+        self.health.lock().disk_errors_until.remove(name);
     }
 
-    pub(super) fn found(&self, name: &str) {
-        self.known.lock().lost.remove(name);
+    pub(super) fn mark_replaced(&self, name: &str) {
+        self.health.lock().lost.remove(name);
     }
 
-    /// Starts a machine's process again, unless something else has ended, started or replaced it since.
+    /// Restarts a machine's process, unless it has been stopped, started or replaced since `generation`.
     pub async fn start_again(&self, name: &str, generation: u64) {
         while self.country.generation(name) == generation && self.country.is_off(name) {
             let started = self.country.start(name).await;
             match started {
                 Ok(()) => {
                     self.country.trace().tell(format!("{name} runs again"));
-                    self.look_for_doubt(name);
+                    self.check_suspect_marker(name);
                     return;
                 }
                 Err(NotStarted::Ended) => return,
                 Err(NotStarted::Refused(why)) => {
                     self.country.trace().tell(format!("{name} does not start: {why}"));
-                    if !self.bear(name, &why).await {
+                    if !self.handle_start_failure(name, &why).await {
                         return;
                     }
                 }
@@ -190,17 +190,17 @@ impl Supervisor {
         }
     }
 
-    fn look_for_doubt(&self, name: &str) {
+    fn check_suspect_marker(&self, name: &str) {
         if self.country.device(name).names(LOG).iter().any(|file| file == "doubt") {
             self.country.tally().see("torn tail put a log in doubt");
         }
-        // Its bit was not in use, or its batch is asked for anew.
-        self.known.lock().damaged.remove(name);
+        // The replica started, so any flipped bit was unused or its batch will be replicated again.
+        self.health.lock().damaged.remove(name);
     }
 
-    /// A process does not start. True when it is worth trying again.
-    async fn bear(&self, name: &str, why: &str) -> bool {
-        if why.contains("is damaged") && self.known.lock().damaged.contains(name) {
+    /// Handles a process that failed to start. Returns `true` if the start should be retried.
+    async fn handle_start_failure(&self, name: &str, why: &str) -> bool {
+        if why.contains("is damaged") && self.health.lock().damaged.contains(name) {
             let milestone = if why.contains("snapshot-") {
                 "damaged snapshot refused by name"
             } else {
@@ -210,31 +210,32 @@ impl Supervisor {
             Box::pin(operator::replace(&self.country, &self.session, self, name)).await;
             return false;
         }
-        if !self.is_in_trouble(name) {
+        if !self.may_have_disk_errors(name) {
             self.country.oracles().object("a process starts again", "product §8: restart", format!("{name}: {why}"));
             return false;
         }
-        self.country.clock().sleep(RESTART_PAUSE).await;
+        self.country.clock().sleep(RESTART_DELAY).await;
         true
     }
 
-    /// Looks for processes that must not go on, and starts them again.
+    /// Checks all processes for fatal errors, and restarts or replaces the failed ones. An unexpected error is reported
+    /// to the oracle.
     pub fn look(&self) {
         for name in self.country.names() {
             let Some(why) = self.country.fatal(&name) else { continue };
             self.country.trace().tell(format!("{name} must not go on: {why}"));
             let tally = self.country.tally();
             tally.count("processes that ended themselves");
-            if why.contains(FROM_A_COPY) && self.known.lock().copies.remove(&name) {
+            if why.contains(FROM_A_COPY) && self.health.lock().copies.remove(&name) {
                 tally.count("copies refused by name");
-                self.lose(&name);
+                self.mark_lost(&name);
                 self.country.crash(&name, Crash::Lost);
                 let this = self.clone();
                 tokio::spawn(async move { operator::replace(&this.country, &this.session, &this, &name).await });
                 continue;
             }
-            let of_disk = why.contains("failed") || why.contains("the device says");
-            if !(of_disk && self.is_in_trouble(&name)) {
+            let is_disk_error = why.contains("failed") || why.contains("the device says");
+            if !(is_disk_error && self.may_have_disk_errors(&name)) {
                 self.country.oracles().object(
                     "a replica goes on",
                     "product §7: debits equal credits after every command",
@@ -248,16 +249,16 @@ impl Supervisor {
             let Some(ended) = self.country.crash(&name, Crash::Kept) else { continue };
             let this = self.clone();
             tokio::spawn(async move {
-                this.country.clock().sleep(RESTART_PAUSE).await;
+                this.country.clock().sleep(RESTART_DELAY).await;
                 this.start_again(&name, ended.generation).await;
             });
         }
     }
 
-    /// True when every machine's process runs.
+    /// Returns `true` if no machine is lost and all processes are running.
     #[must_use]
     pub fn is_content(&self) -> bool {
-        self.known.lock().lost.is_empty() && self.country.names().iter().all(|name| self.country.runs(name))
+        self.health.lock().lost.is_empty() && self.country.names().iter().all(|name| self.country.runs(name))
     }
 }
 

@@ -1,4 +1,4 @@
-//! A small plot of how often which value was.
+//! Histograms as SVG.
 
 use std::collections::BTreeMap;
 
@@ -11,15 +11,16 @@ const HEIGHT: i64 = 120;
 const LEFT: i64 = 44;
 const FOOT: i64 = 24;
 const TOP: i64 = 10;
-/// Most bars in a chart.
+/// Maximum number of bars.
 const BARS: u64 = 30;
 
-/// Values and how often each was, as bars of equal width from zero on. `said` puts a value into words.
-pub(crate) fn distribution(values: &BTreeMap<u64, u64>, label: &str, said: impl Fn(u64) -> String) -> String {
+/// Draws a histogram of `values` (value → count), with bars of equal width from zero. `format_value` formats a value
+/// for labels.
+pub(crate) fn distribution(values: &BTreeMap<u64, u64>, label: &str, format_value: impl Fn(u64) -> String) -> String {
     let mut drawing = Svg::default();
     let size = (LEFT + WIDTH + 20, TOP + HEIGHT + FOOT);
     let Some(most) = values.keys().next_back().copied() else {
-        drawing.words("t middle", (size.0 / 2, size.1 / 2), "没有 nothing to show");
+        drawing.text("t middle", (size.0 / 2, size.1 / 2), "没有 nothing to show");
         return drawing.finish("plot", size, label);
     };
     let step = count_step(most.saturating_add(1), BARS);
@@ -39,31 +40,36 @@ pub(crate) fn distribution(values: &BTreeMap<u64, u64>, label: &str, said: impl 
             (LEFT, floor - rise(mark)),
             (LEFT + WIDTH, floor - rise(mark)),
         );
-        drawing.words("t end", (LEFT - 6, floor - rise(mark) + 4), &grouped(mark));
+        drawing.text("t end", (LEFT - 6, floor - rise(mark) + 4), &grouped(mark));
     }
     let x = |bar: u64| LEFT + pixels(bar, last + 1, WIDTH);
     for (bar, times) in &bars {
         let (left, right) = (x(*bar), x(bar + 1));
         let height = rise(*times).max(1);
         let area = Area { x: left, y: floor - height, width: (right - left - 1).max(1), height };
-        let title = format!("{} – {}: {}", said(bar * step), said((bar + 1).saturating_mul(step)), grouped(*times));
+        let title = format!(
+            "{} – {}: {}",
+            format_value(bar * step),
+            format_value((bar + 1).saturating_mul(step)),
+            grouped(*times)
+        );
         drawing.area("bar", area, &title);
     }
     let every = ((last + 1).div_ceil(5)).max(1);
     for bar in (0..=last + 1).step_by(usize::try_from(every).unwrap_or(1)) {
         let class = if bar == 0 { "t" } else { "t middle" };
-        drawing.words(class, (x(bar), floor + 15), &said(bar.saturating_mul(step)));
+        drawing.text(class, (x(bar), floor + 15), &format_value(bar.saturating_mul(step)));
     }
     drawing.finish("plot", size, label)
 }
 
-fn pixels(part: u64, whole: u64, room: i64) -> i64 {
-    let pixels = u128::from(part) * u128::from(room.unsigned_abs()) / u128::from(whole.max(1));
-    i64::try_from(pixels).unwrap_or(room)
+fn pixels(part: u64, whole: u64, full_size: i64) -> i64 {
+    let pixels = u128::from(part) * u128::from(full_size.unsigned_abs()) / u128::from(whole.max(1));
+    i64::try_from(pixels).unwrap_or(full_size)
 }
 
-/// The value that `percent` of all do not exceed.
-pub(crate) fn part(values: &BTreeMap<u64, u64>, percent: u64) -> u64 {
+/// Returns the nearest-rank percentile of `values` (value → count), or 0 if there are none.
+pub(crate) fn percentile(values: &BTreeMap<u64, u64>, percent: u64) -> u64 {
     let all: u64 = values.values().sum();
     let rank = (all.saturating_mul(percent)).div_ceil(100).max(1);
     let mut before = 0;
@@ -83,20 +89,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_value_is_in_a_bar() {
+    fn bars_include_every_value() {
         let values: BTreeMap<u64, u64> = (0..5_000).map(|value| (value, 2)).collect();
         let drawing = distribution(&values, "x", |value| value.to_string());
         let document = roxmltree::Document::parse(&drawing).unwrap();
         let titles = document.descendants().filter(|node| node.has_tag_name("title"));
-        let told: u64 = titles
+        let total: u64 = titles
             .filter_map(|node| node.text()?.rsplit(' ').next()?.replace('\u{202F}', "").parse::<u64>().ok())
             .sum();
-        assert_eq!(told, 10_000);
-        assert_eq!((part(&values, 50), part(&values, 99), part(&BTreeMap::new(), 50)), (2_499, 4_949, 0));
+        assert_eq!(total, 10_000);
+        assert_eq!(
+            (percentile(&values, 50), percentile(&values, 99), percentile(&BTreeMap::new(), 50)),
+            (2_499, 4_949, 0)
+        );
     }
 
     #[test]
-    fn one_value_and_none_are_drawn_too() {
+    fn empty_and_single_value_histograms_are_well_formed() {
         for values in [BTreeMap::new(), BTreeMap::from([(0, 1)]), BTreeMap::from([(u64::MAX, 3)])] {
             let drawing = distribution(&values, "x", |value| value.to_string());
             roxmltree::Document::parse(&drawing).unwrap();

@@ -1,7 +1,6 @@
-//! A run as a story in the terminal: the verdict, what was violated, and then everything in its order.
+//! Terminal explanation of a run: the verdict, the violations, and then all events in order of time.
 //!
-//! Chinese letters are two columns wide; what stands in columns is padded by what a terminal shows, not
-//! by letters.
+//! Columns are padded by display width, because Chinese characters take two terminal columns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -12,40 +11,40 @@ use super::numbers;
 use super::words;
 use crate::record::{Ending, Operation, Record, Verdict, Violation};
 
-/// Selection for an explanation.
+/// Filters and formatting of an explanation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ExplainOptions {
-    /// This order alone: its requests, messages and what was written down, with what was broken meanwhile.
+    /// Shows only this order's requests, messages and state changes, with the concurrent faults.
     pub order: Option<String>,
-    /// From this time on, in milliseconds.
+    /// Start of the period to show, in ms.
     pub from_ms: Option<u64>,
-    /// Until this time, in milliseconds.
+    /// End of the period to show, in ms.
     pub to_ms: Option<u64>,
-    /// Everything this person asked for, by number.
+    /// Shows the requests of the subscriber with this number.
     pub who: Option<String>,
-    /// Only the events that led to the violation of this property.
+    /// Shows only the events that led to a violation of this property.
     pub property: Option<String>,
-    /// Whether to use colours: only when a person's terminal shows it.
+    /// Whether to use ANSI colours. Set it only for output to a terminal.
     pub colour: bool,
 }
 
-/// Before a violation so much is told when its history does not begin earlier.
+/// Minimum period shown before a violation, in ms.
 const BEFORE_MS: u64 = 5_000;
-/// After the last thing about an order or a violation so much is still told.
+/// Period shown after the last selected event, in ms.
 const AFTER_MS: u64 = 500;
 
-/// What an entry is: it decides the colour and the word in the second column.
+/// Kind of an entry, which determines its colour and the label in the second column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     FaultEnds,
     FaultBegins,
     Leader,
     Line,
-    Asks,
+    RequestStart,
     Step,
     Message,
     Lost,
-    Ends,
+    RequestEnd,
     Violated,
 }
 
@@ -56,11 +55,11 @@ impl Kind {
             Self::FaultEnds => "fault ◀",
             Self::Leader => "leader",
             Self::Line => "·",
-            Self::Asks => "asks",
+            Self::RequestStart => "asks",
             Self::Step => "wrote",
             Self::Message => "message",
             Self::Lost => "lost ✕",
-            Self::Ends => "ends",
+            Self::RequestEnd => "ends",
             Self::Violated => "VIOLATED",
         }
     }
@@ -70,7 +69,7 @@ impl Kind {
             Self::FaultBegins | Self::FaultEnds => "33",
             Self::Leader => "35",
             Self::Line => "2",
-            Self::Asks | Self::Ends => "36",
+            Self::RequestStart | Self::RequestEnd => "36",
             Self::Step => "32",
             Self::Message => "0",
             Self::Lost | Self::Violated => "31",
@@ -81,18 +80,18 @@ impl Kind {
 struct Entry {
     at_ms: u64,
     kind: Kind,
-    place: String,
+    subject: String,
     what: String,
 }
 
-/// The story. Everything chosen is told: what the options leave out is said at the end.
+/// Formats the explanation of a run. The last line gives the period and the number of entries shown.
 #[must_use]
 pub fn tell(record: &Record, options: &ExplainOptions) -> String {
     let mut text = String::new();
-    head(&mut text, record, options);
-    let violations = chosen_violations(record, options);
+    write_header(&mut text, record, options);
+    let violations = selected_violations(record, options);
     for violation in &violations {
-        tell_violation(&mut text, violation, options);
+        write_violation(&mut text, violation, options);
     }
     if let Some(property) = options.property.as_ref().filter(|_| violations.is_empty()) {
         put(&mut text, &format!("No property {property:?} was violated in this run.\n"));
@@ -102,18 +101,18 @@ pub fn tell(record: &Record, options: &ExplainOptions) -> String {
         }
         return text;
     }
-    let chosen = Chosen::of(record, options);
-    if chosen.nothing_known(record, options) {
+    let selection = Selection::of(record, options);
+    if selection.matches_nothing(record, options) {
         let what = options.order.as_ref().or(options.who.as_ref());
         put(&mut text, &format!("The record knows nothing of {}.\n", what.map_or("it", String::as_str)));
         return text;
     }
-    let (from_ms, to_ms) = window(record, options, &chosen, &violations);
-    let mut entries = entries(record, &chosen, &violations);
+    let (from_ms, to_ms) = window(record, options, &selection, &violations);
+    let mut entries = entries(record, &selection, &violations);
     let all = entries.len();
     entries.retain(|entry| (from_ms..=to_ms).contains(&entry.at_ms));
     entries.sort_by_key(|entry| (entry.at_ms, entry.kind));
-    standing(&mut text, record, from_ms, options);
+    write_initial_state(&mut text, record, from_ms, options);
     put(&mut text, &columns(&entries, options.colour));
     put(
         &mut text,
@@ -127,21 +126,21 @@ pub fn tell(record: &Record, options: &ExplainOptions) -> String {
     text
 }
 
-fn put(text: &mut String, words: &str) {
-    text.write_str(words).expect("a string takes what it is given");
+fn put(text: &mut String, content: &str) {
+    text.write_str(content).expect("writing to a String cannot fail");
 }
 
-/// Words in a colour, when colours are wanted.
-fn coloured(words: &str, colour: &str, wanted: bool) -> String {
-    if wanted && colour != "0" { format!("\u{1b}[{colour}m{words}\u{1b}[0m") } else { words.to_owned() }
+/// Wraps `content` in an ANSI colour if `wanted`.
+fn coloured(content: &str, colour: &str, wanted: bool) -> String {
+    if wanted && colour != "0" { format!("\u{1b}[{colour}m{content}\u{1b}[0m") } else { content.to_owned() }
 }
 
-/// What a terminal could take for a command is taken away.
-fn harmless(words: &str) -> String {
-    words.chars().map(|letter| if letter.is_control() { '\u{FFFD}' } else { letter }).collect()
+/// Replaces control characters, which a terminal could interpret as commands.
+fn sanitized(content: &str) -> String {
+    content.chars().map(|letter| if letter.is_control() { '\u{FFFD}' } else { letter }).collect()
 }
 
-fn head(text: &mut String, record: &Record, options: &ExplainOptions) {
+fn write_header(text: &mut String, record: &Record, options: &ExplainOptions) {
     let (chinese, english, sign) = words::verdict(record.verdict);
     let colour = match record.verdict {
         Verdict::Passed => "1;32",
@@ -149,9 +148,9 @@ fn head(text: &mut String, record: &Record, options: &ExplainOptions) {
         Verdict::Inconclusive => "1;33",
     };
     let verdict = coloured(&format!("{sign} {chinese} {english}"), colour, options.colour);
-    put(text, &format!("{verdict}  {} seed {}\n", harmless(&record.scenario), record.seed));
-    put(text, &format!("  again    {}\n", harmless(&record.command)));
-    put(text, &format!("  trace    {} over {} events\n", harmless(&record.trace), record.events));
+    put(text, &format!("{verdict}  {} seed {}\n", sanitized(&record.scenario), record.seed));
+    put(text, &format!("  again    {}\n", sanitized(&record.command)));
+    put(text, &format!("  trace    {} over {} events\n", sanitized(&record.trace), record.events));
     let speed = numbers::times(record.virtual_ms, record.real_ms);
     put(text, &format!("  time     {} virtual, {speed} real time", numbers::length(record.virtual_ms)));
     put(
@@ -160,61 +159,66 @@ fn head(text: &mut String, record: &Record, options: &ExplainOptions) {
     );
     let provinces = record.provinces.iter().map(|province| format!("{} {}", words::province(province), province.code));
     let provinces = provinces.collect::<Vec<_>>().join(", ");
-    put(text, &format!("  country  {}\n\n", harmless(&provinces)));
+    put(text, &format!("  country  {}\n\n", sanitized(&provinces)));
 }
 
-fn chosen_violations<'a>(record: &'a Record, options: &ExplainOptions) -> Vec<&'a Violation> {
+fn selected_violations<'a>(record: &'a Record, options: &ExplainOptions) -> Vec<&'a Violation> {
     let wanted =
         |violation: &&Violation| options.property.as_ref().is_none_or(|property| violation.property == *property);
     record.violations.iter().filter(wanted).collect()
 }
 
-fn tell_violation(text: &mut String, violation: &Violation, options: &ExplainOptions) {
-    let name = coloured(&format!("✕ {}", harmless(&violation.property)), "1;31", options.colour);
-    put(text, &format!("{name}  ({})\n", harmless(&violation.clause)));
-    put(text, &format!("  at {} s: {}\n\n", numbers::clock(violation.at_ms), harmless(&violation.what)));
+fn write_violation(text: &mut String, violation: &Violation, options: &ExplainOptions) {
+    let name = coloured(&format!("✕ {}", sanitized(&violation.property)), "1;31", options.colour);
+    put(text, &format!("{name}  ({})\n", sanitized(&violation.clause)));
+    put(text, &format!("  at {} s: {}\n\n", numbers::clock(violation.at_ms), sanitized(&violation.what)));
 }
 
-/// Events selected by order or person.
-struct Chosen<'a> {
+/// The operations and orders selected by order id or subscriber.
+struct Selection<'a> {
     operations: Vec<&'a Operation>,
     orders: BTreeSet<&'a str>,
-    narrow: bool,
+    is_filtered: bool,
 }
 
-impl<'a> Chosen<'a> {
+impl<'a> Selection<'a> {
     fn of(record: &'a Record, options: &'a ExplainOptions) -> Self {
         let wanted = |operation: &&Operation| {
             options.order.as_ref().is_none_or(|order| operation.order == *order)
                 && options.who.as_ref().is_none_or(|who| operation.who == *who)
         };
-        let narrow = options.order.is_some() || options.who.is_some();
-        let operations: Vec<&Operation> = record.operations.iter().filter(|_| narrow).filter(wanted).collect();
+        let is_filtered = options.order.is_some() || options.who.is_some();
+        let operations: Vec<&Operation> = record.operations.iter().filter(|_| is_filtered).filter(wanted).collect();
         let mut orders: BTreeSet<&str> =
             operations.iter().map(|operation| operation.order.as_str()).filter(|order| !order.is_empty()).collect();
         if options.who.is_none() {
             orders.extend(options.order.as_deref());
         }
-        Self { operations, orders, narrow }
+        Self { operations, orders, is_filtered }
     }
 
     fn stories(&self, record: &'a Record) -> impl Iterator<Item = &'a crate::record::OrderStory> {
         record.stories.iter().filter(|story| self.orders.contains(story.order.as_str()))
     }
 
-    fn nothing_known(&self, record: &Record, options: &ExplainOptions) -> bool {
+    fn matches_nothing(&self, record: &Record, options: &ExplainOptions) -> bool {
         let named = options.order.is_some() || options.who.is_some();
         named && self.operations.is_empty() && self.stories(record).next().is_none()
     }
 }
 
-/// From when to when is told: as asked, else around what was chosen, else all of it.
-fn window(record: &Record, options: &ExplainOptions, chosen: &Chosen<'_>, violations: &[&Violation]) -> (u64, u64) {
+/// Returns the period to show: from the options, else around the selection, else the whole run.
+fn window(
+    record: &Record,
+    options: &ExplainOptions,
+    selection: &Selection<'_>,
+    violations: &[&Violation],
+) -> (u64, u64) {
     let mut times: Vec<u64> = Vec::new();
-    for operation in &chosen.operations {
+    for operation in &selection.operations {
         times.extend([operation.at_ms, operation.at_ms.saturating_add(operation.took_ms)]);
     }
-    for story in chosen.stories(record) {
+    for story in selection.stories(record) {
         times.extend(story.hops.iter().flat_map(|hop| [hop.at_ms, hop.arrived_ms.unwrap_or(hop.at_ms)]));
         times.extend(story.steps.iter().map(|step| step.at_ms));
     }
@@ -227,23 +231,23 @@ fn window(record: &Record, options: &ExplainOptions, chosen: &Chosen<'_>, violat
     }
     let first = times.iter().min().copied().unwrap_or(0);
     let last = times.iter().max().map_or(u64::MAX, |last| last.saturating_add(AFTER_MS));
-    // All of it ends with whatever is last; a number without end is no answer to a reader.
+    // Limit the period to the last event, so that `u64::MAX` is never printed.
     let end = record.virtual_ms.max(record.lines.iter().map(|line| line.at_ms).max().unwrap_or(0));
     let end = end.max(record.violations.iter().map(|violation| violation.at_ms).max().unwrap_or(0));
     (options.from_ms.unwrap_or(first), options.to_ms.unwrap_or(last.min(end)))
 }
 
-fn entries(record: &Record, chosen: &Chosen<'_>, violations: &[&Violation]) -> Vec<Entry> {
+fn entries(record: &Record, selection: &Selection<'_>, violations: &[&Violation]) -> Vec<Entry> {
     let mut entries = Vec::new();
-    let mut add = |at_ms: u64, kind: Kind, place: &str, what: String| {
-        entries.push(Entry { at_ms, kind, place: harmless(place), what: harmless(&what) });
+    let mut add = |at_ms: u64, kind: Kind, subject: &str, what: String| {
+        entries.push(Entry { at_ms, kind, subject: sanitized(subject), what: sanitized(&what) });
     };
     for fault in &record.faults {
-        let long = fault.to_ms.saturating_sub(fault.from_ms);
+        let duration = fault.to_ms.saturating_sub(fault.from_ms);
         let detail = if fault.detail.is_empty() { String::new() } else { format!(": {}", fault.detail) };
-        let lasts = if long == 0 { String::new() } else { format!(", for {}", numbers::length(long)) };
+        let lasts = if duration == 0 { String::new() } else { format!(", for {}", numbers::length(duration)) };
         add(fault.from_ms, Kind::FaultBegins, &fault.target, format!("{}{detail}{lasts}", fault.kind));
-        if long > 0 {
+        if duration > 0 {
             add(fault.to_ms, Kind::FaultEnds, &fault.target, format!("{} is over", fault.kind));
         }
     }
@@ -263,23 +267,28 @@ fn entries(record: &Record, chosen: &Chosen<'_>, violations: &[&Violation]) -> V
     for violation in violations {
         add(violation.at_ms, Kind::Violated, &violation.property, violation.what.clone());
     }
-    for operation in &chosen.operations {
+    for operation in &selection.operations {
         let order = if operation.order.is_empty() { String::new() } else { format!(", order {}", operation.order) };
-        add(operation.at_ms, Kind::Asks, &operation.who, format!("{} at {}{order}", operation.flow, operation.asked));
+        add(
+            operation.at_ms,
+            Kind::RequestStart,
+            &operation.who,
+            format!("{} at {}{order}", operation.flow, operation.asked),
+        );
         let end = operation.at_ms.saturating_add(operation.took_ms);
-        add(end, Kind::Ends, &operation.who, ended(operation));
+        add(end, Kind::RequestEnd, &operation.who, ended(operation));
     }
-    // Several orders in one story must be told apart.
-    let several = chosen.narrow && chosen.orders.len() > 1;
-    for story in chosen.stories(record) {
+    // If several orders are shown, label each entry with its order id.
+    let several = selection.is_filtered && selection.orders.len() > 1;
+    for story in selection.stories(record) {
         let suffix = if several { format!("  [{}]", story.order) } else { String::new() };
         for hop in &story.hops {
-            let way = format!("{} → {}", hop.from, hop.to);
+            let route = format!("{} → {}", hop.from, hop.to);
             let (kind, after) = match hop.arrived_ms {
                 Some(arrived) => (Kind::Message, format!(" · {} ms", arrived.saturating_sub(hop.at_ms))),
                 None => (Kind::Lost, String::new()),
             };
-            add(hop.at_ms, kind, &way, format!("{}{after}{suffix}", hop.what));
+            add(hop.at_ms, kind, &route, format!("{}{after}{suffix}", hop.what));
         }
         for step in &story.steps {
             let province = names.get(step.province.as_str()).map_or(step.province.as_str(), String::as_str);
@@ -290,13 +299,13 @@ fn entries(record: &Record, chosen: &Chosen<'_>, violations: &[&Violation]) -> V
 }
 
 fn ended(operation: &Operation) -> String {
-    let long = numbers::length(operation.took_ms);
+    let duration = numbers::length(operation.took_ms);
     let tries = if operation.tries > 1 { format!(", {} tries", operation.tries) } else { String::new() };
     match operation.result {
-        Ending::Refused => format!("{} {} after {long}{tries}", words::ending(operation.result), operation.code),
-        Ending::Done => format!("{} {} after {long}{tries}", operation.flow, words::ending(operation.result)),
+        Ending::Refused => format!("{} {} after {duration}{tries}", words::ending(operation.result), operation.code),
+        Ending::Done => format!("{} {} after {duration}{tries}", operation.flow, words::ending(operation.result)),
         Ending::Unknown => {
-            format!("{} {}: gave up after {long}{tries}", operation.flow, words::ending(operation.result))
+            format!("{} {}: gave up after {duration}{tries}", operation.flow, words::ending(operation.result))
         }
     }
 }
@@ -306,8 +315,8 @@ fn names(record: &Record) -> BTreeMap<&str, String> {
     record.provinces.iter().map(|province| (province.code.as_str(), name(province))).collect()
 }
 
-/// What was so already when the story begins in the middle.
-fn standing(text: &mut String, record: &Record, from_ms: u64, options: &ExplainOptions) {
+/// Writes the leaders and active faults at `from_ms`, if the explanation starts in the middle of the run.
+fn write_initial_state(text: &mut String, record: &Record, from_ms: u64, options: &ExplainOptions) {
     if from_ms == 0 {
         return;
     }
@@ -326,39 +335,39 @@ fn standing(text: &mut String, record: &Record, from_ms: u64, options: &ExplainO
     put(text, &coloured(&format!("At {} s already:\n", numbers::clock(from_ms)), "2", options.colour));
     for leader in leaders.values() {
         let who = if leader.machine.is_empty() { "nobody" } else { &leader.machine };
-        let (province, who) = (harmless(&leader.province), harmless(who));
+        let (province, who) = (sanitized(&leader.province), sanitized(who));
         put(text, &format!("  province {province}: {who} leads since {} s\n", numbers::clock(leader.from_ms)));
     }
     for fault in faults {
-        let (kind, target) = (harmless(&fault.kind), harmless(&fault.target));
+        let (kind, target) = (sanitized(&fault.kind), sanitized(&fault.target));
         let (from, to) = (numbers::clock(fault.from_ms), numbers::clock(fault.to_ms));
         put(text, &format!("  {kind} {target} since {from} s, until {to} s\n"));
     }
     text.push('\n');
 }
 
-/// Time, kind, place and what, each as wide as it needs to be.
+/// Formats entries in aligned columns: time, kind, subject and description.
 fn columns(entries: &[Entry], colour: bool) -> String {
-    /// A place that is longer pushes its own line only.
+    /// Maximum width of the subject column. A longer subject shifts only its own line.
     const WIDEST: usize = 28;
     let widest = |of: &dyn Fn(&Entry) -> usize| entries.iter().map(of).max().unwrap_or(0);
     let time = widest(&|entry| numbers::clock(entry.at_ms).len());
     let kind = widest(&|entry| entry.kind.word().width());
-    let place = widest(&|entry| entry.place.as_str().width()).min(WIDEST);
+    let subject = widest(&|entry| entry.subject.as_str().width()).min(WIDEST);
     let mut text = String::new();
     for entry in entries {
         let at = numbers::clock(entry.at_ms);
         let word = coloured(&padded(entry.kind.word(), kind), entry.kind.colour(), colour);
-        let line = format!("{at:>time$}  {word}  {}  {}", padded(&entry.place, place), entry.what);
+        let line = format!("{at:>time$}  {word}  {}  {}", padded(&entry.subject, subject), entry.what);
         put(&mut text, line.trim_end());
         text.push('\n');
     }
     text
 }
 
-fn padded(words: &str, columns: usize) -> String {
-    let missing = columns.saturating_sub(words.width());
-    format!("{words}{}", " ".repeat(missing))
+fn padded(content: &str, columns: usize) -> String {
+    let missing = columns.saturating_sub(content.width());
+    format!("{content}{}", " ".repeat(missing))
 }
 
 #[cfg(test)]
@@ -368,19 +377,19 @@ mod tests {
     use super::*;
     use crate::report::sample;
 
-    fn told(options: &ExplainOptions) -> String {
+    fn explanation(options: &ExplainOptions) -> String {
         tell(&sample::violated(7), options)
     }
 
-    /// In which terminal column a word stands in the line that has it.
+    /// Returns the terminal column of `word` in the first line that contains `line`.
     fn column(text: &str, line: &str, word: &str) -> usize {
         let line = text.lines().find(|candidate| candidate.contains(line)).unwrap_or_else(|| panic!("{line}: {text}"));
         line[..line.find(word).unwrap()].width()
     }
 
     #[test]
-    fn a_run_is_told_with_its_verdict_and_in_order() {
-        let text = told(&ExplainOptions::default());
+    fn explanation_has_verdict_and_events_in_order() {
+        let text = explanation(&ExplainOptions::default());
         assert!(text.starts_with("✕ 违反 VIOLATED  nation seed 7\n"), "{text}");
         assert!(text.contains("again    mpss-sim run --seed 7"));
         assert!(text.contains("✕ clearing nets to zero  (product §5, 6.3.3)"));
@@ -388,7 +397,7 @@ mod tests {
         let times: Vec<u64> =
             text.lines().filter_map(|line| line.split_whitespace().next()?.replace('.', "").parse().ok()).collect();
         assert!(times.len() > 40 && times.is_sorted(), "{times:?}");
-        assert!(!text.contains('\u{1b}'), "no colour unless asked for");
+        assert!(!text.contains('\u{1b}'), "no colour by default");
         assert!(
             tell(&sample::run(7), &ExplainOptions { colour: true, ..ExplainOptions::default() })
                 .contains("\u{1b}[1;32m")
@@ -396,42 +405,43 @@ mod tests {
     }
 
     #[test]
-    fn columns_are_straight_in_both_languages() {
-        let text = told(&ExplainOptions::default());
+    fn columns_align_with_chinese_and_english_text() {
+        let text = explanation(&ExplainOptions::default());
         let english = column(&text, "crash: ", "crash: ");
         let chinese = column(&text, "44-2 leads, term", "44-2 leads");
         assert_eq!(english, chinese, "{text}");
     }
 
     #[test]
-    fn an_order_is_told_with_its_messages_and_what_was_broken_meanwhile() {
+    fn order_filter_shows_messages_and_concurrent_faults() {
         let order = sample::run(7).stories[0].order.clone();
-        let text = told(&ExplainOptions { order: Some(order.clone()), ..ExplainOptions::default() });
+        let text = explanation(&ExplainOptions { order: Some(order.clone()), ..ExplainOptions::default() });
         assert!(
             text.contains("message") && text.contains("lost ✕") && text.contains("wrote") && text.contains("asks"),
             "{text}"
         );
         assert!(text.contains(" already:\n"), "{text}");
-        let nothing = told(&ExplainOptions { order: Some("G0".into()), ..ExplainOptions::default() });
+        let nothing = explanation(&ExplainOptions { order: Some("G0".into()), ..ExplainOptions::default() });
         assert!(nothing.ends_with("The record knows nothing of G0.\n"));
     }
 
     #[test]
-    fn a_person_a_time_and_a_property_narrow_it() {
+    fn subscriber_time_and_property_filters_apply() {
         let record = sample::run(7);
         let who = record.operations[200].who.clone();
-        let text = told(&ExplainOptions { who: Some(who.clone()), ..ExplainOptions::default() });
-        let asked = record.operations.iter().filter(|operation| operation.who == who).count();
-        assert_eq!(text.lines().filter(|line| line.contains("  asks ")).count(), asked);
+        let text = explanation(&ExplainOptions { who: Some(who.clone()), ..ExplainOptions::default() });
+        let requests = record.operations.iter().filter(|operation| operation.who == who).count();
+        assert_eq!(text.lines().filter(|line| line.contains("  asks ")).count(), requests);
 
-        let text = told(&ExplainOptions { from_ms: Some(27_000), to_ms: Some(28_000), ..ExplainOptions::default() });
+        let text =
+            explanation(&ExplainOptions { from_ms: Some(27_000), to_ms: Some(28_000), ..ExplainOptions::default() });
         assert!(text.contains("27.000 s to 28.000 s") && text.contains("27.400  fault ▶"), "{text}");
         assert!(!text.contains("\n12.000"));
 
         let property = Some("clearing nets to zero".to_owned());
-        let text = told(&ExplainOptions { property, ..ExplainOptions::default() });
+        let text = explanation(&ExplainOptions { property, ..ExplainOptions::default() });
         assert!(text.contains("VIOLATED  clearing nets to zero"), "{text}");
-        let text = told(&ExplainOptions { property: Some("tea".into()), ..ExplainOptions::default() });
+        let text = explanation(&ExplainOptions { property: Some("tea".into()), ..ExplainOptions::default() });
         assert!(
             text.contains("No property \"tea\" was violated")
                 && text.contains("Violated: an acknowledged purchase is there, clearing nets to zero")
@@ -439,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_record_says_commands_no_terminal() {
+    fn control_characters_in_record_are_replaced() {
         let text = tell(&sample::hostile(), &ExplainOptions::default());
         assert!(!text.contains('\u{1b}') && text.contains('\u{FFFD}'), "{text:?}");
     }

@@ -5,25 +5,25 @@ use std::collections::BTreeMap;
 use super::words;
 use crate::record::{Ending, Operation};
 
-/// Requests by outcome.
+/// Request counts by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Ended {
-    /// Done, and told so.
+    /// Requests that succeeded.
     pub done: u64,
-    /// Refused, and told so.
+    /// Requests that were refused.
     pub refused: u64,
-    /// Nobody was told.
+    /// Requests without a definite response.
     pub unknown: u64,
 }
 
 impl Ended {
-    /// All of them.
+    /// Returns the total number of requests.
     #[must_use]
     pub const fn all(&self) -> u64 {
         self.done + self.refused + self.unknown
     }
 
-    const fn one_more(&mut self, ending: Ending) {
+    const fn increment(&mut self, ending: Ending) {
         match ending {
             Ending::Done => self.done += 1,
             Ending::Refused => self.refused += 1,
@@ -35,7 +35,7 @@ impl Ended {
     #[must_use]
     pub fn of(operations: &[Operation]) -> Self {
         let mut ended = Self::default();
-        operations.iter().for_each(|operation| ended.one_more(operation.result));
+        operations.iter().for_each(|operation| ended.increment(operation.result));
         ended
     }
 }
@@ -43,50 +43,50 @@ impl Ended {
 /// Latency percentiles, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Took {
-    /// Half of them took no longer.
+    /// Median.
     pub p50: u64,
-    /// 99 of 100 took no longer.
+    /// 99th percentile.
     pub p99: u64,
-    /// None took longer.
+    /// Maximum.
     pub max: u64,
 }
 
 impl Took {
-    /// Of these; sorts them.
+    /// Computes the percentiles of `took_ms`, sorting it in place.
     #[must_use]
     pub fn of(took_ms: &mut [u64]) -> Self {
         took_ms.sort_unstable();
-        Self { p50: part(took_ms, 50), p99: part(took_ms, 99), max: took_ms.last().copied().unwrap_or(0) }
+        Self { p50: percentile(took_ms, 50), p99: percentile(took_ms, 99), max: took_ms.last().copied().unwrap_or(0) }
     }
 }
 
-/// The value that `percent` of the sorted values do not exceed: one of them, never in between.
-fn part(sorted: &[u64], percent: usize) -> u64 {
+/// Returns the nearest-rank percentile of `sorted`, or 0 if it is empty.
+fn percentile(sorted: &[u64], percent: usize) -> u64 {
     let rank = (sorted.len() * percent).div_ceil(100).max(1);
     sorted.get(rank - 1).copied().unwrap_or(0)
 }
 
-/// One kind of request.
+/// Statistics of one kind of request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Flow {
-    /// Its name.
+    /// Name of the flow.
     pub name: String,
     /// Requests by outcome.
     pub ended: Ended,
     /// Latency percentiles.
     pub took: Took,
-    /// How often something was sent for it; more than the requests when there were tries again.
+    /// Number of attempts, including retries.
     pub sent: u64,
     /// Refusals by their code, the most frequent first.
     pub codes: Vec<(String, u64)>,
 }
 
-/// Requests by what they ask for, purchases first.
+/// Returns the statistics of each flow, purchases first.
 #[must_use]
 pub fn flows(operations: &[Operation]) -> Vec<Flow> {
     let mut by_name: BTreeMap<(usize, &str), Vec<&Operation>> = BTreeMap::new();
     for operation in operations {
-        by_name.entry((words::flow_place(&operation.flow), &operation.flow)).or_default().push(operation);
+        by_name.entry((words::flow_rank(&operation.flow), &operation.flow)).or_default().push(operation);
     }
     by_name.into_iter().map(|((_, name), operations)| flow(name, &operations)).collect()
 }
@@ -95,7 +95,7 @@ fn flow(name: &str, operations: &[&Operation]) -> Flow {
     let mut flow = Flow { name: name.to_owned(), ..Flow::default() };
     let mut codes: BTreeMap<&str, u64> = BTreeMap::new();
     for operation in operations {
-        flow.ended.one_more(operation.result);
+        flow.ended.increment(operation.result);
         flow.sent += u64::from(operation.tries.max(1));
         if operation.result == Ending::Refused {
             *codes.entry(&operation.code).or_default() += 1;
@@ -108,10 +108,10 @@ fn flow(name: &str, operations: &[&Operation]) -> Flow {
     flow
 }
 
-/// Requests that ended within one stretch of time.
+/// Statistics of the requests that ended within one time interval.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Bucket {
-    /// Start of the bucket.
+    /// Start of the interval, in ms.
     pub from_ms: u64,
     /// Requests by outcome.
     pub ended: Ended,
@@ -119,21 +119,21 @@ pub struct Bucket {
     pub took: Took,
 }
 
-/// Requests by when they ended, in stretches of `long_ms`; every stretch until `until_ms` is there, also
-/// when nothing ended in it.
+/// Groups requests by end time into intervals of `interval_ms`, including empty ones, up to `until_ms`. Requests that
+/// end later count in the last interval.
 #[must_use]
-pub fn buckets(operations: &[&Operation], long_ms: u64, until_ms: u64) -> Vec<Bucket> {
-    let last = usize::try_from(until_ms / long_ms.max(1)).unwrap_or(0);
+pub fn buckets(operations: &[&Operation], interval_ms: u64, until_ms: u64) -> Vec<Bucket> {
+    let last = usize::try_from(until_ms / interval_ms.max(1)).unwrap_or(0);
     let mut took: Vec<Vec<u64>> = vec![Vec::new(); last + 1];
     let mut buckets: Vec<Bucket> = vec![Bucket::default(); last + 1];
     for operation in operations {
-        let at = operation.at_ms.saturating_add(operation.took_ms) / long_ms.max(1);
-        let place = usize::try_from(at).unwrap_or(last).min(last);
-        buckets[place].ended.one_more(operation.result);
-        took[place].push(operation.took_ms);
+        let at = operation.at_ms.saturating_add(operation.took_ms) / interval_ms.max(1);
+        let index = usize::try_from(at).unwrap_or(last).min(last);
+        buckets[index].ended.increment(operation.result);
+        took[index].push(operation.took_ms);
     }
     for ((bucket, took), from_ms) in
-        buckets.iter_mut().zip(&mut took).zip((0..).step_by(usize::try_from(long_ms).unwrap_or(1)))
+        buckets.iter_mut().zip(&mut took).zip((0..).step_by(usize::try_from(interval_ms).unwrap_or(1)))
     {
         bucket.from_ms = from_ms;
         bucket.took = Took::of(took);
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_are_values_that_were_there() {
+    fn percentiles_use_nearest_rank() {
         let mut took: Vec<u64> = (1..=200).rev().collect();
         assert_eq!(Took::of(&mut took), Took { p50: 100, p99: 198, max: 200 });
         assert_eq!(Took::of(&mut [7]), Took { p50: 7, p99: 7, max: 7 });
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_are_counted_by_flow_and_by_when_they_ended() {
+    fn requests_are_grouped_by_flow_and_end_time() {
         let operations = [
             operation(900, 50, Ending::Done, ""),
             operation(990, 20, Ending::Refused, "busy"),
@@ -176,6 +176,6 @@ mod tests {
             .iter()
             .map(|bucket| bucket.ended.all())
             .collect();
-        assert_eq!(all, [1, 1, 2, 1], "what ends after the run is in the last stretch");
+        assert_eq!(all, [1, 1, 2, 1], "requests that end after the run count in the last bucket");
     }
 }

@@ -1,4 +1,4 @@
-//! One page about one run, to be looked at: everything is in it, and it needs nothing from elsewhere.
+//! Self-contained HTML report of one run.
 
 use askama::Template;
 
@@ -6,22 +6,22 @@ use super::machines::{Machine, failovers, leader_changes};
 use super::{coverage, figures, lanes, machines, numbers, sequence, svg, timeline, words};
 use crate::record::{Line, OrderStory, Province, Record, Verdict};
 
-/// Most order stories on a page.
+/// Maximum number of order stories on a page.
 const STORIES: usize = 24;
-/// Most violations shown in full.
+/// Maximum number of violations shown.
 const VIOLATIONS: usize = 50;
-/// How many lines of history a page holds, half of them from the beginning and half from the end.
+/// Maximum number of event log lines shown: half from the start and half from the end.
 const LINES: usize = 6_000;
-/// From more flows than this on, the matrix has narrow columns.
+/// Number of flows above which the coverage matrix uses narrow columns.
 const DENSE: usize = 14;
-/// Most lines shown around one violation.
+/// Maximum number of lines shown around one violation.
 const AROUND: usize = 200;
 
 #[derive(Template)]
 #[template(path = "run.html")]
 struct Page<'a> {
     record: &'a Record,
-    verdict: Said,
+    verdict: VerdictView,
     sub: String,
     wall_clock: String,
     tiles: Vec<Tile>,
@@ -40,15 +40,15 @@ struct Page<'a> {
     lines: LinesView<'a>,
 }
 
-/// A verdict in words.
-pub(super) struct Said {
+/// CSS class, labels and symbol of a verdict.
+pub(super) struct VerdictView {
     pub(super) class: &'static str,
     pub(super) chinese: &'static str,
     pub(super) english: &'static str,
     pub(super) sign: &'static str,
 }
 
-/// One figure of the head.
+/// One key figure in the page header.
 pub(super) struct Tile {
     pub(super) chinese: &'static str,
     pub(super) english: &'static str,
@@ -90,17 +90,17 @@ struct FlowView {
     max: String,
     sent: String,
     codes: Vec<(String, String)>,
-    /// Widths in percent of the bar that shows how they ended.
+    /// Widths of the done, refused and unknown segments of the bar, in percent.
     bar: [u64; 3],
 }
 
 struct CoverageView {
-    /// The name in pieces, so that a narrow column can break it.
+    /// Each flow's name, split so that it can wrap in a narrow column, and its Chinese label.
     flows: Vec<(Vec<String>, &'static str)>,
     rows: Vec<CoverageRow>,
     calm: Vec<String>,
     all: Vec<String>,
-    /// So many flows that their names stand upright.
+    /// Whether there are so many flows that their names are rotated.
     dense: bool,
     never: usize,
     pairs: usize,
@@ -133,7 +133,7 @@ struct StoryView<'a> {
     drawing: sequence::Sequence,
 }
 
-/// Lines, the middle left out when there are very many.
+/// Event log lines, without the middle part if there are too many.
 struct LinesView<'a> {
     first: Vec<(String, &'a str)>,
     left_out: usize,
@@ -143,19 +143,24 @@ struct LinesView<'a> {
 
 impl<'a> LinesView<'a> {
     fn of(lines: &'a [Line], most: usize) -> Self {
-        let told = |lines: &'a [Line]| -> Vec<(String, &'a str)> {
+        let format_lines = |lines: &'a [Line]| -> Vec<(String, &'a str)> {
             lines.iter().map(|line| (numbers::clock(line.at_ms), line.what.as_str())).collect()
         };
         let all = lines.len();
         if all <= most {
-            return Self { first: told(lines), left_out: 0, last: Vec::new(), all };
+            return Self { first: format_lines(lines), left_out: 0, last: Vec::new(), all };
         }
         let half = most / 2;
-        Self { first: told(&lines[..half]), left_out: all - 2 * half, last: told(&lines[all - half..]), all }
+        Self {
+            first: format_lines(&lines[..half]),
+            left_out: all - 2 * half,
+            last: format_lines(&lines[all - half..]),
+            all,
+        }
     }
 }
 
-/// The page. The same record gives the same page.
+/// Renders the report. The output depends only on `record`.
 #[must_use]
 pub fn page(record: &Record) -> String {
     let machines = machines::machines(record);
@@ -165,7 +170,7 @@ pub fn page(record: &Record) -> String {
     let seen: Vec<CountView<'_>> = record.seen.iter().map(count).collect();
     let page = Page {
         record,
-        verdict: said(record.verdict),
+        verdict: verdict_view(record.verdict),
         sub: sub(record),
         wall_clock: numbers::wall_clock(record.began_at_ms),
         tiles: tiles(record),
@@ -179,27 +184,27 @@ pub fn page(record: &Record) -> String {
         never_seen: seen.iter().filter(|count| count.times == 0).count(),
         counts,
         seen,
-        stories: stories.map(|(place, story)| story_view(place + 1, story, record, &machines)).collect(),
+        stories: stories.map(|(index, story)| story_view(index + 1, story, record, &machines)).collect(),
         stories_left_out: record.stories.len().saturating_sub(STORIES),
         lines: LinesView::of(&record.lines, LINES),
     };
     rendered(&page)
 }
 
-/// A template as a page; what no page can hold becomes a replacement character.
+/// Renders a template, replacing characters that are invalid in HTML or XML with U+FFFD.
 pub(super) fn rendered(page: &impl Template) -> String {
-    let text = page.render().expect("a string takes what it is given, and the templates refuse nothing");
-    text.chars().map(svg::sayable).collect()
+    let text = page.render().expect("rendering these templates to a String cannot fail");
+    text.chars().map(svg::sanitize_char).collect()
 }
 
-pub(super) fn said(verdict: Verdict) -> Said {
+pub(super) fn verdict_view(verdict: Verdict) -> VerdictView {
     let (chinese, english, sign) = words::verdict(verdict);
     let class = match verdict {
         Verdict::Passed => "passed",
         Verdict::Violated => "violated",
         Verdict::Inconclusive => "inconclusive",
     };
-    Said { class, chinese, english, sign }
+    VerdictView { class, chinese, english, sign }
 }
 
 fn sub(record: &Record) -> String {
@@ -253,12 +258,12 @@ fn count_of(many: usize) -> u64 {
 }
 
 fn provinces(record: &Record) -> Vec<ProvinceView<'_>> {
-    record.provinces.iter().enumerate().map(|(place, province)| province_view(place, province)).collect()
+    record.provinces.iter().enumerate().map(|(index, province)| province_view(index, province)).collect()
 }
 
-fn province_view(place: usize, province: &Province) -> ProvinceView<'_> {
+fn province_view(index: usize, province: &Province) -> ProvinceView<'_> {
     ProvinceView {
-        colour: lanes::province_colour(place),
+        colour: lanes::province_colour(index),
         name: words::province(province),
         code: &province.code,
         machines: &province.machines,
@@ -344,8 +349,8 @@ fn pieces(name: &str) -> Vec<String> {
     name.split('_').map(str::to_owned).collect()
 }
 
-/// Nothing is 0; the rest is 1 to 5 by orders of magnitude, because one frequent flow would make all
-/// others look alike.
+/// Returns the heat level of a cell: 0 for no overlap, otherwise 1 to 5. The scale is logarithmic, because one frequent
+/// flow would make all others look alike.
 fn heat(met: u64, most: u64) -> u32 {
     if met == 0 {
         return 0;
@@ -366,12 +371,12 @@ fn story_view<'a>(
 ) -> StoryView<'a> {
     let lost = story.hops.iter().filter(|hop| hop.arrived_ms.is_none()).count();
     let times = || story.hops.iter().map(|hop| hop.at_ms).chain(story.steps.iter().map(|step| step.at_ms));
-    let long = times().max().unwrap_or(0) - times().min().unwrap_or(0);
+    let duration_ms = times().max().unwrap_or(0) - times().min().unwrap_or(0);
     let summary = format!(
         "{} messages, {lost} lost; {} written down; {}",
         story.hops.len(),
         story.steps.len(),
-        numbers::length(long)
+        numbers::length(duration_ms)
     );
     let drawing = sequence::sequence(story, record, machines);
     StoryView { story, chinese: words::flow_zh(&story.flow), number, summary, drawing }
@@ -384,7 +389,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heat_tells_orders_of_magnitude_and_nothing_apart() {
+    fn heat_is_logarithmic_and_zero_only_without_overlap() {
         assert_eq!([0, 1, 2, 40, 999, 1_000].map(|met| heat(met, 1_000)), [0, 1, 1, 3, 5, 5]);
         assert_eq!((heat(1, 1), heat(0, 0)), (1, 0));
     }

@@ -1,5 +1,5 @@
-//! A record as a file. Every request, fault and message is one line, so that two files can be compared
-//! with `diff`; what can not be read is named by file and field.
+//! JSON files for records and sweep summaries. Each request, fault and message is on its own line, so that files can be
+//! compared with `diff`. Read errors name the file and the field.
 
 use std::path::{Path, PathBuf};
 
@@ -9,11 +9,11 @@ use serde::de::{Deserialize, DeserializeOwned};
 use super::sweep::{self, SweepSummary};
 use crate::record::{self, Record};
 
-/// What is kept as a JSON file with a format number.
+/// A value that is stored as a JSON file with a format version.
 pub trait Filed: Serialize + DeserializeOwned {
-    /// Name of the file's content, for messages.
+    /// Description of the file's content, for error messages.
     const WHAT: &'static str;
-    /// The format this program reads and writes.
+    /// Format version that this binary reads and writes.
     const FORMAT: u32;
 }
 
@@ -27,45 +27,45 @@ impl Filed for SweepSummary {
     const FORMAT: u32 = sweep::FORMAT;
 }
 
-/// Why a file could not be written or read.
+/// An error in writing or reading a file.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// The file system said no.
+    /// An I/O error.
     #[error("{path}: {source}")]
     Disk {
-        /// The file.
+        /// Path of the file.
         path: PathBuf,
-        /// The cause.
+        /// The underlying error.
         source: std::io::Error,
     },
-    /// What is in the file is not what it should be.
+    /// The content is not valid.
     #[error("{path}: {field}: {source}")]
     Field {
-        /// The file.
+        /// Path of the file.
         path: PathBuf,
-        /// The field, such as `operations[3].took_ms`.
+        /// Path of the invalid field, such as `operations[3].took_ms`.
         field: String,
-        /// The cause.
+        /// The underlying error.
         source: serde_json::Error,
     },
-    /// The file is of another time.
+    /// The file has a different format version.
     #[error("{path}: format {found}, but this program reads a {what} of format {known}")]
     Format {
-        /// The file.
+        /// Path of the file.
         path: PathBuf,
         /// Name of the expected content.
         what: &'static str,
-        /// The format it says it has.
+        /// Format version in the file.
         found: u64,
-        /// The format this program knows.
+        /// Format version that this binary supports.
         known: u32,
     },
-    /// It can not be said in JSON.
+    /// The value cannot be serialized as JSON.
     #[error("{path}: {source}")]
     Unsayable {
-        /// The file.
+        /// Path of the file.
         path: PathBuf,
-        /// The cause.
+        /// The underlying error.
         source: serde_json::Error,
     },
 }
@@ -73,24 +73,25 @@ pub enum FileError {
 /// Writes a record or a summary.
 ///
 /// # Errors
-/// What the file system says.
+/// [`FileError::Unsayable`] if serialization fails; [`FileError::Disk`] if writing fails.
 pub fn write<T: Filed>(path: &Path, value: &T) -> Result<(), FileError> {
     let compact =
         serde_json::to_string(value).map_err(|source| FileError::Unsayable { path: path.to_path_buf(), source })?;
-    std::fs::write(path, laid_out(&compact)).map_err(|source| FileError::Disk { path: path.to_path_buf(), source })
+    std::fs::write(path, pretty_print(&compact)).map_err(|source| FileError::Disk { path: path.to_path_buf(), source })
 }
 
 /// Reads a record or a summary.
 ///
 /// # Errors
-/// What the file system says; which field is wrong; that the format is another one.
+/// [`FileError::Disk`] if reading fails; [`FileError::Format`] for another format version; [`FileError::Field`] for
+/// invalid content.
 pub fn read<T: Filed>(path: &Path) -> Result<T, FileError> {
     #[derive(serde::Deserialize)]
     struct OnlyFormat {
         format: u64,
     }
     let text = std::fs::read_to_string(path).map_err(|source| FileError::Disk { path: path.to_path_buf(), source })?;
-    // First the format alone: what another format means by its fields is not for us to complain about.
+    // Check the version first, because field errors are meaningless for another format.
     let OnlyFormat { format } = decoded(path, &text)?;
     if format != u64::from(T::FORMAT) {
         return Err(FileError::Format { path: path.to_path_buf(), what: T::WHAT, found: format, known: T::FORMAT });
@@ -109,15 +110,15 @@ fn decoded<'a, T: Deserialize<'a>>(path: &Path, text: &'a str) -> Result<T, File
     Ok(value)
 }
 
-/// Compact JSON over lines: what holds other things, and the maps of the outermost value, is opened;
-/// what holds plain values alone stays on one line.
-fn laid_out(compact: &str) -> String {
-    let plain = plain_containers(compact.as_bytes());
+/// Pretty-prints compact JSON. Containers with nested containers, and the maps directly in the root, get one line per
+/// element; other containers stay on one line.
+fn pretty_print(compact: &str) -> String {
+    let flat = flat_containers(compact.as_bytes());
     let mut text = String::with_capacity(compact.len() + compact.len() / 4);
-    // The inside of a plain container is copied as it is; `closed_at` is where it ends.
+    // A flat container is copied unchanged; `closed_at` is its end.
     let (mut depth, mut closed_at, mut quoted, mut escaped) = (0_usize, 0_usize, false, false);
-    for (place, character) in compact.char_indices() {
-        if place < closed_at {
+    for (offset, character) in compact.char_indices() {
+        if offset < closed_at {
             text.push(character);
             continue;
         }
@@ -129,9 +130,10 @@ fn laid_out(compact: &str) -> String {
         match character {
             '{' | '[' => {
                 text.push(character);
-                match plain.get(&place) {
-                    // A map in the outermost value has a line for each key: it is what people compare.
-                    Some(end) if depth != 1 || character == '[' || end - place <= 2 => closed_at = end + 1,
+                match flat.get(&offset) {
+                    // A map directly in the root gets one line per key, because these are the values that users
+                    // compare.
+                    Some(end) if depth != 1 || character == '[' || end - offset <= 2 => closed_at = end + 1,
                     _ => {
                         depth += 1;
                         new_line(&mut text, depth);
@@ -164,28 +166,28 @@ fn new_line(text: &mut String, depth: usize) {
     text.extend(std::iter::repeat_n(' ', depth * 2));
 }
 
-/// Where each container without containers begins, and where it ends.
-fn plain_containers(json: &[u8]) -> std::collections::BTreeMap<usize, usize> {
-    let mut plain = std::collections::BTreeMap::new();
+/// Maps the start offset of each container without nested containers to its end offset.
+fn flat_containers(json: &[u8]) -> std::collections::BTreeMap<usize, usize> {
+    let mut flat = std::collections::BTreeMap::new();
     let mut open: Option<usize> = None;
     let (mut quoted, mut escaped) = (false, false);
-    for (place, byte) in json.iter().enumerate() {
+    for (offset, byte) in json.iter().enumerate() {
         if quoted {
             (quoted, escaped) = (escaped || *byte != b'"', !escaped && *byte == b'\\');
             continue;
         }
         match byte {
             b'"' => quoted = true,
-            b'{' | b'[' => open = Some(place),
+            b'{' | b'[' => open = Some(offset),
             b'}' | b']' => {
                 if let Some(begin) = open.take() {
-                    plain.insert(begin, place);
+                    flat.insert(begin, offset);
                 }
             }
             _ => {}
         }
     }
-    plain
+    flat
 }
 
 #[cfg(test)]
@@ -196,9 +198,9 @@ mod tests {
     use crate::report::sample;
 
     #[test]
-    fn a_record_comes_back_as_it_went() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("record.json");
+    fn record_round_trips_through_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("record.json");
         for record in [sample::run(7), sample::empty(), sample::hostile()] {
             write(&path, &record).unwrap();
             assert_eq!(read::<Record>(&path).unwrap(), record);
@@ -206,9 +208,9 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_a_line_and_a_count_is_a_line() {
+    fn each_request_and_count_has_its_own_line() {
         let record = sample::run(7);
-        let text = laid_out(&serde_json::to_string(&record).unwrap());
+        let text = pretty_print(&serde_json::to_string(&record).unwrap());
         let requests = text.lines().filter(|line| line.starts_with("    {\"at_ms\":") && line.contains("\"flow\""));
         assert_eq!(requests.count(), record.operations.len());
         for (name, count) in &record.counts {
@@ -221,38 +223,41 @@ mod tests {
     }
 
     #[test]
-    fn brackets_and_quotes_inside_of_words_are_words() {
+    fn brackets_and_quotes_in_strings_are_preserved() {
         let json = r#"{"a":"[{\"x\\","b":["}",1],"c":{},"d":{"e":[{"f":"\""}]}}"#;
-        let text = laid_out(json);
+        let text = pretty_print(json);
         let back: serde_json::Value = serde_json::from_str(&text).unwrap();
         assert_eq!(back, serde_json::from_str::<serde_json::Value>(json).unwrap());
         assert!(text.contains("\n  \"b\": [\"}\",1],\n"), "{text}");
     }
 
     #[test]
-    fn what_is_wrong_is_named_by_file_and_field() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("bad.json");
-        let told = |text: &str| {
+    fn read_error_names_file_and_field() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("bad.json");
+        let read_error = |text: &str| {
             std::fs::write(&path, text).unwrap();
             read::<Record>(&path).unwrap_err().to_string()
         };
         let mut record = serde_json::to_value(sample::run(7)).unwrap();
         record["operations"][3]["took_ms"] = "long".into();
-        let said = told(&record.to_string());
-        assert!(said.contains("bad.json: operations[3].took_ms: "), "{said}");
+        let message = read_error(&record.to_string());
+        assert!(message.contains("bad.json: operations[3].took_ms: "), "{message}");
 
         record["format"] = 99.into();
-        let said = told(&record.to_string());
-        assert!(said.contains("bad.json: format 99, but this program reads a record of a run of format 1"), "{said}");
+        let message = read_error(&record.to_string());
+        assert!(
+            message.contains("bad.json: format 99, but this program reads a record of a run of format 1"),
+            "{message}"
+        );
 
-        let said = told("{}");
-        assert!(said.contains("missing field `format`"), "{said}");
-        let said = told(&(serde_json::to_string(&sample::empty()).unwrap() + "x"));
-        assert!(said.contains("bad.json: .: trailing"), "{said}");
-        let said = read::<Record>(&folder.path().join("none.json")).unwrap_err().to_string();
-        assert!(said.contains("none.json: "), "{said}");
-        let said = read::<SweepSummary>(&path).unwrap_err().to_string();
-        assert!(said.contains("bad.json: "), "{said}");
+        let message = read_error("{}");
+        assert!(message.contains("missing field `format`"), "{message}");
+        let message = read_error(&(serde_json::to_string(&sample::empty()).unwrap() + "x"));
+        assert!(message.contains("bad.json: .: trailing"), "{message}");
+        let message = read::<Record>(&dir.path().join("none.json")).unwrap_err().to_string();
+        assert!(message.contains("none.json: "), "{message}");
+        let message = read::<SweepSummary>(&path).unwrap_err().to_string();
+        assert!(message.contains("bad.json: "), "{message}");
     }
 }

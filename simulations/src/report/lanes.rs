@@ -1,66 +1,66 @@
-//! Lanes over time: a lane for each kind of fault, and one for each machine.
+//! Swimlanes of the timeline: one per kind of fault and one per machine.
 
 use std::collections::BTreeMap;
 
 use super::machines::{self, Machine};
 use super::scale::TimeScale;
-use super::svg::{Area, fitted};
+use super::svg::{Area, truncated};
 use super::timeline::{Canvas, between};
 use super::{numbers, words};
 use crate::record::{FaultSpan, Province, Record};
 
-/// How many colours there are for kinds of faults; more kinds begin again, and their lanes have names.
+/// Number of colours for kinds of faults. With more kinds the colours repeat; the lanes are labelled anyway.
 const COLOURS: usize = 9;
 /// Number of colours for provinces.
 const PROVINCE_COLOURS: usize = 8;
-/// Most items listed in one tooltip.
-const TOLD: usize = 6;
+/// Maximum number of items listed in one tooltip.
+const TOOLTIP_ITEMS_MAX: usize = 6;
 
-/// The kinds of faults of a run.
+/// The kinds of faults in a run, each with its index and count.
 #[derive(Debug, Clone)]
 pub(crate) struct Kinds(BTreeMap<String, (usize, u64)>);
 
 impl Kinds {
-    /// The colour of a kind.
+    /// Returns the colour of a kind.
     pub(crate) fn colour(&self, kind: &str) -> usize {
-        self.0.get(kind).map_or(0, |(place, _)| place % COLOURS)
+        self.0.get(kind).map_or(0, |(index, _)| index % COLOURS)
     }
 
-    /// Each kind, its colour, and how often it struck.
+    /// Returns each kind with its colour and its number of faults.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&str, usize, u64)> {
-        self.0.iter().map(|(kind, (place, times))| (kind.as_str(), place % COLOURS, *times))
+        self.0.iter().map(|(kind, (index, times))| (kind.as_str(), index % COLOURS, *times))
     }
 }
 
-/// The kinds in these faults.
+/// Collects the kinds of `faults`.
 pub(crate) fn kinds(faults: &[FaultSpan]) -> Kinds {
     let mut times: BTreeMap<String, u64> = BTreeMap::new();
     for fault in faults {
         *times.entry(fault.kind.clone()).or_default() += 1;
     }
-    Kinds(times.into_iter().enumerate().map(|(place, (kind, times))| (kind, (place, times))).collect())
+    Kinds(times.into_iter().enumerate().map(|(index, (kind, times))| (kind, (index, times))).collect())
 }
 
-/// The colour of a province, by its place among the others.
-pub(crate) const fn province_colour(place: usize) -> usize {
-    place % PROVINCE_COLOURS
+/// Returns the colour of the province at `index` in the record.
+pub(crate) const fn province_colour(index: usize) -> usize {
+    index % PROVINCE_COLOURS
 }
 
-/// One thing in a lane.
+/// One period in a lane.
 struct Piece {
     from_ms: u64,
     to_ms: u64,
     title: String,
 }
 
-/// Things so close that a drawing can not tell them apart.
+/// Periods that are too close to be drawn separately.
 struct Cluster {
     x1: i64,
     x2: i64,
     title: String,
 }
 
-/// Pieces as what can be drawn: no more clusters than every other pixel has room for.
+/// Merges pieces that touch on screen, which leaves at most one cluster per two pixels.
 fn clusters(mut pieces: Vec<Piece>, time: &TimeScale) -> Vec<Cluster> {
     pieces.sort_by_key(|piece| (piece.from_ms, piece.to_ms));
     let mut found: Vec<(Cluster, usize)> = Vec::new();
@@ -70,7 +70,7 @@ fn clusters(mut pieces: Vec<Piece>, time: &TimeScale) -> Vec<Cluster> {
             Some((last, count)) if x1 <= last.x2.max(last.x1 + 1) => {
                 last.x2 = last.x2.max(x2);
                 *count += 1;
-                if *count <= TOLD {
+                if *count <= TOOLTIP_ITEMS_MAX {
                     last.title.push('\n');
                     last.title.push_str(&piece.title);
                 }
@@ -79,14 +79,14 @@ fn clusters(mut pieces: Vec<Piece>, time: &TimeScale) -> Vec<Cluster> {
         }
     }
     for (cluster, count) in &mut found {
-        if *count > TOLD {
-            cluster.title.push_str(&format!("\n… and {} more", *count - TOLD));
+        if *count > TOOLTIP_ITEMS_MAX {
+            cluster.title.push_str(&format!("\n… and {} more", *count - TOOLTIP_ITEMS_MAX));
         }
     }
     found.into_iter().map(|(cluster, _)| cluster).collect()
 }
 
-fn told(fault: &FaultSpan) -> String {
+fn tooltip(fault: &FaultSpan) -> String {
     let mut text = format!("{} {} · {} s", fault.kind, fault.target, numbers::clock(fault.from_ms));
     if fault.to_ms > fault.from_ms {
         let long = numbers::length(fault.to_ms - fault.from_ms);
@@ -99,10 +99,10 @@ fn told(fault: &FaultSpan) -> String {
 }
 
 fn piece(fault: &FaultSpan) -> Piece {
-    Piece { from_ms: fault.from_ms, to_ms: fault.to_ms, title: told(fault) }
+    Piece { from_ms: fault.from_ms, to_ms: fault.to_ms, title: tooltip(fault) }
 }
 
-/// A lane for each kind of fault.
+/// Draws one lane per kind of fault.
 pub(crate) fn faults(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
     let more =
         if record.faults.is_empty() { "none in this run" } else { "a lane for each kind; rest on one to read it" };
@@ -113,7 +113,7 @@ pub(crate) fn faults(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
         canvas.rule("lane", canvas.y + 8);
         canvas.gutter.area(&format!("k{colour}"), Area { x: 0, y: canvas.y + 4, width: 8, height: 8 }, "");
         let name = format!("{} {kind} ×{times}", words::fault_zh(kind));
-        canvas.gutter.words_titled("t", (13, canvas.y + 12), &fitted(name.trim(), 150), &name);
+        canvas.gutter.text_with_title("t", (13, canvas.y + 12), &truncated(name.trim(), 150), &name);
         for cluster in clusters(pieces, &canvas.time) {
             let area = between(cluster.x1, cluster.x2.max(cluster.x1 + 2), canvas.y + 3, 10);
             canvas.plot.area(&format!("k{colour}"), area, &cluster.title);
@@ -123,16 +123,16 @@ pub(crate) fn faults(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
     canvas.y += 14;
 }
 
-/// A lane for each machine, the provinces one below the other.
+/// Draws one lane per machine, grouped by province.
 pub(crate) fn provinces(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
     let machines = machines::machines(record);
     canvas.heading("机器", "Machines", "thick and coloured: led · black: dark · ticks: what else struck it");
     canvas.y += 16;
-    for (place, province) in record.provinces.iter().enumerate() {
+    for (index, province) in record.provinces.iter().enumerate() {
         heading_of(canvas, province);
         for name in &province.machines {
             if let Some(machine) = machines.get(name) {
-                lane(canvas, record, kinds, (place, name), machine);
+                lane(canvas, record, kinds, (index, name), machine);
             }
             canvas.label(canvas.y + 12, name);
             canvas.y += 17;
@@ -143,18 +143,18 @@ pub(crate) fn provinces(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
 }
 
 fn heading_of(canvas: &mut Canvas, province: &Province) {
-    // The first lane's room is shared with the machine's name, so only the short name stands there.
+    // The heading shares its row with the first machine's name, so only the short name fits.
     let short = if province.name_zh.is_empty() { &province.name } else { &province.name_zh };
     let long = format!("{} ({})", words::province(province), province.code);
-    canvas.gutter.words_titled(
+    canvas.gutter.text_with_title(
         "t strong",
         (0, canvas.y + 12),
-        &fitted(&format!("{short} {}", province.code), 88),
+        &truncated(&format!("{short} {}", province.code), 88),
         &long,
     );
 }
 
-fn lane(canvas: &mut Canvas, record: &Record, kinds: &Kinds, (place, name): (usize, &str), machine: &Machine) {
+fn lane(canvas: &mut Canvas, record: &Record, kinds: &Kinds, (index, name): (usize, &str), machine: &Machine) {
     let (y, time) = (canvas.y, canvas.time);
     canvas.plot.area_below("alive", Area { x: 0, y: y + 6, width: time.width, height: 4 }, "");
     let led = machine.led.iter().map(|led| {
@@ -163,7 +163,7 @@ fn lane(canvas: &mut Canvas, record: &Record, kinds: &Kinds, (place, name): (usi
         Piece { from_ms, to_ms, title }
     });
     for cluster in clusters(led.collect(), &time) {
-        let class = format!("led p{}", province_colour(place));
+        let class = format!("led p{}", province_colour(index));
         canvas.plot.area(&class, between(cluster.x1, cluster.x2, y + 2, 12), &cluster.title);
     }
     let dark = machine.dark.iter().map(|span| {
@@ -175,7 +175,7 @@ fn lane(canvas: &mut Canvas, record: &Record, kinds: &Kinds, (place, name): (usi
         canvas.plot.area("dark", between(cluster.x1, cluster.x2.max(cluster.x1 + 2), y + 1, 14), &cluster.title);
     }
     let mut by_kind: BTreeMap<&str, Vec<Piece>> = BTreeMap::new();
-    for fault in machine.struck.iter().filter_map(|place| record.faults.get(*place)) {
+    for fault in machine.struck.iter().filter_map(|index| record.faults.get(*index)) {
         by_kind.entry(&fault.kind).or_default().push(piece(fault));
     }
     for (kind, pieces) in by_kind {

@@ -1,32 +1,31 @@
-//! Timeline of each machine: down, leading, or just there. Made once from a record and asked by everything that draws
-//! or tells.
+//! Timeline of each machine (down, leading, or affected by a fault), derived from a record for use by the reports.
 
 use std::collections::BTreeMap;
 
 use crate::record::{FaultSpan, Leadership, Record};
 
-/// Kinds of faults during which a machine does nothing at all: its process has ended, or stands still.
-const DARK: [&str; 7] =
+/// Kinds of faults during which a machine is down: its process has exited or is paused.
+const DOWN_KINDS: [&str; 7] =
     ["crash", "restart", "blackout", "pause", "bit_flip_log", "bit_flip_snapshot", "machine_replaced"];
 
 /// A period of time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
-    /// The beginning.
+    /// Start, inclusive.
     pub from_ms: u64,
-    /// The end.
+    /// End, exclusive.
     pub to_ms: u64,
 }
 
 impl Span {
-    /// Whether the period contains a time.
+    /// Returns `true` if the period contains `at_ms`.
     #[must_use]
     pub const fn holds(&self, at_ms: u64) -> bool {
         self.from_ms <= at_ms && at_ms < self.to_ms
     }
 }
 
-/// A time in which a machine led.
+/// A period in which a machine was the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Led {
     /// Period of leadership.
@@ -42,42 +41,42 @@ pub struct Machine {
     pub dark: Vec<Span>,
     /// Periods of leadership.
     pub led: Vec<Led>,
-    /// Indices of other faults that hit it, in the record's faults.
+    /// Indices into the record's faults of the other faults that affected it.
     pub struck: Vec<usize>,
 }
 
 impl Machine {
-    /// Whether it was down at that time.
+    /// Returns `true` if the machine was down at `at_ms`.
     #[must_use]
     pub fn is_dark(&self, at_ms: u64) -> bool {
         self.dark.iter().any(|span| span.holds(at_ms))
     }
 
-    /// Whether it led at that time.
+    /// Returns `true` if the machine was the leader at `at_ms`.
     #[must_use]
     pub fn leads(&self, at_ms: u64) -> bool {
         self.led.iter().any(|led| led.span.holds(at_ms))
     }
 }
 
-/// A province without a leader, until it had one again.
+/// A period in which a province had no leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failover {
-    /// The province.
+    /// Province code.
     pub province: String,
-    /// When the leader was lost.
+    /// Time at which the leader was lost.
     pub from_ms: u64,
-    /// Until there was another.
+    /// Duration until there was a new leader, in ms.
     pub took_ms: u64,
 }
 
-/// Whether a fault of this kind leaves a machine dark.
+/// Returns `true` if a machine is down during a fault of this kind.
 #[must_use]
 pub fn darkens(kind: &str) -> bool {
-    DARK.contains(&kind)
+    DOWN_KINDS.contains(&kind)
 }
 
-/// Timelines of a record's machines.
+/// Returns the timeline of each machine in `record`, by name.
 #[must_use]
 pub fn machines(record: &Record) -> BTreeMap<String, Machine> {
     let mut machines: BTreeMap<String, Machine> = BTreeMap::new();
@@ -88,13 +87,13 @@ pub fn machines(record: &Record) -> BTreeMap<String, Machine> {
             machines.entry(name.clone()).or_default();
         }
     }
-    for (place, fault) in record.faults.iter().enumerate() {
-        for name in struck_by(fault, &by_province) {
+    for (index, fault) in record.faults.iter().enumerate() {
+        for name in affected_machines(fault, &by_province) {
             let Some(machine) = machines.get_mut(name) else { continue };
             if darkens(&fault.kind) {
                 machine.dark.push(Span { from_ms: fault.from_ms, to_ms: fault.to_ms });
             } else {
-                machine.struck.push(place);
+                machine.struck.push(index);
             }
         }
     }
@@ -107,26 +106,26 @@ pub fn machines(record: &Record) -> BTreeMap<String, Machine> {
     machines
 }
 
-/// How long provinces were without a leader, in the order it began. A leader is gone when nobody led, or
-/// when its machine went dark while nobody else led yet.
+/// Returns all completed failovers, in order of start time. A failover starts when the leader's machine goes down or
+/// the record shows no leader, whichever is first.
 #[must_use]
 pub fn failovers(record: &Record) -> Vec<Failover> {
     let machines = machines(record);
     let mut found = Vec::new();
     for leaderships in by_province(record).into_values() {
-        let mut gone: Option<u64> = None;
+        let mut lost_at: Option<u64> = None;
         let mut before: Option<&Leadership> = None;
         for next in leaderships {
             if let Some(old) = before.filter(|old| !old.machine.is_empty()) {
                 let dark = machines.get(&old.machine).into_iter().flat_map(|machine| &machine.dark);
                 let died = dark.map(|span| span.from_ms).filter(|at| (old.from_ms..=next.from_ms).contains(at));
-                // The first death under this leadership: a machine that came back did not lead again.
-                gone = gone.into_iter().chain(died).min();
+                // Use the first outage in this leadership: a restarted machine did not resume leading.
+                lost_at = lost_at.into_iter().chain(died).min();
             }
             if next.machine.is_empty() {
-                // A province that never had a leader is only beginning.
-                gone = gone.or_else(|| before.map(|_| next.from_ms));
-            } else if let Some(from_ms) = gone.take() {
+                // The period before a province's first election is not a failover.
+                lost_at = lost_at.or_else(|| before.map(|_| next.from_ms));
+            } else if let Some(from_ms) = lost_at.take() {
                 let took_ms = next.from_ms - from_ms;
                 found.push(Failover { province: next.province.clone(), from_ms, took_ms });
             }
@@ -137,7 +136,7 @@ pub fn failovers(record: &Record) -> Vec<Failover> {
     found
 }
 
-/// Number of leader changes of all provinces.
+/// Returns the number of leader changes in all provinces.
 #[must_use]
 pub fn leader_changes(record: &Record) -> u64 {
     let mut changes = 0;
@@ -161,20 +160,20 @@ fn by_province(record: &Record) -> BTreeMap<&str, Vec<&Leadership>> {
     provinces
 }
 
-/// Every leadership and when the next of its province began.
+/// Returns each leadership with its end: the start of the province's next one, or the end of the run.
 fn with_ends(record: &Record) -> Vec<(&Leadership, u64)> {
     let mut ends = Vec::new();
     for leaderships in by_province(record).into_values() {
-        for (place, leadership) in leaderships.iter().enumerate() {
-            let until = leaderships.get(place + 1).map_or(record.virtual_ms, |next| next.from_ms);
+        for (index, leadership) in leaderships.iter().enumerate() {
+            let until = leaderships.get(index + 1).map_or(record.virtual_ms, |next| next.from_ms);
             ends.push((*leadership, until.max(leadership.from_ms)));
         }
     }
     ends
 }
 
-/// The machines a fault's target names: themselves, or by their province.
-fn struck_by<'a>(fault: &'a FaultSpan, by_province: &BTreeMap<&str, &'a [String]>) -> Vec<&'a str> {
+/// Returns the machines that a fault's target names, directly or by province.
+fn affected_machines<'a>(fault: &'a FaultSpan, by_province: &BTreeMap<&str, &'a [String]>) -> Vec<&'a str> {
     let mut names = Vec::new();
     for word in fault.target.split(|letter: char| !(letter.is_alphanumeric() || letter == '-' || letter == '_')) {
         match by_province.get(word) {
@@ -210,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_dies_is_missed_until_the_next() {
+    fn failover_lasts_from_crash_to_next_leader() {
         let faults = vec![fault("crash", "44-1", 10_000, 12_000), fault("cut", "44-2 → 44-3", 1, 5)];
         let record = record(faults, vec![leader("44-1", 1, 500), leader("44-2", 2, 11_400)]);
         let expected = Failover { province: "44".into(), from_ms: 10_000, took_ms: 1_400 };
@@ -223,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_without_a_leader_counts_and_the_first_election_does_not() {
+    fn leaderless_period_is_failover_except_before_first_election() {
         let record = record(
             vec![],
             vec![leader("", 0, 0), leader("44-1", 1, 400), leader("", 1, 9_000), leader("44-3", 2, 9_700)],
@@ -233,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_a_province_strikes_all_its_machines() {
+    fn province_fault_affects_all_its_machines() {
         let record = record(vec![fault("blackout", "44", 5, 9)], vec![]);
         assert!(machines(&record).values().all(|machine| machine.is_dark(5)));
     }

@@ -1,5 +1,4 @@
-//! Reports of a run: a page to look at, a page over many seeds, a story in the terminal, and the file all of them are
-//! made from.
+//! Simulation reports: HTML pages for a run and for a sweep, a terminal explanation, and the JSON record behind them.
 //!
 //! ```text
 //!  run ─▶ Record ─▶ json ─▶ html        one self-contained page
@@ -7,8 +6,8 @@
 //!                       └─▶ sweep ─▶ sweep_html
 //! ```
 //!
-//! Nothing here changes a run: a report is made from the record alone, and the same record gives the
-//! same page. Places on a drawing are whole pixels, so that no drawing depends on the machine.
+//! A report depends only on the record and never affects a run. Coordinates are whole pixels, so that drawings are
+//! identical on every machine.
 
 pub mod coverage;
 pub mod explain;

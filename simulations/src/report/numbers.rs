@@ -1,14 +1,14 @@
-//! Numbers as a reader likes them.
+//! Human-readable formatting of numbers and times.
 
 use jiff::Timestamp;
 use jiff::tz::{Offset, TimeZone};
 
-/// `1 234 567`, with a narrow space that does not break.
+/// Groups digits with narrow no-break spaces: `1 234 567`.
 pub(crate) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             text.push('\u{202F}');
         }
         text.push(digit);
@@ -16,12 +16,12 @@ pub(crate) fn grouped(number: u64) -> String {
     text
 }
 
-/// `12.345`: seconds without their unit, as they stand in columns.
+/// Formats a time as seconds without a unit, for columns: `12.345`.
 pub(crate) fn clock(ms: u64) -> String {
     format!("{}.{:03}", ms / 1_000, ms % 1_000)
 }
 
-/// A length of time: `840 ms`, `12.3 s`, `3 min 20 s`, `2 h 5 min`.
+/// Formats a duration: `840 ms`, `12.3 s`, `3 min 20 s`, `2 h 5 min`.
 pub(crate) fn length(ms: u64) -> String {
     match ms {
         0..1_000 => format!("{ms} ms"),
@@ -32,7 +32,7 @@ pub(crate) fn length(ms: u64) -> String {
     }
 }
 
-/// A mark on a time axis: `15 s`, `2:30`, `1:05 h`, as fine as the step between marks needs.
+/// Formats a tick of a time axis with the precision that `step_ms` needs: `15 s`, `2:30`, `1:05 h`.
 pub(crate) fn mark(ms: u64, step_ms: u64) -> String {
     let seconds = ms / 1_000;
     if step_ms < 1_000 {
@@ -46,13 +46,13 @@ pub(crate) fn mark(ms: u64, step_ms: u64) -> String {
     }
 }
 
-/// Ratio of `other` to `one`: `25×`, `3.4×`.
+/// Formats the ratio `one / other`: `25×`, `3.4×`.
 pub(crate) fn times(one: u64, other: u64) -> String {
     let tenths = one.saturating_mul(10) / other.max(1);
     if tenths >= 100 { format!("{}×", grouped(tenths / 10)) } else { format!("{}.{}×", tenths / 10, tenths % 10) }
 }
 
-/// A share in percent: `12.5 %`; `0 %` only when there is none.
+/// Formats a percentage: `12.5 %`. A nonzero share is never shown as `0 %`.
 pub(crate) fn share(part: u64, whole: u64) -> String {
     if part == 0 || whole == 0 {
         return "0 %".to_owned();
@@ -61,7 +61,7 @@ pub(crate) fn share(part: u64, whole: u64) -> String {
     if tenths == 0 { "< 0.1 %".to_owned() } else { format!("{}.{} %", tenths / 10, tenths % 10) }
 }
 
-/// The wall clock of China.
+/// Formats a time in ms since the Unix epoch as China time (UTC+8).
 pub(crate) fn wall_clock(at_ms: i64) -> String {
     let Ok(at) = Timestamp::from_millisecond(at_ms) else { return at_ms.to_string() };
     let china = TimeZone::fixed(Offset::constant(8));
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_written_as_they_are_read() {
+    fn numbers_and_times_are_formatted() {
         assert_eq!(grouped(999), "999");
         assert_eq!(grouped(1_234_567), "1\u{202F}234\u{202F}567");
         assert_eq!(clock(12_045), "12.045");

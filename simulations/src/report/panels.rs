@@ -1,4 +1,4 @@
-//! Requests that ended, and how long they took, over time; darker where more was broken at once.
+//! Throughput and latency panels of the timeline, shaded by the number of concurrent faults.
 
 use super::figures::Bucket;
 use super::scale::{LogScale, count_step};
@@ -9,12 +9,12 @@ use crate::record::{FaultSpan, Record};
 
 const THROUGHPUT: i64 = 150;
 const LATENCY: i64 = 150;
-/// Most start marks that can be told apart.
+/// Maximum number of fault start marks that can be distinguished.
 const BEGIN_MARKS: usize = 300;
-/// Between the two, for the heading of the second.
+/// Space between the panels for the second heading, in pixels.
 const GAP: i64 = 44;
 
-/// Both panels, one over the other.
+/// Draws the throughput panel above the latency panel.
 pub(crate) fn requests(canvas: &mut Canvas, record: &Record, kinds: &lanes::Kinds, buckets: &[Bucket], bucket_ms: u64) {
     let top = canvas.y;
     canvas.heading("吞吐量", "Throughput", "requests that ended, per second of virtual time");
@@ -31,7 +31,7 @@ pub(crate) fn requests(canvas: &mut Canvas, record: &Record, kinds: &lanes::Kind
     for bucket in buckets.iter().filter(|bucket| bucket.ended.all() > 0) {
         let (x1, x2) = edges(canvas, bucket, bucket_ms);
         let area = between(x1, x2, top + 28, canvas.y - top - 28);
-        canvas.plot.area("touch", area, &told(bucket, bucket_ms));
+        canvas.plot.area("touch", area, &tooltip(bucket, bucket_ms));
     }
     canvas.axis();
 }
@@ -40,7 +40,7 @@ fn edges(canvas: &Canvas, bucket: &Bucket, bucket_ms: u64) -> (i64, i64) {
     (canvas.time.x(bucket.from_ms), canvas.time.x(bucket.from_ms.saturating_add(bucket_ms)))
 }
 
-fn told(bucket: &Bucket, bucket_ms: u64) -> String {
+fn tooltip(bucket: &Bucket, bucket_ms: u64) -> String {
     let Bucket { from_ms, ended, took } = bucket;
     format!(
         "{} – {} s\n{} ended: {} done, {} refused, {} unknown\np50 {} ms, p99 {} ms, max {} ms",
@@ -78,7 +78,7 @@ fn throughput(canvas: &mut Canvas, buckets: &[Bucket], bucket_ms: u64, y: i64) {
         for (class, count) in
             [("done", bucket.ended.done), ("refused", bucket.ended.refused), ("unknown", bucket.ended.unknown)]
         {
-            // Each part is a pixel high at least: one request nobody was told about must not vanish.
+            // Each segment is at least one pixel high, so that a single unknown outcome stays visible.
             let above = rise(below + count, seconds).max(rise(below, seconds) + i64::from(count > 0));
             let from = rise(below, seconds);
             if count > 0 {
@@ -108,7 +108,7 @@ fn latency(canvas: &mut Canvas, buckets: &[Bucket], bucket_ms: u64, y: i64) {
         let (x1, x2) = edges(canvas, bucket, bucket_ms);
         let (y50, y99) = (floor - scale.rise(bucket.took.p50), floor - scale.rise(bucket.took.p99));
         canvas.plot.area("spread", between(x1, x2, y99, y50 - y99), "");
-        // Where the stretch before had requests the line goes on; else it begins anew.
+        // Continue the line if the previous bucket had requests; otherwise start a new segment.
         let begin = if before == Some(x1) { 'L' } else { 'M' };
         middle.push_str(&format!("{begin}{x1} {y50}H{x2}"));
         high.push_str(&format!("{begin}{x1} {y99}H{x2}"));
@@ -122,7 +122,7 @@ fn latency(canvas: &mut Canvas, buckets: &[Bucket], bucket_ms: u64, y: i64) {
     }
 }
 
-/// The more faults at once, the darker: four steps.
+/// Shades the background by the number of concurrent faults, in four levels.
 fn shade(canvas: &mut Canvas, faults: &[FaultSpan], area: Area) {
     let pixels = usize::try_from(area.width).unwrap_or(0);
     let mut change = vec![0_i64; pixels + 2];
@@ -146,11 +146,11 @@ fn shade(canvas: &mut Canvas, faults: &[FaultSpan], area: Area) {
     }
 }
 
-/// A mark in the colour of its kind where a fault begins.
+/// Marks the start of each fault in the colour of its kind.
 fn begin_marks(canvas: &mut Canvas, record: &Record, kinds: &lanes::Kinds, y: i64) {
     let begins: std::collections::BTreeSet<(i64, usize)> =
         record.faults.iter().map(|fault| (canvas.time.x(fault.from_ms), kinds.colour(&fault.kind))).collect();
-    // So many that they would be one band say nothing; the lanes below have them all.
+    // Too many marks would merge into one band; the lanes below show every fault.
     if begins.len() > BEGIN_MARKS {
         return;
     }

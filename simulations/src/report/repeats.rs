@@ -1,36 +1,35 @@
-//! Run-length compression: what is said again and again is drawn once, with how often.
+//! Run-length compression, so that a repeated sequence of messages is drawn once with a count.
 
-/// A stretch of a list that is there once or several times in a row.
+/// A sequence of items that occurs one or more times in a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Stretch {
+pub(crate) struct Repetition {
     /// Index of the first item.
     pub(crate) begin: usize,
     /// Items in one repetition.
-    pub(crate) long: usize,
+    pub(crate) len: usize,
     /// Number of repetitions.
     pub(crate) times: usize,
 }
 
-/// A question and its answer are two messages, with an error in between three or four.
-const LONGEST: usize = 4;
+/// Maximum length of a repeated sequence. A request and its response are two messages; with an error, three or four.
+const PATTERN_LEN_MAX: usize = 4;
 
-/// Cuts a list into stretches, so that what repeats is a stretch of its own. Everything is in exactly one
-/// stretch; what does not repeat is a stretch of one thing.
-pub(crate) fn stretches<T: PartialEq>(things: &[T]) -> Vec<Stretch> {
+/// Partitions `items` into consecutive repetitions. An item that does not repeat forms a repetition of its own.
+pub(crate) fn repetitions<T: PartialEq>(items: &[T]) -> Vec<Repetition> {
     let mut found = Vec::new();
     let mut begin = 0;
-    while begin < things.len() {
-        let mut best = Stretch { begin, long: 1, times: 1 };
-        for long in 1..=LONGEST.min(things.len() - begin) {
-            let (pattern, rest) = things[begin..].split_at(long);
-            let times = 1 + rest.chunks_exact(long).take_while(|chunk| *chunk == pattern).count();
-            // Only what saves room is worth it; of two that save as much the shorter is easier to read.
-            if times > 1 && long * (times - 1) > best.long * (best.times - 1) {
-                best = Stretch { begin, long, times };
+    while begin < items.len() {
+        let mut best = Repetition { begin, len: 1, times: 1 };
+        for len in 1..=PATTERN_LEN_MAX.min(items.len() - begin) {
+            let (pattern, rest) = items[begin..].split_at(len);
+            let times = 1 + rest.chunks_exact(len).take_while(|chunk| *chunk == pattern).count();
+            // Choose the pattern that saves the most rows; on a tie, the shorter one is easier to read.
+            if times > 1 && len * (times - 1) > best.len * (best.times - 1) {
+                best = Repetition { begin, len, times };
             }
         }
         found.push(best);
-        begin += best.long * best.times;
+        begin += best.len * best.times;
     }
     found
 }
@@ -41,32 +40,32 @@ mod tests {
 
     use super::*;
 
-    fn told(text: &str) -> String {
+    fn compressed(text: &str) -> String {
         let letters: Vec<char> = text.chars().collect();
-        let stretch = |one: &Stretch| {
-            let letters: String = letters[one.begin..one.begin + one.long].iter().collect();
+        let format_one = |one: &Repetition| {
+            let letters: String = letters[one.begin..one.begin + one.len].iter().collect();
             if one.times > 1 { format!("({letters})×{}", one.times) } else { letters }
         };
-        stretches(&letters).iter().map(stretch).collect()
+        repetitions(&letters).iter().map(format_one).collect()
     }
 
     #[test]
-    fn what_repeats_is_said_once() {
-        assert_eq!(told("abc"), "abc");
-        assert_eq!(told("aaaaab"), "(a)×5b");
-        assert_eq!(told("xababab"), "x(ab)×3");
-        assert_eq!(told("aabaab"), "(aab)×2");
-        assert_eq!(told(""), "");
+    fn repeated_pattern_is_collapsed() {
+        assert_eq!(compressed("abc"), "abc");
+        assert_eq!(compressed("aaaaab"), "(a)×5b");
+        assert_eq!(compressed("xababab"), "x(ab)×3");
+        assert_eq!(compressed("aabaab"), "(aab)×2");
+        assert_eq!(compressed(""), "");
     }
 
     proptest! {
         #[test]
-        fn nothing_is_lost(letters in prop::collection::vec(0..3_u8, 0..60)) {
+        fn repetitions_expand_to_the_input(letters in prop::collection::vec(0..3_u8, 0..60)) {
             let mut back = Vec::new();
-            for one in stretches(&letters) {
+            for one in repetitions(&letters) {
                 prop_assert_eq!(one.begin, back.len());
                 for _ in 0..one.times {
-                    back.extend_from_slice(&letters[one.begin..one.begin + one.long]);
+                    back.extend_from_slice(&letters[one.begin..one.begin + one.len]);
                 }
             }
             prop_assert_eq!(back, letters);

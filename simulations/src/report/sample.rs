@@ -1,5 +1,5 @@
-//! Records for tests: a plausible run, one that is violated, one with nothing in it, one that is very
-//! long, and one that tries to break out of the page.
+//! Sample records for tests: a realistic run, a violated one, an empty one, a very long one, and one that attempts HTML
+//! injection.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,13 @@ use crate::record::{
     Ending, FORMAT, FaultSpan, Hop, Leadership, Line, Operation, OrderStory, Province, Record, Step, Verdict, Violation,
 };
 
-/// Requests of the set-up, before the workload begins.
-pub(crate) const SCENE: u64 = 90;
+/// Number of set-up requests before the workload starts.
+pub(crate) const SETUP_REQUESTS: u64 = 90;
 
-/// Numbers that look drawn and are always the same.
-struct Drawn(u64);
+/// A deterministic pseudo-random generator (linear congruential).
+struct Lcg(u64);
 
-impl Drawn {
+impl Lcg {
     fn below(&mut self, most: u64) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) % most.max(1)
@@ -33,7 +33,7 @@ fn fault(kind: &str, target: &str, detail: &str, from_ms: u64, to_ms: u64) -> Fa
     FaultSpan { kind: kind.into(), target: target.into(), detail: detail.into(), from_ms, to_ms }
 }
 
-fn faults(drawn: &mut Drawn) -> Vec<FaultSpan> {
+fn faults(random: &mut Lcg) -> Vec<FaultSpan> {
     let mut faults = vec![
         fault("loss", "all", "60000 of a million", 5_200, 9_100),
         fault("clock_jump", "51-2", "3 412 ms ahead", 15_000, 30_000),
@@ -53,10 +53,10 @@ fn faults(drawn: &mut Drawn) -> Vec<FaultSpan> {
     }
     let machines = ["11-1", "11-2", "44-1", "44-2", "44-3", "51-1", "51-3", "00-1"];
     for _ in 0..14 {
-        let (one, other) = (machines[drawn.below(8) as usize], machines[drawn.below(8) as usize]);
-        let from = drawn.between(4_000, 42_000);
+        let (one, other) = (machines[random.below(8) as usize], machines[random.below(8) as usize]);
+        let from = random.between(4_000, 42_000);
         if one != other {
-            faults.push(fault("cut", &format!("{one} → {other}"), "one way", from, from + drawn.between(300, 3_000)));
+            faults.push(fault("cut", &format!("{one} → {other}"), "one way", from, from + random.between(300, 3_000)));
         }
     }
     faults.sort_by_key(|fault| fault.from_ms);
@@ -97,42 +97,42 @@ const FLOWS: [(&str, u64); 12] = [
     ("bad_input", 1),
 ];
 
-fn operations(drawn: &mut Drawn, faults: &[FaultSpan], leaders: &[Leadership]) -> Vec<Operation> {
+fn operations(random: &mut Lcg, faults: &[FaultSpan], leaders: &[Leadership]) -> Vec<Operation> {
     let mut operations = Vec::new();
     for number in 0..640 {
-        let mut at = drawn.below(100);
+        let mut at = random.below(100);
         let flow = FLOWS.iter().find(|(_, share)| {
             let found = at < *share;
             at = at.saturating_sub(*share);
             found
         });
         let flow = flow.map_or("local", |(flow, _)| *flow);
-        let at_ms = drawn.between(3_000, 58_500);
-        let asked = ["11", "44", "51"][drawn.below(3) as usize];
-        let mut took_ms = drawn.between(3, 14) + if flow == "local" { 0 } else { drawn.between(2, 30) };
+        let at_ms = random.between(3_000, 58_500);
+        let asked = ["11", "44", "51"][random.below(3) as usize];
+        let mut took_ms = random.between(3, 14) + if flow == "local" { 0 } else { random.between(2, 30) };
         let mut tries = 1;
-        let gone = leaders
+        let is_leaderless = leaders
             .iter()
             .filter(|leader| leader.province == asked && leader.term > 1)
             .any(|leader| (leader.from_ms.saturating_sub(2_800)..leader.from_ms).contains(&at_ms));
-        let parted = flow == "roaming" && (12_000..20_000).contains(&at_ms) && asked != "51";
+        let is_partitioned = flow == "roaming" && (12_000..20_000).contains(&at_ms) && asked != "51";
         let mut result = Ending::Done;
-        if gone {
-            (took_ms, tries) = (drawn.between(300, 3_100), drawn.between(2, 5) as u32);
+        if is_leaderless {
+            (took_ms, tries) = (random.between(300, 3_100), random.between(2, 5) as u32);
         }
-        if parted {
-            (took_ms, tries) = (drawn.between(900, 9_000), 3);
-            result = if drawn.below(3) == 0 { Ending::Unknown } else { Ending::Done };
+        if is_partitioned {
+            (took_ms, tries) = (random.between(900, 9_000), 3);
+            result = if random.below(3) == 0 { Ending::Unknown } else { Ending::Done };
         }
         if faults.iter().any(|fault| {
             (fault.kind == "loss" || fault.kind == "delay") && (fault.from_ms..fault.to_ms).contains(&at_ms)
         }) {
-            took_ms += drawn.between(0, 240);
+            took_ms += random.between(0, 240);
         }
         let mut code = String::new();
-        if result == Ending::Done && (flow == "bad_input" || drawn.below(9) == 0) {
+        if result == Ending::Done && (flow == "bad_input" || random.below(9) == 0) {
             result = Ending::Refused;
-            code = match (flow, drawn.below(5)) {
+            code = match (flow, random.below(5)) {
                 ("bad_input", _) => "bad_field",
                 (_, 0) => "wrong_password",
                 (_, 1) => "daily_limit",
@@ -141,7 +141,7 @@ fn operations(drawn: &mut Drawn, faults: &[FaultSpan], leaders: &[Leadership]) -
             }
             .into();
         }
-        if gone && drawn.below(6) == 0 {
+        if is_leaderless && random.below(6) == 0 {
             result = Ending::Unknown;
             took_ms = 5_000;
         }
@@ -149,11 +149,11 @@ fn operations(drawn: &mut Drawn, faults: &[FaultSpan], leaders: &[Leadership]) -
             "local" | "roaming" | "national" => format!("G20261123{number:06}-{asked}"),
             _ => String::new(),
         };
-        let who = if flow == "refund" { "operator".into() } else { format!("189000{asked}{:03}", drawn.below(40)) };
+        let who = if flow == "refund" { "operator".into() } else { format!("189000{asked}{:03}", random.below(40)) };
         let flow = flow.to_owned();
         operations.push(Operation { at_ms, took_ms, who, flow, asked: asked.into(), result, code, tries, order });
     }
-    let told = |order: &str, flow: &str, at_ms, took_ms, tries| Operation {
+    let story_operation = |order: &str, flow: &str, at_ms, took_ms, tries| Operation {
         at_ms,
         took_ms,
         who: "18900011007".into(),
@@ -164,7 +164,7 @@ fn operations(drawn: &mut Drawn, faults: &[FaultSpan], leaders: &[Leadership]) -
         tries,
         order: order.into(),
     };
-    let scene = |number: u64| Operation {
+    let setup_operation = |number: u64| Operation {
         at_ms: 600 + number,
         took_ms: 4,
         who: "operator".into(),
@@ -173,22 +173,28 @@ fn operations(drawn: &mut Drawn, faults: &[FaultSpan], leaders: &[Leadership]) -
         tries: 1,
         ..Operation::default()
     };
-    operations.extend((0..SCENE).map(scene));
-    operations.push(told("G20261123000118-11", "roaming", 19_201, 10_045, 2));
-    operations.push(told("G20261123000009-51", "local", 35_010, 7, 1));
+    operations.extend((0..SETUP_REQUESTS).map(setup_operation));
+    operations.push(story_operation("G20261123000118-11", "roaming", 19_201, 10_045, 2));
+    operations.push(story_operation("G20261123000009-51", "local", 35_010, 7, 1));
     operations.sort_by_key(|operation| operation.at_ms + operation.took_ms);
     operations
 }
 
-fn hop(at_ms: u64, from: &str, to: &str, what: &str, long: Option<u64>) -> Hop {
-    Hop { at_ms, arrived_ms: long.map(|long| at_ms + long), from: from.into(), to: to.into(), what: what.into() }
+fn hop(at_ms: u64, from: &str, to: &str, what: &str, transit_ms: Option<u64>) -> Hop {
+    Hop {
+        at_ms,
+        arrived_ms: transit_ms.map(|transit_ms| at_ms + transit_ms),
+        from: from.into(),
+        to: to.into(),
+        what: what.into(),
+    }
 }
 
 fn step(at_ms: u64, province: &str, index: u64, what: &str) -> Step {
     Step { at_ms, province: province.into(), index, what: what.into() }
 }
 
-/// A roaming purchase that meets the partition and then the death of the home province's leader.
+/// Returns a roaming purchase that is delayed by the partition and then by a crash of the home province's leader.
 fn long_story() -> OrderStory {
     let mut hops = vec![
         hop(19_201, "street", "11-1", "POST /v1/orders", Some(2)),
@@ -264,13 +270,13 @@ fn short_story() -> OrderStory {
     }
 }
 
-/// 3 provinces and the national platform, 60 s, a partition, a leader's death, 640 requests of people, two
-/// ways of orders.
+/// Returns a 60 s run of 3 provinces and the national platform, with a partition, a leader crash, 640 subscriber
+/// requests and two order stories.
 pub(crate) fn run(seed: u64) -> Record {
-    let mut drawn = Drawn(seed);
-    let faults = faults(&mut drawn);
+    let mut random = Lcg(seed);
+    let faults = faults(&mut random);
     let leaders = leaders();
-    let operations = operations(&mut drawn, &faults, &leaders);
+    let operations = operations(&mut random, &faults, &leaders);
     let mut lines: Vec<Line> = Vec::new();
     for fault in &faults {
         lines.push(Line {
@@ -333,7 +339,7 @@ pub(crate) fn run(seed: u64) -> Record {
     }
 }
 
-/// The same with a property that does not hold.
+/// Returns the record of [`run`] with two violations.
 pub(crate) fn violated(seed: u64) -> Record {
     let mut record = run(seed);
     let around = record.lines.iter().filter(|line| line.at_ms > 25_000).take(14).cloned().collect();
@@ -357,12 +363,12 @@ pub(crate) fn violated(seed: u64) -> Record {
     record
 }
 
-/// A run that left nothing behind.
+/// Returns a record without data.
 pub(crate) fn empty() -> Record {
     Record { format: FORMAT, verdict: Verdict::Inconclusive, ..Record::default() }
 }
 
-/// Every word is an attack on the page.
+/// Returns a record with markup and control characters in each kind of string field.
 pub(crate) fn hostile() -> Record {
     let bad = || "</script><script>alert(\"1\")</script>'&\u{0}\u{1b}[31m<b>".to_owned();
     let mut record = run(3);
@@ -401,9 +407,9 @@ pub(crate) fn hostile() -> Record {
     record
 }
 
-/// Ten hours of a whole country.
+/// Returns a ten-hour run with 100 000 requests.
 pub(crate) fn huge() -> Record {
-    let mut drawn = Drawn(11);
+    let mut random = Lcg(11);
     let mut record = run(11);
     record.virtual_ms = 36_000_000;
     record.healed_ms = 35_000_000;
@@ -412,19 +418,19 @@ pub(crate) fn huge() -> Record {
     record.operations = (0..100_000)
         .map(|number| Operation {
             at_ms: number * 360,
-            took_ms: drawn.between(1, 4_000),
-            flow: FLOWS[drawn.below(12) as usize].0.into(),
-            result: [Ending::Done, Ending::Done, Ending::Refused, Ending::Unknown][drawn.below(4) as usize],
-            code: format!("code_{}", drawn.below(20)),
+            took_ms: random.between(1, 4_000),
+            flow: FLOWS[random.below(12) as usize].0.into(),
+            result: [Ending::Done, Ending::Done, Ending::Refused, Ending::Unknown][random.below(4) as usize],
+            code: format!("code_{}", random.below(20)),
             ..Operation::default()
         })
         .collect();
     record.faults = (0..20_000)
         .map(|_| {
-            let from = drawn.below(35_000_000);
-            let kind = ["crash", "cut", "clock_jump", "slow_disk", "isolation"][drawn.below(5) as usize];
-            let target = &machines[drawn.below(12) as usize];
-            fault(kind, target, "drawn", from, from + drawn.below(60_000))
+            let from = random.below(35_000_000);
+            let kind = ["crash", "cut", "clock_jump", "slow_disk", "isolation"][random.below(5) as usize];
+            let target = &machines[random.below(12) as usize];
+            fault(kind, target, "drawn", from, from + random.below(60_000))
         })
         .collect();
     record.faults.sort_by_key(|fault| fault.from_ms);

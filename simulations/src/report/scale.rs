@@ -1,36 +1,36 @@
 //! Scales of a drawing: time, count and latency to pixels.
 
-/// Virtual time from left to right.
+/// Horizontal scale of virtual time.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TimeScale {
     /// Width in pixels.
     pub(crate) width: i64,
-    /// The time at the right end.
+    /// Time at the right end, in ms.
     pub(crate) until_ms: u64,
 }
 
 impl TimeScale {
-    /// The pixel of a time; what is later than the end stands at the end.
+    /// Returns the x coordinate of a time, clamped to the right end.
     pub(crate) fn x(&self, at_ms: u64) -> i64 {
         let until = u128::from(self.until_ms.max(1));
         let at = u128::from(at_ms).min(until);
         i64::try_from(at * u128::from(self.width.unsigned_abs()) / until).unwrap_or(self.width)
     }
 
-    /// Marks at round times, at most a dozen or so, and the step between them.
+    /// Returns at most 13 ticks at round times, and the step between them.
     pub(crate) fn marks(&self) -> (Vec<u64>, u64) {
         let step = time_step(self.until_ms, 12);
         (std::iter::successors(Some(0), |at| Some(at + step)).take_while(|at| *at <= self.until_ms).collect(), step)
     }
 }
 
-/// Seconds, minutes and hours that people count in.
+/// Round steps for a time axis, in ms.
 const STEPS_MS: [u64; 17] = [
     200, 500, 1_000, 2_000, 5_000, 10_000, 15_000, 30_000, 60_000, 120_000, 300_000, 600_000, 900_000, 1_800_000,
     3_600_000, 7_200_000, 14_400_000,
 ];
 
-/// The smallest round step of which no more than `parts` go into `whole_ms`.
+/// Returns the smallest round step that fits into `whole_ms` at most `parts` times.
 fn time_step(whole_ms: u64, parts: u64) -> u64 {
     let fits = |step: &u64| whole_ms / step <= parts;
     let long = || {
@@ -43,12 +43,12 @@ fn time_step(whole_ms: u64, parts: u64) -> u64 {
     STEPS_MS.into_iter().find(fits).unwrap_or_else(long)
 }
 
-/// How long one bucket is: a second, or as much more as keeps the drawing small.
+/// Returns the bucket length in ms: one second, or longer to keep the number of buckets to about 360.
 pub(crate) fn bucket_ms(whole_ms: u64) -> u64 {
     time_step(whole_ms, 360).max(1_000)
 }
 
-/// A step of 1, 2 or 5 times a power of ten, of which `parts` or fewer reach `most`.
+/// Returns the smallest step of 1, 2 or 5 times a power of ten that reaches `most` within `parts` steps.
 pub(crate) fn count_step(most: u64, parts: u64) -> u64 {
     let mut power = 1_u64;
     loop {
@@ -61,8 +61,8 @@ pub(crate) fn count_step(most: u64, parts: u64) -> u64 {
     }
 }
 
-/// Logarithm to base two in parts of 1024, straight between powers of two: at most a tenth of an octave
-/// from the true one, which is less than a pixel on our plots. Zero counts as one.
+/// Returns the base-2 logarithm in units of 1/1024, interpolated linearly between powers of two. The error is below
+/// 0.1, which is less than a pixel in these plots. Zero is treated as one.
 fn log2(value: u64) -> i64 {
     let value = value.clamp(1, 1 << 50);
     let whole = value.ilog2();
@@ -70,7 +70,7 @@ fn log2(value: u64) -> i64 {
     i64::from(whole) * 1_024 + i64::try_from(part).unwrap_or(0)
 }
 
-/// A latency from bottom to top, where each power of ten takes the same room.
+/// Vertical logarithmic scale for latency.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct LogScale {
     /// Height in pixels.
@@ -80,12 +80,12 @@ pub(crate) struct LogScale {
 }
 
 impl LogScale {
-    /// Height of a value above the bottom, in pixels.
+    /// Returns the height of a value above the bottom, in pixels.
     pub(crate) fn rise(&self, value: u64) -> i64 {
         log2(value.min(self.most)) * self.height / log2(self.most.max(2))
     }
 
-    /// The powers of ten.
+    /// Returns the powers of ten on the scale.
     pub(crate) fn marks(&self) -> Vec<u64> {
         std::iter::successors(Some(1_u64), |at| at.checked_mul(10)).take_while(|at| *at <= self.most).collect()
     }
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn time_stands_where_it_belongs_and_nothing_leaves_the_drawing() {
+    fn time_scale_is_linear_and_clamped() {
         let scale = TimeScale { width: 1_000, until_ms: 60_000 };
         assert_eq!((scale.x(0), scale.x(30_000), scale.x(60_000), scale.x(u64::MAX)), (0, 500, 1_000, 1_000));
         let (marks, step) = scale.marks();
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn there_are_never_many_buckets() {
+    fn bucket_count_is_at_most_360() {
         assert_eq!(bucket_ms(60_000), 1_000);
         assert_eq!(bucket_ms(600_000), 2_000);
         for whole in [1, 359_999, 86_400_000, u64::MAX / 4] {
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_and_latencies_have_round_marks() {
+    fn count_and_latency_scales_have_round_ticks() {
         assert_eq!([1, 4, 5, 37, 1_000].map(|most| count_step(most, 4)), [1, 1, 2, 10, 500]);
         let scale = LogScale { height: 120, most: 10_000 };
         assert_eq!(scale.marks(), [1, 10, 100, 1_000, 10_000]);

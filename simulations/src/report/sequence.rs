@@ -1,29 +1,29 @@
-//! An order's way through the provinces: who told whom what, and what was written down where.
+//! Sequence diagram of one order: the messages between parties and the events that each province recorded.
 //!
-//! Time runs down but not evenly: a row for each thing, so that a busy millisecond can be read and a
-//! quiet minute takes no room. What machines did meanwhile is on their lifelines.
+//! Time runs downwards, one row per event and not to scale, so that a busy millisecond stays readable and an idle
+//! minute takes no space. Lifelines show when machines were down or leading.
 
 use std::collections::BTreeMap;
 
 use super::lanes::province_colour;
 use super::machines::Machine;
-use super::repeats::stretches;
-use super::svg::{Area, Svg, fitted, wide};
+use super::repeats::repetitions;
+use super::svg::{Area, Svg, text_width, truncated};
 use super::{numbers, words};
 use crate::record::{Hop, OrderStory, Record, Step};
 
 /// Width of the time labels, in pixels.
 const GUTTER: i64 = 122;
-/// Height of the names, in pixels.
+/// Height of the header with the parties' names, in pixels.
 const HEAD: i64 = 54;
-/// Room at the right for what repeats.
+/// Right margin for repetition counts, in pixels.
 const MARGIN: i64 = 92;
-/// Nobody reads more rows than this of one order.
+/// Maximum number of rows drawn for one order.
 const ROWS: usize = 400;
-/// A silence from this length on is said.
+/// Minimum idle period that gets a row of its own, in ms.
 const SILENCE_MS: u64 = 1_000;
 
-/// The parts of the drawing; names and times stay in sight when it is scrolled.
+/// The SVG parts of the diagram. They are separate so that names and times stay visible during scrolling.
 #[derive(Debug)]
 pub(crate) struct Sequence {
     pub(crate) head: String,
@@ -36,29 +36,29 @@ pub(crate) struct Sequence {
 /// A lifeline of the diagram.
 struct Party {
     name: String,
-    /// The place of its province in the record.
+    /// Index of the party's province in the record.
     province: Option<usize>,
 }
 
 /// Content of a row.
 #[derive(Clone, Copy)]
-enum Thing<'a> {
+enum Item<'a> {
     Hop(&'a Hop),
     Step(&'a Step),
-    /// Something a machine did: its name and what.
+    /// A status change of the named machine.
     Mark(&'a str, Mark),
-    /// Nothing, for so long.
+    /// An idle period, in ms.
     Silence(u64),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Mark {
-    Dark,
-    Back,
+    Down,
+    Up,
     Leads(u64),
 }
 
-impl PartialEq for Thing<'_> {
+impl PartialEq for Item<'_> {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Hop(one), Self::Hop(two)) => {
@@ -75,7 +75,7 @@ impl PartialEq for Thing<'_> {
 struct Row<'a> {
     at_ms: u64,
     until_ms: u64,
-    thing: Thing<'a>,
+    item: Item<'a>,
     times: usize,
     y: i64,
 }
@@ -88,23 +88,23 @@ struct Bracket {
     until_ms: u64,
 }
 
-/// Draws it.
+/// Draws the sequence diagram of `story`.
 pub(crate) fn sequence(story: &OrderStory, record: &Record, machines: &BTreeMap<String, Machine>) -> Sequence {
     let parties = parties(story, record);
-    let (mut rows, mut brackets) = rows(&things(story, &parties, machines));
+    let (mut rows, mut brackets) = rows(&items(story, &parties, machines));
     let left_out = rows.len().saturating_sub(ROWS);
     rows.truncate(ROWS);
     brackets.retain(|bracket| bracket.last < rows.len());
     let mut height = 8;
     for row in &mut rows {
-        let room = match row.thing {
-            Thing::Hop(_) => 31,
-            Thing::Step(_) => 27,
-            Thing::Mark(..) => 22,
-            Thing::Silence(_) => 26,
+        let room = match row.item {
+            Item::Hop(_) => 31,
+            Item::Step(_) => 27,
+            Item::Mark(..) => 22,
+            Item::Silence(_) => 26,
         };
         height += room;
-        row.y = height - if matches!(row.thing, Thing::Hop(_)) { 7 } else { room / 2 };
+        row.y = height - if matches!(row.item, Item::Hop(_)) { 7 } else { room / 2 };
     }
     let height = height + 16;
     let count = i64::try_from(parties.len()).unwrap_or(1).max(1);
@@ -118,84 +118,84 @@ pub(crate) fn sequence(story: &OrderStory, record: &Record, machines: &BTreeMap<
     }
 }
 
-/// The street at the left, then the provinces, then those outside.
+/// Returns the parties from left to right: clients, provinces, external systems.
 fn parties(story: &OrderStory, record: &Record) -> Vec<Party> {
     let mut home: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
-    for (place, province) in record.provinces.iter().enumerate() {
-        home.insert(&province.code, (place, 0));
+    for (index, province) in record.provinces.iter().enumerate() {
+        home.insert(&province.code, (index, 0));
         for (number, machine) in province.machines.iter().enumerate() {
-            home.insert(machine, (place, number + 1));
+            home.insert(machine, (index, number + 1));
         }
     }
     let named = story.hops.iter().flat_map(|hop| [&hop.from, &hop.to]).map(String::as_str);
-    // A province that wrote something down and whose machines said nothing takes part under its code.
-    let in_hops: Vec<usize> = named.clone().filter_map(|name| home.get(name).map(|(place, _)| *place)).collect();
+    // A province that recorded an event but has no machine in any message gets a lifeline under its code.
+    let in_hops: Vec<usize> = named.clone().filter_map(|name| home.get(name).map(|(index, _)| *index)).collect();
     let silent = story
         .steps
         .iter()
         .map(|step| step.province.as_str())
-        .filter(|code| home.get(code).is_none_or(|(place, _)| !in_hops.contains(place)));
+        .filter(|code| home.get(code).is_none_or(|(index, _)| !in_hops.contains(index)));
     let mut order: BTreeMap<(usize, usize, usize, &str), Party> = BTreeMap::new();
     for name in named.chain(silent) {
-        let province = home.get(name).map(|(place, _)| *place);
+        let province = home.get(name).map(|(index, _)| *index);
         let group = match (name, province) {
             ("street", _) => 0,
             (_, Some(_)) => 1,
             _ if name.starts_with("SP") => 2,
             _ => 3,
         };
-        let (place, number) = home.get(name).copied().unwrap_or_default();
-        order.insert((group, place, number, name), Party { name: name.to_owned(), province });
+        let (index, number) = home.get(name).copied().unwrap_or_default();
+        order.insert((group, index, number, name), Party { name: name.to_owned(), province });
     }
     order.into_values().collect()
 }
 
-/// Everything in the order of time. What was written down stands before what was said in the same
-/// millisecond: nothing is told before it is written.
-fn things<'a>(
+/// Returns all events in order of time. Within a millisecond, recorded events precede messages, because a node records
+/// a change before it reports it.
+fn items<'a>(
     story: &'a OrderStory,
     parties: &'a [Party],
     machines: &BTreeMap<String, Machine>,
-) -> Vec<(u64, Thing<'a>)> {
-    let mut things: Vec<(u64, Thing<'a>)> = Vec::new();
-    things.extend(story.steps.iter().map(|step| (step.at_ms, Thing::Step(step))));
-    things.extend(story.hops.iter().map(|hop| (hop.at_ms, Thing::Hop(hop))));
-    let first = things.iter().map(|(at, _)| *at).min().unwrap_or(0);
-    let last = things.iter().map(|(at, _)| *at).max().unwrap_or(0);
+) -> Vec<(u64, Item<'a>)> {
+    let mut items: Vec<(u64, Item<'a>)> = Vec::new();
+    items.extend(story.steps.iter().map(|step| (step.at_ms, Item::Step(step))));
+    items.extend(story.hops.iter().map(|hop| (hop.at_ms, Item::Hop(hop))));
+    let first = items.iter().map(|(at, _)| *at).min().unwrap_or(0);
+    let last = items.iter().map(|(at, _)| *at).max().unwrap_or(0);
     let within = |at: u64| (first..=last).contains(&at);
     let mut marks = Vec::new();
     for party in parties {
         let Some(machine) = machines.get(&party.name) else { continue };
         for span in &machine.dark {
-            marks.push((span.from_ms, Thing::Mark(&party.name, Mark::Dark)));
-            marks.push((span.to_ms, Thing::Mark(&party.name, Mark::Back)));
+            marks.push((span.from_ms, Item::Mark(&party.name, Mark::Down)));
+            marks.push((span.to_ms, Item::Mark(&party.name, Mark::Up)));
         }
-        marks.extend(machine.led.iter().map(|led| (led.span.from_ms, Thing::Mark(&party.name, Mark::Leads(led.term)))));
+        marks.extend(machine.led.iter().map(|led| (led.span.from_ms, Item::Mark(&party.name, Mark::Leads(led.term)))));
     }
-    things.extend(marks.into_iter().filter(|(at, _)| within(*at)));
-    things.sort_by_key(|(at, thing)| (*at, matches!(thing, Thing::Hop(_))));
-    things
+    items.extend(marks.into_iter().filter(|(at, _)| within(*at)));
+    items.sort_by_key(|(at, item)| (*at, matches!(item, Item::Hop(_))));
+    items
 }
 
-fn rows<'a>(things: &[(u64, Thing<'a>)]) -> (Vec<Row<'a>>, Vec<Bracket>) {
-    let only: Vec<Thing<'a>> = things.iter().map(|(_, thing)| *thing).collect();
+fn rows<'a>(items: &[(u64, Item<'a>)]) -> (Vec<Row<'a>>, Vec<Bracket>) {
+    let only: Vec<Item<'a>> = items.iter().map(|(_, item)| *item).collect();
     let (mut rows, mut brackets): (Vec<Row<'a>>, Vec<Bracket>) = (Vec::new(), Vec::new());
     let mut before: Option<u64> = None;
-    for stretch in stretches(&only) {
-        let until_ms = things[stretch.begin + stretch.long * stretch.times - 1].0;
-        let begun = things[stretch.begin].0;
-        if let Some(silence) = before.and_then(|before| begun.checked_sub(before)).filter(|long| *long >= SILENCE_MS) {
-            let (at_ms, thing) = (begun - silence, Thing::Silence(silence));
-            rows.push(Row { at_ms, until_ms: begun, thing, times: 1, y: 0 });
+    for repetition in repetitions(&only) {
+        let until_ms = items[repetition.begin + repetition.len * repetition.times - 1].0;
+        let begun = items[repetition.begin].0;
+        if let Some(silence) = before.and_then(|before| begun.checked_sub(before)).filter(|len| *len >= SILENCE_MS) {
+            let (at_ms, item) = (begun - silence, Item::Silence(silence));
+            rows.push(Row { at_ms, until_ms: begun, item, times: 1, y: 0 });
         }
         let first = rows.len();
-        let alone = stretch.long == 1;
-        for (at_ms, thing) in &things[stretch.begin..stretch.begin + stretch.long] {
-            let times = if alone { stretch.times } else { 1 };
-            rows.push(Row { at_ms: *at_ms, until_ms, thing: *thing, times, y: 0 });
+        let alone = repetition.len == 1;
+        for (at_ms, item) in &items[repetition.begin..repetition.begin + repetition.len] {
+            let times = if alone { repetition.times } else { 1 };
+            rows.push(Row { at_ms: *at_ms, until_ms, item: *item, times, y: 0 });
         }
-        if !alone && stretch.times > 1 {
-            brackets.push(Bracket { first, last: rows.len() - 1, times: stretch.times, until_ms });
+        if !alone && repetition.times > 1 {
+            brackets.push(Bracket { first, last: rows.len() - 1, times: repetition.times, until_ms });
         }
         before = Some(until_ms);
     }
@@ -206,12 +206,12 @@ fn gutter(rows: &[Row<'_>], height: i64) -> String {
     let mut drawing = Svg::default();
     let first = rows.first().map_or(0, |row| row.at_ms);
     let mut before = None;
-    for row in rows.iter().filter(|row| !matches!(row.thing, Thing::Silence(_))) {
+    for row in rows.iter().filter(|row| !matches!(row.item, Item::Silence(_))) {
         let y = row.y + 4;
         if before != Some(row.at_ms) {
-            drawing.words("t mono end", (58, y), &numbers::clock(row.at_ms));
+            drawing.text("t mono end", (58, y), &numbers::clock(row.at_ms));
             let since = format!("+{}", numbers::clock(row.at_ms.saturating_sub(first)));
-            drawing.words("t mono faint end", (116, y), &since);
+            drawing.text("t mono faint end", (116, y), &since);
         }
         before = Some(row.at_ms);
     }
@@ -228,20 +228,20 @@ struct Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    fn x(&self, place: usize) -> i64 {
-        i64::try_from(place).unwrap_or(0) * self.column + self.column / 2
+    fn x(&self, index: usize) -> i64 {
+        i64::try_from(index).unwrap_or(0) * self.column + self.column / 2
     }
 
     fn x_of(&self, name: &str) -> i64 {
-        self.parties.iter().position(|party| party.name == name).map_or(0, |place| self.x(place))
+        self.parties.iter().position(|party| party.name == name).map_or(0, |index| self.x(index))
     }
 
-    /// The provinces that take part: their place in the record, and from where to where they stand.
+    /// Returns each participating province's index in the record and its left and right x coordinates.
     fn groups(&self) -> Vec<(usize, i64, i64)> {
         let mut groups: Vec<(usize, i64, i64)> = Vec::new();
-        for (place, party) in self.parties.iter().enumerate() {
+        for (index, party) in self.parties.iter().enumerate() {
             let Some(province) = party.province else { continue };
-            let (left, right) = (self.x(place) - self.column / 2 + 4, self.x(place) + self.column / 2 - 4);
+            let (left, right) = (self.x(index) - self.column / 2 + 4, self.x(index) + self.column / 2 - 4);
             match groups.last_mut() {
                 Some(last) if last.0 == province => last.2 = right,
                 _ => groups.push((province, left, right)),
@@ -257,17 +257,17 @@ impl Drawing<'_> {
             drawing.area_below(&format!("tint p{}", province_colour(province)), area, "");
             if let Some(province) = self.record.provinces.get(province) {
                 let long = format!("{} {}", words::province(province), province.code);
-                let fits = if wide(&long) <= right - left - 6 {
+                let fits = if text_width(&long) <= right - left - 6 {
                     long.clone()
                 } else {
                     format!("{} {}", province.name_zh, province.code)
                 };
-                let fits = fitted(&fits, right - left - 6);
-                drawing.words_titled("t strong middle", (i64::midpoint(left, right), 16), &fits, &long);
+                let fits = truncated(&fits, right - left - 6);
+                drawing.text_with_title("t strong middle", (i64::midpoint(left, right), 16), &fits, &long);
             }
         }
-        for (place, party) in self.parties.iter().enumerate() {
-            let area = Area { x: self.x(place) - self.column / 2 + 8, y: 24, width: self.column - 16, height: 24 };
+        for (index, party) in self.parties.iter().enumerate() {
+            let area = Area { x: self.x(index) - self.column / 2 + 8, y: 24, width: self.column - 16, height: 24 };
             let class = match party.province {
                 Some(province) => format!("party p{}", province_colour(province)),
                 None => "party outside".to_owned(),
@@ -279,7 +279,7 @@ impl Drawing<'_> {
                 other => other,
             };
             let class = if party.province.is_some() { "onparty middle" } else { "t strong middle" };
-            drawing.words_titled(class, (self.x(place), 40), &fitted(name, self.column - 18), &party.name);
+            drawing.text_with_title(class, (self.x(index), 40), &truncated(name, self.column - 18), &party.name);
         }
         drawing.finish("head", (self.width + MARGIN, HEAD), "who takes part")
     }
@@ -290,21 +290,21 @@ impl Drawing<'_> {
             let area = Area { x: left, y: 0, width: right - left, height: self.height };
             drawing.area_below(&format!("tint p{}", province_colour(province)), area, "");
         }
-        for (place, party) in self.parties.iter().enumerate() {
-            drawing.line_below("life", (self.x(place), 0), (self.x(place), self.height));
+        for (index, party) in self.parties.iter().enumerate() {
+            drawing.line_below("life", (self.x(index), 0), (self.x(index), self.height));
             if let Some(machine) = self.machines.get(&party.name) {
-                self.life(&mut drawing, (place, party), machine, rows);
+                self.life(&mut drawing, (index, party), machine, rows);
             }
         }
         for row in rows {
-            match row.thing {
-                Thing::Hop(hop) => self.hop(&mut drawing, row, hop),
-                Thing::Step(step) => self.step(&mut drawing, row, step),
-                Thing::Mark(name, mark) => self.mark(&mut drawing, row, name, mark),
-                Thing::Silence(long) => {
+            match row.item {
+                Item::Hop(hop) => self.hop(&mut drawing, row, hop),
+                Item::Step(step) => self.step(&mut drawing, row, step),
+                Item::Mark(name, mark) => self.mark(&mut drawing, row, name, mark),
+                Item::Silence(duration_ms) => {
                     drawing.line("silence", (0, row.y), (self.width, row.y));
-                    let said = format!("⋮ {} later", numbers::length(long));
-                    drawing.words("say faint", (8, row.y + 4), &said);
+                    let label = format!("⋮ {} later", numbers::length(duration_ms));
+                    drawing.text("say faint", (8, row.y + 4), &label);
                 }
             }
         }
@@ -313,15 +313,15 @@ impl Drawing<'_> {
             let x = self.width + 6;
             drawing.path("bracket", &format!("M{} {top}h6V{bottom}h-6", x - 6), "");
             let middle = i64::midpoint(top, bottom);
-            drawing.words("say strong", (x + 6, middle), &format!("×{}", bracket.times));
-            drawing.words("t", (x + 6, middle + 13), &format!("until {}", numbers::clock(bracket.until_ms)));
+            drawing.text("say strong", (x + 6, middle), &format!("×{}", bracket.times));
+            drawing.text("t", (x + 6, middle + 13), &format!("until {}", numbers::clock(bracket.until_ms)));
         }
         let size = (self.width + MARGIN, self.height);
         drawing.finish("body", size, &format!("the way of order {order}"))
     }
 
     /// Draws the machine's status on its lifeline.
-    fn life(&self, drawing: &mut Svg, (place, party): (usize, &Party), machine: &Machine, rows: &[Row<'_>]) {
+    fn life(&self, drawing: &mut Svg, (index, party): (usize, &Party), machine: &Machine, rows: &[Row<'_>]) {
         let state = |row: &Row<'_>| match (machine.is_dark(row.at_ms), machine.leads(row.at_ms)) {
             (true, _) => "dark".to_owned(),
             (false, true) => format!("led p{}", province_colour(party.province.unwrap_or(0))),
@@ -336,8 +336,8 @@ impl Drawing<'_> {
             }
             let end = next.map_or(self.height, |next| next.y);
             if !now.is_empty() {
-                let wide = if now == "dark" { 9 } else { 5 };
-                let area = Area { x: self.x(place) - wide / 2, y: begun, width: wide, height: end - begun };
+                let bar_width = if now == "dark" { 9 } else { 5 };
+                let area = Area { x: self.x(index) - bar_width / 2, y: begun, width: bar_width, height: end - begun };
                 let what = if now == "dark" { "was dark" } else { "led" };
                 drawing.area_below(&now, area, &format!("{} {what}", party.name));
             }
@@ -347,56 +347,56 @@ impl Drawing<'_> {
 
     fn hop(&self, drawing: &mut Svg, row: &Row<'_>, hop: &Hop) {
         let (from, to, y) = (self.x_of(&hop.from), self.x_of(&hop.to), row.y);
-        let way = (to - from).signum();
+        let direction = (to - from).signum();
         let transit = hop.arrived_ms.map(|arrived| arrived.saturating_sub(hop.at_ms));
-        let mut said = hop.what.clone();
+        let mut label = hop.what.clone();
         let mut title = format!("{} s  {} → {}: {}", numbers::clock(hop.at_ms), hop.from, hop.to, hop.what);
         match transit {
             Some(0) => {}
-            Some(long) => {
-                said.push_str(&format!(" · {}", numbers::length(long)));
-                title.push_str(&format!("\nwas {} on its way", numbers::length(long)));
+            Some(duration_ms) => {
+                label.push_str(&format!(" · {}", numbers::length(duration_ms)));
+                title.push_str(&format!("\nwas {} on its way", numbers::length(duration_ms)));
             }
             None => {
-                said.push_str(" · 丢失 lost");
+                label.push_str(" · 丢失 lost");
                 title.push_str("\nnever arrived");
             }
         }
         if row.times > 1 {
-            said.push_str(&format!(" ×{} until {}", row.times, numbers::clock(row.until_ms)));
+            label.push_str(&format!(" ×{} until {}", row.times, numbers::clock(row.until_ms)));
             title.push_str(&format!("\n{} times, the last at {} s", row.times, numbers::clock(row.until_ms)));
         }
-        // An answer begins with its status: it is drawn lighter than what asked for it.
-        let answers = hop.what.len() >= 3 && hop.what.bytes().take(3).all(|byte| byte.is_ascii_digit());
-        let class = match (transit, answers) {
+        // A response starts with its status code, and is drawn lighter than a request.
+        let is_response = hop.what.len() >= 3 && hop.what.bytes().take(3).all(|byte| byte.is_ascii_digit());
+        let class = match (transit, is_response) {
             (None, _) => "lost",
             (_, true) => "answer",
             (_, false) => "ask",
         };
         drawing.open(&format!("hop {class}"), &title);
-        match (way, transit) {
+        match (direction, transit) {
             (0, _) => drawing.path("way", &format!("M{from} {}h24v9h-20", y - 9), ""),
             (_, Some(_)) => {
-                drawing.path("way", &format!("M{from} {y}H{}", to - way * 6), "");
-                drawing.path("tip", &format!("M{to} {y}l{} -4v8z", -way * 8), "");
+                drawing.path("way", &format!("M{from} {y}H{}", to - direction * 6), "");
+                drawing.path("tip", &format!("M{to} {y}l{} -4v8z", -direction * 8), "");
             }
             (_, None) => {
-                // In the last gap before the receiver: a cross on another's lifeline would look as if that
-                // one had got it.
-                let end = to - way * self.column * 4 / 10;
-                drawing.path("way", &format!("M{from} {y}H{}", end - way * 3), "");
+                // Draw the cross in the last gap before the receiver. On another party's lifeline it would suggest that
+                // this party received the message.
+                let end = to - direction * self.column * 4 / 10;
+                drawing.path("way", &format!("M{from} {y}H{}", end - direction * 3), "");
                 drawing.path("cross-out", &format!("M{} {}l10 10m0 -10l-10 10", end - 5, y - 5), "");
             }
         }
         drawing.dot("begin", (from, y), 2);
         let room = self.width + MARGIN - 8;
-        let begin = match (way, transit) {
+        let begin = match (direction, transit) {
             (0, _) => from + 28,
             (-1, None) => to + self.column * 4 / 10 + 10,
             _ => from.min(to) + 9,
         };
-        let begin = begin.min(room - wide(&said)).max(4);
-        drawing.words("say", (begin, y - 5), &fitted(&said, room - begin));
+        let begin = begin.min(room - text_width(&label)).max(4);
+        drawing.text("say", (begin, y - 5), &truncated(&label, room - begin));
         drawing.close();
     }
 
@@ -411,30 +411,30 @@ impl Drawing<'_> {
                 ("outside".to_owned(), x - self.column / 2 + 4, x + self.column / 2 - 4)
             }
         };
-        let mut said = format!("#{} {}", step.index, step.what);
+        let mut label = format!("#{} {}", step.index, step.what);
         if row.times > 1 {
-            said.push_str(&format!(" ×{}", row.times));
+            label.push_str(&format!(" ×{}", row.times));
         }
         let room = (self.width + MARGIN - left - 8).max(40);
-        let width = (right - left - 8).max(wide(&said) + 14).min(room);
+        let width = (right - left - 8).max(text_width(&label) + 14).min(room);
         let title = format!("{} s  {} wrote #{}: {}", numbers::clock(step.at_ms), step.province, step.index, step.what);
         drawing.open("note", &title);
         drawing.area(&format!("paper {colour}"), Area { x: left + 4, y: row.y - 10, width, height: 20 }, "");
         drawing.area(&format!("mark {colour}"), Area { x: left + 4, y: row.y - 10, width: 3, height: 20 }, "");
-        drawing.words("t ink", (left + 12, row.y + 4), &fitted(&said, width - 12));
+        drawing.text("t ink", (left + 12, row.y + 4), &truncated(&label, width - 12));
         drawing.close();
     }
 
     fn mark(&self, drawing: &mut Svg, row: &Row<'_>, name: &str, mark: Mark) {
-        let said = match mark {
-            Mark::Dark => format!("✕ {name} dark"),
-            Mark::Back => format!("△ {name} runs again"),
+        let label = match mark {
+            Mark::Down => format!("✕ {name} dark"),
+            Mark::Up => format!("△ {name} runs again"),
             Mark::Leads(term) => format!("★ {name} leads, term {term}"),
         };
         let x = self.x_of(name);
-        let class = if mark == Mark::Dark { "say alarm" } else { "say strong" };
-        let begin = (x + 9).min(self.width + MARGIN - 8 - wide(&said)).max(4);
-        drawing.words(class, (begin, row.y + 4), &said);
+        let class = if mark == Mark::Down { "say alarm" } else { "say strong" };
+        let begin = (x + 9).min(self.width + MARGIN - 8 - text_width(&label)).max(4);
+        drawing.text(class, (begin, row.y + 4), &label);
     }
 }
 
@@ -455,7 +455,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_has_a_lifeline_and_every_message_an_arrow() {
+    fn each_party_has_lifeline_and_each_message_arrow() {
         let hops = vec![
             hop(100, "street", "44-1", "POST /v1/orders", Some(101)),
             hop(101, "44-1", "51-2", "pay", None),
@@ -470,10 +470,12 @@ mod tests {
         let body = roxmltree::Document::parse(&drawing.body).unwrap();
         let of = |class: &str| {
             body.descendants()
-                .filter(|node| node.attribute("class").is_some_and(|words| words.split(' ').any(|word| word == class)))
+                .filter(|node| {
+                    node.attribute("class").is_some_and(|classes| classes.split(' ').any(|name| name == class))
+                })
                 .count()
         };
-        // street, 11 (it wrote, and none of its machines spoke), 44-1, 51-2, the SP
+        // Clients, province 11 (an event but no messages), 44-1, 51-2 and the SP.
         assert_eq!(of("life"), 5);
         assert_eq!((of("ask"), of("answer"), of("lost"), of("cross-out"), of("note")), (2, 1, 1, 1, 2));
         let head = roxmltree::Document::parse(&drawing.head).unwrap();
@@ -487,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn what_repeats_is_one_arrow_with_how_often() {
+    fn repeated_messages_are_drawn_once_with_count() {
         let mut hops: Vec<Hop> = (0..5).map(|n| hop(100 + n * 10, "44-1", "51-1", "pay", None)).collect();
         for n in 0..3 {
             hops.push(hop(9_000 + n * 10, "44-2", "51-1", "ask", Some(9_001 + n * 10)));
@@ -496,12 +498,12 @@ mod tests {
         let drawing = drawn(&OrderStory { hops, ..OrderStory::default() });
         assert!(drawing.body.contains("pay · 丢失 lost ×5 until 0.140"), "{}", drawing.body);
         assert!(drawing.body.contains(">×3</text>") && drawing.body.contains("until 9.025"), "{}", drawing.body);
-        assert!(drawing.body.contains("later"), "the silence in between is said");
+        assert!(drawing.body.contains("later"), "the idle period is shown");
         assert_eq!(drawing.body.matches("class=\"hop ").count(), 3);
     }
 
     #[test]
-    fn a_story_without_end_is_cut_and_says_so() {
+    fn very_long_story_is_truncated_and_reports_omitted_rows() {
         let hops = (0..50_000).map(|n| hop(n, "street", "44-1", &format!("no {n}"), Some(n))).collect();
         let drawing = drawn(&OrderStory { hops, ..OrderStory::default() });
         assert!(drawing.left_out >= 50_000 - ROWS, "{}", drawing.left_out);

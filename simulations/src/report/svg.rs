@@ -1,4 +1,5 @@
-//! Writes SVG. Two layers, so that a grid can be drawn when its height is known and still lie below.
+//! Minimal SVG writer. It has two layers, so that a grid can be added once its height is known and still lie
+//! underneath.
 
 use std::fmt::Write;
 
@@ -11,32 +12,32 @@ pub(crate) struct Area {
     pub(crate) height: i64,
 }
 
-/// A drawing under way.
+/// An SVG drawing under construction.
 #[derive(Debug, Default)]
 pub(crate) struct Svg {
     below: String,
     above: String,
 }
 
-/// Words as they may stand between and inside of tags. What neither HTML nor XML can say becomes a
-/// replacement character.
-pub(crate) fn escape(words: &str) -> String {
-    let mut text = String::with_capacity(words.len());
-    for character in words.chars() {
+/// Escapes text for element content and attribute values. Characters that are invalid in HTML or XML become U+FFFD.
+pub(crate) fn escape(content: &str) -> String {
+    let mut text = String::with_capacity(content.len());
+    for character in content.chars() {
         match character {
             '&' => text.push_str("&amp;"),
             '<' => text.push_str("&lt;"),
             '>' => text.push_str("&gt;"),
             '"' => text.push_str("&quot;"),
             '\'' => text.push_str("&#39;"),
-            other => text.push(sayable(other)),
+            other => text.push(sanitize_char(other)),
         }
     }
     text
 }
 
-/// The character, or the replacement for one no page can hold.
-pub(crate) fn sayable(character: char) -> char {
+/// Returns `character`, or U+FFFD if it is a noncharacter (U+FFFE, U+FFFF) or a control character other than newline or
+/// tab.
+pub(crate) fn sanitize_char(character: char) -> char {
     match character {
         '\n' | '\t' => character,
         '\u{FFFE}' | '\u{FFFF}' => char::REPLACEMENT_CHARACTER,
@@ -46,62 +47,62 @@ pub(crate) fn sayable(character: char) -> char {
 }
 
 impl Svg {
-    /// A rectangle; what it stands for is told when the pointer rests on it.
+    /// Draws a rectangle with the tooltip `title`.
     pub(crate) fn area(&mut self, class: &str, area: Area, title: &str) {
         push_area(&mut self.above, class, area, title);
     }
 
-    /// A rectangle in the layer below.
+    /// Draws a rectangle in the lower layer.
     pub(crate) fn area_below(&mut self, class: &str, area: Area, title: &str) {
         push_area(&mut self.below, class, area, title);
     }
 
-    /// A line.
+    /// Draws a line.
     pub(crate) fn line(&mut self, class: &str, from: (i64, i64), to: (i64, i64)) {
         push_line(&mut self.above, class, from, to);
     }
 
-    /// A line in the layer below.
+    /// Draws a line in the lower layer.
     pub(crate) fn line_below(&mut self, class: &str, from: (i64, i64), to: (i64, i64)) {
         push_line(&mut self.below, class, from, to);
     }
 
-    /// Words that begin at a place; the classes `end` and `middle` let them end or be centred there.
-    pub(crate) fn words(&mut self, class: &str, at: (i64, i64), words: &str) {
-        self.words_titled(class, at, words, "");
+    /// Draws text that starts at `at`. With the class `end` or `middle`, it ends or is centred there instead.
+    pub(crate) fn text(&mut self, class: &str, at: (i64, i64), content: &str) {
+        self.text_with_title(class, at, content, "");
     }
 
-    /// Words with more words when the pointer rests on them.
-    pub(crate) fn words_titled(&mut self, class: &str, (x, y): (i64, i64), words: &str, title: &str) {
+    /// Draws text with the tooltip `title`.
+    pub(crate) fn text_with_title(&mut self, class: &str, (x, y): (i64, i64), content: &str, title: &str) {
         put(&mut self.above, format_args!("<text class=\"{class}\" x=\"{x}\" y=\"{y}\">"));
         push_title(&mut self.above, title);
-        put(&mut self.above, format_args!("{}</text>", escape(words)));
+        put(&mut self.above, format_args!("{}</text>", escape(content)));
     }
 
-    /// A path; `way` is SVG's own language of moves.
-    pub(crate) fn path(&mut self, class: &str, way: &str, title: &str) {
-        put(&mut self.above, format_args!("<path class=\"{class}\" d=\"{way}\">"));
+    /// Draws a path; `data` is SVG path data.
+    pub(crate) fn path(&mut self, class: &str, data: &str, title: &str) {
+        put(&mut self.above, format_args!("<path class=\"{class}\" d=\"{data}\">"));
         push_title(&mut self.above, title);
         self.above.push_str("</path>");
     }
 
-    /// A dot.
+    /// Draws a dot.
     pub(crate) fn dot(&mut self, class: &str, (x, y): (i64, i64), radius: i64) {
         put(&mut self.above, format_args!("<circle class=\"{class}\" cx=\"{x}\" cy=\"{y}\" r=\"{radius}\"/>"));
     }
 
-    /// What follows belongs together, until [`Svg::close`]; its title is told for all of it.
+    /// Opens a group with the tooltip `title`, until [`Svg::close`].
     pub(crate) fn open(&mut self, class: &str, title: &str) {
         put(&mut self.above, format_args!("<g class=\"{class}\">"));
         push_title(&mut self.above, title);
     }
 
-    /// Ends what [`Svg::open`] began.
+    /// Closes the group that [`Svg::open`] opened.
     pub(crate) fn close(&mut self) {
         self.above.push_str("</g>");
     }
 
-    /// The whole drawing. `label` is for those who do not see it.
+    /// Returns the complete `<svg>` element. `label` is its text for screen readers.
     pub(crate) fn finish(self, class: &str, (width, height): (i64, i64), label: &str) -> String {
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"{class}\" role=\"img\" aria-label=\"{}\" \
@@ -136,23 +137,23 @@ fn push_title(text: &mut String, title: &str) {
 }
 
 fn put(text: &mut String, what: std::fmt::Arguments<'_>) {
-    text.write_fmt(what).expect("a string takes what it is given");
+    text.write_fmt(what).expect("writing to a String cannot fail");
 }
 
-/// How many pixels words take in the small letters of our drawings, roughly; Chinese is double width.
-pub(crate) fn wide(words: &str) -> i64 {
-    i64::try_from(unicode_width::UnicodeWidthStr::width(words)).unwrap_or(0) * 63 / 10
+/// Estimates the width of `content` in the drawings' font, in pixels. Chinese characters count double.
+pub(crate) fn text_width(content: &str) -> i64 {
+    i64::try_from(unicode_width::UnicodeWidthStr::width(content)).unwrap_or(0) * 63 / 10
 }
 
-/// As much of the words as fits into so many pixels, with an ellipsis when that is not all.
-pub(crate) fn fitted(words: &str, pixels: i64) -> String {
-    if wide(words) <= pixels {
-        return words.to_owned();
+/// Truncates `content` to a width of `pixels`, adding an ellipsis if anything is cut.
+pub(crate) fn truncated(content: &str, pixels: i64) -> String {
+    if text_width(content) <= pixels {
+        return content.to_owned();
     }
     let mut text = String::new();
-    for character in words.chars() {
+    for character in content.chars() {
         text.push(character);
-        if wide(&text) + 7 > pixels {
+        if text_width(&text) + 7 > pixels {
             text.pop();
             break;
         }
@@ -168,11 +169,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_made_harmless_and_fit() {
+    fn text_is_escaped_and_truncated() {
         assert_eq!(escape("<a href=\"x\">&'"), "&lt;a href=&quot;x&quot;&gt;&amp;&#39;");
         assert_eq!(escape("a\u{0}\u{1b}b\u{FFFF}\n"), "a\u{FFFD}\u{FFFD}b\u{FFFD}\n");
-        assert_eq!(fitted("short", 100), "short");
-        let long = fitted("广东 Guangdong province", 60);
-        assert!(long.ends_with('…') && wide(&long) <= 66, "{long}");
+        assert_eq!(truncated("short", 100), "short");
+        let long = truncated("广东 Guangdong province", 60);
+        assert!(long.ends_with('…') && text_width(&long) <= 66, "{long}");
     }
 }

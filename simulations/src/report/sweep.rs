@@ -1,4 +1,4 @@
-//! Summary of a sweep over many seeds, added up seed by seed, so that it stays small however many there are.
+//! Summary of a sweep over many seeds. It is accumulated seed by seed, so that the full records need not be kept.
 
 use std::collections::BTreeMap;
 
@@ -8,82 +8,81 @@ use super::figures::{Ended, Took};
 use super::machines::{failovers, leader_changes};
 use crate::record::{Record, Verdict};
 
-/// The form of the JSON; rises when a field changes its meaning.
+/// Version of the JSON format. Incremented when the meaning of a field changes.
 pub const FORMAT: u32 = 1;
 
-/// A sweep over seeds.
+/// Summary of a sweep over seeds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SweepSummary {
-    /// See [`FORMAT`].
+    /// Version of the JSON format ([`FORMAT`]).
     pub format: u32,
-    /// The version of the program.
+    /// Version of the binary.
     pub program: String,
-    /// The scenario's name.
+    /// Name of the scenario.
     pub scenario: String,
-    /// The command that sweeps the same again.
+    /// Command line that reproduces the sweep.
     pub command: String,
-    /// The wall clock when the sweep began, in milliseconds since 1970.
+    /// Start time shown in the report, in ms since the Unix epoch.
     pub began_at_ms: i64,
-    /// The machine's own time from the first seed to the last; less than the runs' sum when seeds ran side
-    /// by side.
+    /// Real duration of the sweep, in ms; less than the sum of the runs if seeds ran in parallel.
     pub real_ms: u64,
     /// Violations, and runs that failed.
     pub violations: Vec<SeedViolation>,
-    /// How often what happened, over all seeds: requests by their end, faults by kind, and the runs' own counts.
+    /// Counters summed over all seeds: requests by outcome, faults by kind, and the runs' own counters.
     pub counts: BTreeMap<String, u64>,
-    /// Coverage: what a sweep must have seen at least once.
+    /// Occurrences of each coverage item that a sweep must reach.
     pub seen: BTreeMap<String, Seen>,
-    /// How long provinces were without a leader: milliseconds, and how often.
+    /// Histogram of failover times: duration in ms → count.
     pub failovers: BTreeMap<u64, u64>,
-    /// Each seed, in the order they were added.
+    /// Figures of each seed, in the order they were added.
     pub seeds: Vec<SeedFigures>,
 }
 
-/// A violation, and the seed that shows it.
+/// A violation and the seed that reproduces it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeedViolation {
-    /// The seed.
+    /// Seed of the run.
     pub seed: u64,
-    /// The property; empty when the run itself went wrong.
+    /// Name of the property; empty if the run itself failed.
     pub property: String,
     /// Description of the violation.
     pub what: String,
-    /// The command that runs the seed again.
+    /// Command line that reproduces the run.
     pub command: String,
 }
 
-/// How often something was seen, and by how many seeds.
+/// Occurrences of one coverage item.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen {
     /// Number of occurrences.
     pub times: u64,
-    /// Number of seeds.
+    /// Number of seeds that reached it.
     pub seeds: u64,
 }
 
 /// Figures of one seed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeedFigures {
-    /// The seed.
+    /// Seed of the run.
     pub seed: u64,
-    /// The verdict.
+    /// Result of the run.
     pub verdict: Verdict,
-    /// Length of the run in virtual time.
+    /// Duration of the run in virtual time, in ms.
     pub virtual_ms: u64,
-    /// The machine's own time the run took.
+    /// Duration of the run in real time, in ms.
     pub real_ms: u64,
     /// Number of requests.
     pub operations: u64,
-    /// Half of them took no longer, in milliseconds.
+    /// Median request latency, in ms.
     pub p50_ms: u64,
-    /// 99 of 100 took no longer, in milliseconds.
+    /// 99th percentile of request latency, in ms.
     pub p99_ms: u64,
-    /// The longest time a province was without a leader.
+    /// Longest period in which a province had no leader, in ms.
     pub failover_max_ms: u64,
 }
 
 impl SweepSummary {
-    /// A sweep that has not run a seed yet.
+    /// Creates an empty summary.
     #[must_use]
     pub fn new(program: &str, scenario: &str, command: &str, began_at_ms: i64) -> Self {
         Self {
@@ -96,7 +95,7 @@ impl SweepSummary {
         }
     }
 
-    /// Adds what one seed came to.
+    /// Adds the record of one seed.
     pub fn add(&mut self, record: &Record) {
         let mut took: Vec<u64> = record.operations.iter().map(|operation| operation.took_ms).collect();
         let took = Took::of(&mut took);
@@ -133,7 +132,7 @@ impl SweepSummary {
         }
     }
 
-    /// Adds a seed whose process left no record behind.
+    /// Adds a seed whose process produced no record.
     pub fn add_lost(&mut self, seed: u64, command: &str, why: &str) {
         self.seeds.push(SeedFigures { seed, verdict: Verdict::Inconclusive, ..SeedFigures::default() });
         let (command, what) = (command.to_owned(), why.to_owned());
@@ -141,7 +140,7 @@ impl SweepSummary {
     }
 
     fn count(&mut self, record: &Record) {
-        // What the run has counted itself is not counted twice.
+        // Skip counters that the record already has, so that they are not counted twice.
         let mut add = |name: String, times: u64| {
             if !record.counts.contains_key(&name) {
                 *self.counts.entry(name).or_default() += times;
@@ -160,7 +159,8 @@ impl SweepSummary {
         }
     }
 
-    /// What came of all of it: violated when any seed was, passed when all were and there was one.
+    /// Returns `Violated` if any seed was violated, `Passed` if there are seeds and all passed, and otherwise
+    /// `Inconclusive`.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
         let any = |verdict| self.seeds.iter().any(|seed| seed.verdict == verdict);
@@ -173,13 +173,13 @@ impl SweepSummary {
         }
     }
 
-    /// Coverage items that no seed has reached.
+    /// Returns the coverage items that no seed has reached.
     #[must_use]
     pub fn never_seen(&self) -> Vec<&str> {
         self.seen.iter().filter(|(_, seen)| seen.times == 0).map(|(name, _)| name.as_str()).collect()
     }
 
-    /// Virtual time over all seeds.
+    /// Returns the total virtual time of all seeds, in ms.
     #[must_use]
     pub fn virtual_ms(&self) -> u64 {
         self.seeds.iter().fold(0, |sum, seed| sum.saturating_add(seed.virtual_ms))
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn seeds_add_up() {
+    fn summary_sums_seeds_and_takes_worst_verdict() {
         let mut summary = SweepSummary::new("0.1.0", "nation", "mpss-sim sweep", 0);
         assert_eq!(summary.verdict(), Verdict::Inconclusive);
         let (one, other) = (sample::run(1), sample::run(2));
@@ -209,9 +209,13 @@ mod tests {
         let requests: u64 =
             ["done", "refused", "unknown"].iter().map(|end| summary.counts[&format!("requests {end}")]).sum();
         assert_eq!(requests, (one.operations.len() + other.operations.len()) as u64);
-        let struck: usize = [&one, &other].iter().map(|record| kinds(record, "crash")).sum();
-        assert_eq!(summary.counts["fault: crash"], struck as u64);
-        assert_eq!(summary.counts["leader changes"], 2 * one.counts["leader changes"], "it is not counted twice");
+        let crashes: usize = [&one, &other].iter().map(|record| kinds(record, "crash")).sum();
+        assert_eq!(summary.counts["fault: crash"], crashes as u64);
+        assert_eq!(
+            summary.counts["leader changes"],
+            2 * one.counts["leader changes"],
+            "leader changes are not counted twice"
+        );
         assert_eq!(summary.seen["leader died with unsynced tail"].seeds, 2);
         assert_eq!(summary.never_seen(), ["ported number refused"]);
         assert_eq!(summary.virtual_ms(), one.virtual_ms + other.virtual_ms);

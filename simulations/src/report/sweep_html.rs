@@ -1,25 +1,25 @@
-//! One page about many seeds.
+//! Self-contained HTML report of a sweep.
 
 use std::collections::BTreeMap;
 
 use askama::Template;
 
-use super::distribution::{distribution, part};
-use super::html::{Said, Tile, rendered, said};
+use super::distribution::{distribution, percentile};
+use super::html::{Tile, VerdictView, rendered, verdict_view};
 use super::numbers;
 use super::sweep::{SeedFigures, SeedViolation, SweepSummary};
 use crate::record::Verdict;
 
-/// How many cells the map of seeds has at most.
+/// Maximum number of cells in the seed grid.
 const CELLS: usize = 2_400;
-/// Most violations shown on a page.
+/// Maximum number of violations shown.
 const VIOLATIONS: usize = 500;
 
 #[derive(Template)]
 #[template(path = "sweep.html")]
 struct Page<'a> {
     summary: &'a SweepSummary,
-    verdict: Said,
+    verdict: VerdictView,
     sub: String,
     wall_clock: String,
     tiles: Vec<Tile>,
@@ -56,11 +56,11 @@ struct SeenView<'a> {
     never: bool,
     times: String,
     seeds: String,
-    /// In percent of all seeds.
+    /// Width of the bar: the percentage of seeds that reached the item.
     width: u64,
 }
 
-/// The page. The same summary gives the same page.
+/// Renders the report. The output depends only on `summary`.
 #[must_use]
 pub fn page(summary: &SweepSummary) -> String {
     let seeds = count_of(summary.seeds.len());
@@ -68,7 +68,7 @@ pub fn page(summary: &SweepSummary) -> String {
     let shown = summary.violations.len().min(VIOLATIONS);
     let page = Page {
         summary,
-        verdict: said(summary.verdict()),
+        verdict: verdict_view(summary.verdict()),
         sub: sub(summary),
         wall_clock: numbers::wall_clock(summary.began_at_ms),
         tiles: tiles(summary),
@@ -143,12 +143,12 @@ fn tiles(summary: &SweepSummary) -> Vec<Tile> {
             "失主",
             "failovers",
             numbers::grouped(failovers),
-            format!("median {}", numbers::length(part(&summary.failovers, 50))),
+            format!("median {}", numbers::length(percentile(&summary.failovers, 50))),
         ),
     ]
 }
 
-/// A cell shows the worst of its seeds.
+/// Builds one cell of the seed grid, which shows the worst verdict of its seeds.
 fn cell(seeds: &[SeedFigures]) -> Cell {
     let any = |verdict| seeds.iter().any(|seed| seed.verdict == verdict);
     let class = if any(Verdict::Violated) {
@@ -183,15 +183,21 @@ fn plots(summary: &SweepSummary) -> Vec<Plot> {
     let speeds = collect(&mut ran().map(|seed| seed.virtual_ms.saturating_mul(10) / seed.real_ms.max(1)));
     let slowest = collect(&mut ran().map(|seed| seed.p99_ms));
     let longest = collect(&mut ran().map(|seed| seed.failover_max_ms));
-    let spread = |values: &BTreeMap<u64, u64>, said: &dyn Fn(u64) -> String| {
-        format!("p50 {} · p99 {} · max {}", said(part(values, 50)), said(part(values, 99)), said(part(values, 100)))
+    let spread = |values: &BTreeMap<u64, u64>, format_value: &dyn Fn(u64) -> String| {
+        format!(
+            "p50 {} · p99 {} · max {}",
+            format_value(percentile(values, 50)),
+            format_value(percentile(values, 99)),
+            format_value(percentile(values, 100))
+        )
     };
-    let plot = |chinese, english: &'static str, values: &BTreeMap<u64, u64>, said: &dyn Fn(u64) -> String| Plot {
-        chinese,
-        english,
-        more: if values.is_empty() { "none".to_owned() } else { spread(values, said) },
-        drawing: distribution(values, english, said),
-    };
+    let plot =
+        |chinese, english: &'static str, values: &BTreeMap<u64, u64>, format_value: &dyn Fn(u64) -> String| Plot {
+            chinese,
+            english,
+            more: if values.is_empty() { "none".to_owned() } else { spread(values, format_value) },
+            drawing: distribution(values, english, format_value),
+        };
     let tenths = |value: u64| format!("{}.{}×", value / 10, value % 10);
     vec![
         plot("失主时长", "Failover: without a leader", &summary.failovers, &numbers::length),

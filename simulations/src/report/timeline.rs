@@ -1,36 +1,35 @@
-//! Everything over virtual time, one below the other on the same axis: requests, latency, faults, and
-//! what each machine did.
+//! Timeline of a run: throughput, latency, faults and machine status, stacked on one axis of virtual time.
 //!
 //! ```text
-//!  gutter │ begin of life, end of faults
+//!  gutter │ start of workload, end of faults
 //!  1/s    │ ▂▃▅ done, refused, unknown
-//!  ms     │ p50, p99, the slowest
-//!  faults │ a lane for each kind
-//!  44-1   │ a lane for each machine
+//!  ms     │ p50, p99, maximum
+//!  faults │ one lane per kind
+//!  44-1   │ one lane per machine
 //! ```
 //!
-//! Gutter and plot are two drawings of the same height, so that the gutter stays in sight when the plot
-//! is scrolled on a small screen.
+//! The gutter and the plot are separate drawings of the same height, so that the gutter stays visible when the plot is
+//! scrolled on a small screen.
 
-use super::svg::{Area, Svg, fitted};
+use super::svg::{Area, Svg, truncated};
 use super::{figures, lanes, numbers, panels, scale};
 use crate::record::{Operation, Record};
 
-/// Width of the names, in pixels.
+/// Width of the label gutter, in pixels.
 const GUTTER: i64 = 164;
 /// Width of the time axis, in pixels.
 const PLOT: i64 = 990;
-/// Room at the right for the last mark's words.
+/// Right margin for the last tick label, in pixels.
 const MARGIN: i64 = 22;
 
-/// The two drawings, and what the plots could not say by themselves.
+/// The gutter and plot as SVG, with the values for their caption.
 #[derive(Debug)]
 pub(crate) struct Timeline {
     pub(crate) gutter: String,
     pub(crate) plot: String,
     /// Length of a bucket, as text.
     pub(crate) bucket: String,
-    /// How many requests ended before people began, and are not drawn.
+    /// Number of requests that ended before the workload started and are not drawn.
     pub(crate) before_open: usize,
 }
 
@@ -44,48 +43,48 @@ pub(crate) struct Canvas {
 }
 
 impl Canvas {
-    /// A heading over a part, and the room it takes.
+    /// Draws a section heading and advances `y` past it.
     pub(crate) fn heading(&mut self, chinese: &str, english: &str, more: &str) {
-        self.gutter.words("h", (0, self.y + 13), chinese);
-        self.gutter.words("h2", (0, self.y + 29), english);
-        self.plot.words("t say", (0, self.y + 13), more);
+        self.gutter.text("h", (0, self.y + 13), chinese);
+        self.gutter.text("h2", (0, self.y + 29), english);
+        self.plot.text("t say", (0, self.y + 13), more);
         self.y += 22;
     }
 
-    /// Words at the right edge of the gutter.
-    pub(crate) fn label(&mut self, y: i64, words: &str) {
-        self.gutter.words("t end", (GUTTER - 8, y), &fitted(words, GUTTER - 8));
+    /// Draws a right-aligned label in the gutter.
+    pub(crate) fn label(&mut self, y: i64, label: &str) {
+        self.gutter.text("t end", (GUTTER - 8, y), &truncated(label, GUTTER - 8));
     }
 
-    /// A line all over the plot.
+    /// Draws a horizontal line across the plot.
     pub(crate) fn rule(&mut self, class: &str, y: i64) {
         self.plot.line_below(class, (0, y), (self.time.width, y));
     }
 
-    /// The marks of time.
+    /// Draws the tick labels of the time axis.
     pub(crate) fn axis(&mut self) {
         let (marks, step) = self.time.marks();
         for at in marks {
             let x = self.time.x(at);
             let side = if x < 20 { "t" } else { "t middle" };
-            self.plot.words(side, (x, self.y + 14), &numbers::mark(at, step));
+            self.plot.text(side, (x, self.y + 14), &numbers::mark(at, step));
         }
         self.y += 30;
     }
 }
 
-/// Draws it.
+/// Draws the timeline of `record`.
 pub(crate) fn timeline(record: &Record) -> Timeline {
     let last_end = record.operations.iter().map(|operation| operation.at_ms.saturating_add(operation.took_ms)).max();
-    // A request that never ended would push everything else into one pixel: the run's length is the
-    // measure, and what ended later counts in the last bucket.
+    // Limit the axis to twice the run's duration, or a request that never ended would squeeze everything else into one
+    // pixel. Requests that end later count in the last bucket.
     let whole = record.virtual_ms.max(last_end.unwrap_or(0).min(record.virtual_ms.saturating_mul(2))).max(1_000);
     let bucket_ms = scale::bucket_ms(whole);
     let until_ms = (whole - 1) / bucket_ms * bucket_ms + bucket_ms;
     let time = scale::TimeScale { width: PLOT, until_ms };
     let mut canvas = Canvas { time, gutter: Svg::default(), plot: Svg::default(), y: 0 };
 
-    // What sets the scene comes all at once, and would make people's requests look like none.
+    // Set-up requests come in one burst that would dwarf the workload, so they are omitted.
     let ended_ms = |operation: &Operation| operation.at_ms.saturating_add(operation.took_ms);
     let drawn: Vec<&Operation> =
         record.operations.iter().filter(|operation| ended_ms(operation) >= record.open_ms).collect();
@@ -116,7 +115,7 @@ pub(crate) fn timeline(record: &Record) -> Timeline {
     }
 }
 
-/// When people began and when faults ended; where the lines stand.
+/// Labels the start of the workload and the end of the faults, and returns their x coordinates.
 fn moments(canvas: &mut Canvas, record: &Record) -> Vec<i64> {
     let mut lines = Vec::new();
     let named = [("开始 people begin", record.open_ms), ("痊愈 healed", record.healed_ms)];
@@ -125,16 +124,16 @@ fn moments(canvas: &mut Canvas, record: &Record) -> Vec<i64> {
             continue;
         }
         let x = canvas.time.x(at);
-        let words = format!("{name} {} s", numbers::clock(at));
-        let (class, x_words) = if x > PLOT - 180 { ("moment-words end", x - 5) } else { ("moment-words", x + 5) };
-        canvas.plot.words(class, (x_words, 12 + row * 14), &words);
+        let label = format!("{name} {} s", numbers::clock(at));
+        let (class, label_x) = if x > PLOT - 180 { ("moment-words end", x - 5) } else { ("moment-words", x + 5) };
+        canvas.plot.text(class, (label_x, 12 + row * 14), &label);
         lines.push(x);
     }
     canvas.y += 34;
     lines
 }
 
-/// The rectangle between two pixels of time, never thinner than one.
+/// Returns the rectangle between two x coordinates, at least one pixel wide.
 pub(crate) const fn between(x1: i64, x2: i64, y: i64, height: i64) -> Area {
     let width = if x2 - x1 < 1 { 1 } else { x2 - x1 };
     Area { x: x1, y, width, height }

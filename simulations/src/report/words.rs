@@ -1,4 +1,4 @@
-//! Labels of the reports, in both languages. A word that is not known here stands as it is in the record.
+//! Chinese and English labels for the reports. Names without a translation are shown as they are in the record.
 
 use crate::record::{Ending, Province, Verdict};
 
@@ -75,22 +75,22 @@ const FAULTS: &[(&str, &str)] = &[
     ("leadership_handed_over", "移交主节点"),
 ];
 
-/// The Chinese of a flow; empty when there is none.
+/// Returns the Chinese label of a flow, or an empty string.
 pub(crate) fn flow_zh(flow: &str) -> &'static str {
     exact(FLOWS, flow)
 }
 
-/// The Chinese of a kind of fault; empty when there is none.
+/// Returns the Chinese label of a kind of fault, or an empty string.
 pub(crate) fn fault_zh(kind: &str) -> &'static str {
     exact(FAULTS, kind)
 }
 
-/// Where a flow stands among the others: purchases first, then the rest, the unknown last.
-pub(crate) fn flow_place(flow: &str) -> usize {
+/// Returns the sort key of a flow: purchases first, unknown flows last.
+pub(crate) fn flow_rank(flow: &str) -> usize {
     FLOWS.iter().position(|(name, _)| *name == flow).unwrap_or(FLOWS.len())
 }
 
-/// The verdict in Chinese, in English, and the sign that says it without a colour.
+/// Returns a verdict's Chinese label, English label, and a symbol that identifies it without colour.
 pub(crate) fn verdict(verdict: Verdict) -> (&'static str, &'static str, &'static str) {
     match verdict {
         Verdict::Passed => ("通过", "passed", "✓"),
@@ -99,7 +99,7 @@ pub(crate) fn verdict(verdict: Verdict) -> (&'static str, &'static str, &'static
     }
 }
 
-/// Label of an outcome.
+/// Returns the label of an outcome.
 pub(crate) fn ending(ending: Ending) -> &'static str {
     match ending {
         Ending::Done => "done",
@@ -108,7 +108,7 @@ pub(crate) fn ending(ending: Ending) -> &'static str {
     }
 }
 
-/// `广东 Guangdong`, or what of it is known.
+/// Returns a province's label, such as `广东 Guangdong`. The code substitutes for a missing name.
 pub(crate) fn province(province: &Province) -> String {
     [&province.name_zh, &province.name, &province.code]
         .into_iter()

@@ -1,4 +1,4 @@
-//! Everything that can go wrong, with how often it usually does.
+//! The kinds of faults, with their default rate, duration and strength.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,56 +9,56 @@ pub enum Reach {
     Machine,
     /// One province.
     Province,
-    /// The way from one machine to another.
+    /// The one-directional link from one machine to another.
     Link,
-    /// The whole network, or what goes to and from one machine.
+    /// The whole network, or the traffic to and from one machine.
     Network,
-    /// Whoever stands outside, or the whole nation.
+    /// An external system, or all provinces.
     Nation,
 }
 
 macro_rules! kinds {
     ($($(#[doc = $doc:literal])* $name:ident $word:literal $reach:ident every $every:literal lasts $low:literal..$high:literal
         strength $least:literal..$most:literal;)*) => {
-        /// One kind of fault. The words are those of scenarios and records.
+        /// A kind of fault. Scenarios and records refer to it by its [`name`](Self::name).
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         pub enum FaultKind { $($(#[doc = $doc])* #[serde(rename = $word)] $name,)* }
 
         impl FaultKind {
-            /// All of them.
+            /// All kinds.
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// The word for it.
+            /// Returns the name used in scenarios and records.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$name => $word,)* }
             }
 
-            /// Description for reports and `--help`.
+            /// Returns the description for reports and `--help`.
             #[must_use]
             pub const fn about(self) -> &'static str {
                 match self { $(Self::$name => concat!($($doc),*),)* }
             }
 
-            /// Targets it can have.
+            /// Returns the targets that this kind can have.
             #[must_use]
             pub const fn reach(self) -> Reach {
                 match self { $(Self::$name => Reach::$reach,)* }
             }
 
-            /// About how often it strikes in a country of twelve machines, in milliseconds.
+            /// Returns the default mean interval between faults in a deployment of twelve machines, in ms.
             #[must_use]
             pub const fn usual_every_ms(self) -> u64 {
                 match self { $(Self::$name => $every,)* }
             }
 
-            /// Default duration, shortest and longest, in milliseconds.
+            /// Returns the default minimum and maximum duration, in ms.
             #[must_use]
             pub const fn usual_lasts_ms(self) -> [u64; 2] {
                 match self { $(Self::$name => [$low, $high],)* }
             }
 
-            /// Default strength, lowest and highest, in its own measure.
+            /// Returns the default minimum and maximum strength. The unit depends on the kind.
             #[must_use]
             pub const fn usual_strength(self) -> [u64; 2] {
                 match self { $(Self::$name => [$least, $most],)* }
@@ -192,7 +192,7 @@ kinds! {
 }
 
 impl FaultKind {
-    /// False for attacks, which are no accidents, and for what needs a midnight: they have no usual rate.
+    /// Returns `true` if the kind is injected by default. Attacks and faults that need a day cut are not.
     #[must_use]
     pub const fn is_usual(self) -> bool {
         !matches!(self, Self::CrashAtWork | Self::LyingProvince | Self::StolenCertificate)

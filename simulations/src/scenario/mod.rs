@@ -1,5 +1,5 @@
-//! Scenarios: what a country is made of, who lives in it, and what goes wrong. A scenario is a TOML
-//! file that a tester writes; `docs/SIMULATING.md` shows how. Everything left out is as usual.
+//! Simulation scenarios: topology, workload and faults. A scenario is a TOML file (see `docs/SIMULATING.md`); omitted
+//! keys have default values.
 
 use std::collections::BTreeSet;
 
@@ -19,39 +19,39 @@ pub use target::Target;
 use crate::people::Habits;
 use crate::steps;
 
-/// Provinces at most: all there are.
+/// Maximum number of provinces: all that exist.
 const PROVINCES_MAX: usize = 31;
-/// Virtual seconds at most: a week.
+/// Maximum workload duration in virtual seconds: one week.
 const SECONDS_MAX: u64 = 7 * 86_400;
-/// People of one province at most.
+/// Maximum number of subscribers per province.
 const PEOPLE_MAX: usize = 10_000;
 
-/// Virtual time that a day may last, in milliseconds.
+/// Allowed length of a business day, in virtual ms.
 const DAY_MS: std::ops::RangeInclusive<u64> = 10_000..=3_600_000;
-/// Clocks of provinces are apart by so much at most, in milliseconds.
+/// Maximum offset between the clocks of two provinces, in ms.
 const APART_MAX_MS: u64 = 5_000;
 
-/// A scenario.
+/// The topology, workload and faults of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Scenario {
-    /// A word for it.
+    /// Name of the scenario: ASCII letters, digits, `-`, `_` and `.`.
     pub name: String,
-    /// Its purpose, in a sentence.
+    /// One-sentence description.
     pub about: String,
-    /// The seed, unless the command line gives another.
+    /// Default seed; the command line overrides it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
     /// The provinces and their replicas.
     pub topology: Topology,
-    /// The days that end within the run.
+    /// Day cuts during the run.
     #[serde(skip_serializing_if = "Days::are_none")]
     pub calendar: Days,
     /// Subscribers and their requests.
     pub workload: Workload,
     /// Faults to inject.
     pub faults: Faults,
-    /// What named people do and expect, line by line; see `steps`.
+    /// Scripted actions and expectations of named users, one per line; see `steps`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub steps: String,
 }
@@ -60,14 +60,14 @@ pub struct Scenario {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Topology {
-    /// Codes of the provinces; the national platform is always there.
+    /// Province codes. The national platform is always included and must not be listed.
     pub provinces: Vec<String>,
-    /// Replicas of each: 1, 3 or 5.
+    /// Replicas per province: 1, 3 or 5.
     pub replicas: u64,
-    /// Codes of those whose virtual accounts the platform of unified payments keeps.
+    /// Codes of the provinces whose virtual accounts the UPP keeps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub upp_accounts: Vec<String>,
-    /// What is over leaves memory after this time, in virtual milliseconds; never when not given.
+    /// Time after which completed rows are evicted from memory, in virtual ms. `None` disables eviction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hot_ms: Option<u64>,
 }
@@ -83,13 +83,13 @@ impl Default for Topology {
     }
 }
 
-/// The days that end within a run. Where there are any, each province has a finance desk.
+/// Day cuts during a run. If there are any, each province also runs a finance workload.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Days {
-    /// Moments at which it is midnight, in virtual milliseconds since people began to live; business time is moved for it.
+    /// Times of midnight, in virtual ms since the start of the workload. Business time is advanced to match.
     pub midnights_ms: Vec<u64>,
-    /// How far the clocks of two provinces are apart at most, in milliseconds.
+    /// Maximum offset between the clocks of two provinces, in ms.
     pub apart_ms: u64,
 }
 
@@ -100,13 +100,13 @@ impl Days {
 
     fn check(&self) -> Result<(), ScenarioError> {
         if self.apart_ms > APART_MAX_MS {
-            return Err(wrong("calendar.apart_ms", format!("at most {APART_MAX_MS}")));
+            return Err(invalid("calendar.apart_ms", format!("at most {APART_MAX_MS}")));
         }
-        let befores = [0].into_iter().chain(self.midnights_ms.iter().copied());
-        match befores.zip(&self.midnights_ms).position(|(before, at)| !DAY_MS.contains(&at.saturating_sub(before))) {
-            Some(place) => {
+        let day_starts = [0].into_iter().chain(self.midnights_ms.iter().copied());
+        match day_starts.zip(&self.midnights_ms).position(|(before, at)| !DAY_MS.contains(&at.saturating_sub(before))) {
+            Some(index) => {
                 let why = format!("a day lasts {} to {} ms", DAY_MS.start(), DAY_MS.end());
-                Err(wrong(format!("calendar.midnights_ms[{place}]"), why))
+                Err(invalid(format!("calendar.midnights_ms[{index}]"), why))
             }
             None => Ok(()),
         }
@@ -119,17 +119,17 @@ impl Days {
 pub struct Workload {
     /// Length of the workload, in virtual seconds.
     pub seconds: u64,
-    /// Subscribers of each province.
+    /// Number of subscribers per province.
     pub people: usize,
-    /// Shortest and longest pause between two things that one person does, in milliseconds.
+    /// Minimum and maximum think time between two actions of a subscriber, in ms.
     pub pause_ms: [u64; 2],
-    /// Requests that are sent twice, in parts of a million.
+    /// Share of requests that are sent twice, in parts per million.
     pub twice_ppm: u32,
-    /// Purchases that go to the busiest SP, in parts of a million.
+    /// Share of purchases that go to the busiest SP, in parts per million.
     pub hot_sp_ppm: u32,
-    /// Shares of what people do.
+    /// Relative weights of the subscribers' actions.
     pub habits: Habits,
-    /// Only these turns of people's lives are lived, such as `13300046201:7`; all when not given.
+    /// Workload turns to run, as `number:turn` (such as `13300046201:7`). `None` runs all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only: Option<BTreeSet<String>>,
 }
@@ -152,15 +152,14 @@ impl Default for Workload {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Faults {
-    /// Every kind of fault at its usual rate; rules replace the usual one of their kind.
+    /// Whether every kind of fault is injected at its default rate. A rule replaces the default for its kind.
     pub usual: bool,
-    /// Kinds that do not happen although [`Self::usual`] is on.
+    /// Kinds to exclude from [`Self::usual`].
     pub without: Vec<FaultKind>,
     /// Fault rules: kind, rate and targets.
     #[serde(rename = "rule")]
     pub rules: Vec<Rule>,
-    /// Exactly what happens, instead of everything above: as written by the search for a smaller
-    /// failing run.
+    /// Exact list of faults, which overrides all other fields. Written when a failing run is shrunk.
     #[serde(rename = "strike", skip_serializing_if = "Option::is_none")]
     pub strikes: Option<Vec<Strike>>,
 }
@@ -171,28 +170,28 @@ impl Default for Faults {
     }
 }
 
-/// How often one kind of fault strikes, whom, and for how long.
+/// The rate, targets, duration and strength of one kind of fault.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rule {
     /// Kind of fault.
     pub kind: FaultKind,
-    /// It strikes about once in this time, in virtual milliseconds; never by itself when not given.
+    /// Mean interval between faults, in virtual ms. If `None`, only `at_ms` applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every_ms: Option<u64>,
-    /// It strikes at these moments, in virtual milliseconds since people began to live.
+    /// Fixed injection times, in virtual ms since the start of the workload.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub at_ms: Vec<u64>,
-    /// Not before this moment.
+    /// Start of the period in which `every_ms` applies, in virtual ms since the start of the workload.
     #[serde(default)]
     pub from_ms: u64,
-    /// Not after this moment; to the end when not given.
+    /// End of the period in which `every_ms` applies; defaults to the end of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_ms: Option<u64>,
-    /// Shortest and longest time it lasts, in milliseconds; the kind's usual when not given.
+    /// Minimum and maximum duration, in ms. The default depends on the kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lasts_ms: Option<[u64; 2]>,
-    /// How bad it is, lowest and highest, in the kind's own measure; its usual when not given.
+    /// Minimum and maximum strength. The unit and the default depend on the kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub strength: Option<[u64; 2]>,
     /// Possible targets; any when empty.
@@ -201,7 +200,7 @@ pub struct Rule {
 }
 
 impl Rule {
-    /// A kind at its usual rate in a country of so many machines.
+    /// Returns the default rule for `kind`, with its rate scaled to the number of machines.
     #[must_use]
     pub fn usual(kind: FaultKind, machines: u64) -> Self {
         Self {
@@ -217,7 +216,7 @@ impl Rule {
     }
 }
 
-/// The machines of the country that usual rates are given for.
+/// Number of machines for which the default rates are specified.
 const USUAL_MACHINES: u64 = 12;
 
 impl Default for Scenario {
@@ -235,7 +234,7 @@ impl Default for Scenario {
     }
 }
 
-/// A scenario that can not be run: which key, and why.
+/// An invalid scenario: the offending key and the reason.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {why}")]
 pub struct ScenarioError {
@@ -245,97 +244,97 @@ pub struct ScenarioError {
     pub why: String,
 }
 
-fn wrong(key: impl Into<String>, why: impl Into<String>) -> ScenarioError {
+fn invalid(key: impl Into<String>, why: impl Into<String>) -> ScenarioError {
     ScenarioError { key: key.into(), why: why.into() }
 }
 
 impl Scenario {
-    /// Reads a scenario.
+    /// Parses and validates a scenario in TOML.
     ///
     /// # Errors
-    /// The first key that is wrong.
+    /// [`ScenarioError`] for the first invalid key.
     pub fn parse(text: &str) -> Result<Self, ScenarioError> {
-        let document = toml::Deserializer::parse(text).map_err(|error| wrong("(the file)", error.message()))?;
+        let document = toml::Deserializer::parse(text).map_err(|error| invalid("(the file)", error.message()))?;
         let scenario: Self = serde_path_to_error::deserialize(document).map_err(|error| {
             let key = error.path().to_string();
             let why = error.inner().message().to_owned();
-            wrong(if key == "." { "(top level)".to_owned() } else { key }, why)
+            invalid(if key == "." { "(top level)".to_owned() } else { key }, why)
         })?;
         scenario.check()?;
         Ok(scenario)
     }
 
-    /// The scenario as a file.
+    /// Serializes the scenario as TOML.
     ///
     /// # Panics
-    /// Never: everything in it can be written.
+    /// Never: every field can be represented in TOML.
     #[must_use]
     pub fn to_toml(&self) -> String {
         toml::to_string(self).expect("a scenario is plain data")
     }
 
-    /// The provinces, the national platform first.
+    /// Returns the provinces, the national platform first.
     #[must_use]
     pub fn provinces(&self) -> Vec<ProvinceId> {
         let named = self.topology.provinces.iter().filter_map(|code| code.parse().ok());
         std::iter::once(ProvinceId::NATIONAL).chain(named).collect()
     }
 
-    /// The provinces whose virtual accounts the platform of unified payments keeps.
+    /// Returns the provinces whose virtual accounts the UPP keeps.
     pub fn upp_accounts(&self) -> impl Iterator<Item = ProvinceId> {
         self.topology.upp_accounts.iter().filter_map(|code| code.parse().ok())
     }
 
-    /// The midnights that people live to see, in milliseconds since they began.
+    /// Returns the midnights that fall within the workload, in ms since its start.
     #[must_use]
     pub fn midnights_ms(&self) -> Vec<u64> {
         self.calendar.midnights_ms.iter().copied().filter(|ms| *ms < self.workload.seconds * 1_000).collect()
     }
 
-    /// Machines in the whole country.
+    /// Returns the total number of machines, including the national platform's.
     #[must_use]
     pub fn machines(&self) -> u64 {
         (self.topology.provinces.len() as u64 + 1) * self.topology.replicas
     }
 
-    /// Checks what the types can not say.
+    /// Validates the constraints that the types do not express.
     ///
     /// # Errors
-    /// The first key that is wrong.
+    /// [`ScenarioError`] for the first invalid key.
     pub fn check(&self) -> Result<(), ScenarioError> {
         if self.name.is_empty() || !self.name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
         {
-            return Err(wrong("name", "letters, digits, '-', '_' and '.'"));
+            return Err(invalid("name", "letters, digits, '-', '_' and '.'"));
         }
         let mut seen = BTreeSet::new();
-        for (place, code) in self.topology.provinces.iter().enumerate() {
-            let key = format!("topology.provinces[{place}]");
-            let province = code.parse::<ProvinceId>().map_err(|error| wrong(&key, error.to_string()))?;
+        for (index, code) in self.topology.provinces.iter().enumerate() {
+            let key = format!("topology.provinces[{index}]");
+            let province = code.parse::<ProvinceId>().map_err(|error| invalid(&key, error.to_string()))?;
             if province.is_national() {
-                return Err(wrong(key, "the national platform is always there"));
+                return Err(invalid(key, "the national platform is always there"));
             }
             if !seen.insert(province) {
-                return Err(wrong(key, format!("{province} is there twice")));
+                return Err(invalid(key, format!("{province} is there twice")));
             }
         }
         if seen.is_empty() || seen.len() > PROVINCES_MAX {
-            return Err(wrong("topology.provinces", format!("1 to {PROVINCES_MAX} provinces")));
+            return Err(invalid("topology.provinces", format!("1 to {PROVINCES_MAX} provinces")));
         }
-        for (place, code) in self.topology.upp_accounts.iter().enumerate() {
-            let key = format!("topology.upp_accounts[{place}]");
-            let province = code.parse::<ProvinceId>().map_err(|error| wrong(&key, error.to_string()))?;
+        for (index, code) in self.topology.upp_accounts.iter().enumerate() {
+            let key = format!("topology.upp_accounts[{index}]");
+            let province = code.parse::<ProvinceId>().map_err(|error| invalid(&key, error.to_string()))?;
             if province.is_national() {
-                return Err(wrong(key, "nobody lives at the national platform"));
+                return Err(invalid(key, "nobody lives at the national platform"));
             }
         }
         if self.topology.hot_ms.is_some_and(|ms| !(1_000..=86_400_000).contains(&ms)) {
-            return Err(wrong("topology.hot_ms", "1000 to 86400000"));
+            return Err(invalid("topology.hot_ms", "1000 to 86400000"));
         }
         if ![1, 3, 5].contains(&self.topology.replicas) {
-            return Err(wrong("topology.replicas", format!("{} is not 1, 3 or 5", self.topology.replicas)));
+            return Err(invalid("topology.replicas", format!("{} is not 1, 3 or 5", self.topology.replicas)));
         }
         steps::check(&self.steps, self.workload.seconds)
-            .map_err(|(line, why)| wrong(format!("steps, line {line}"), why))?;
+            .map_err(|(line, why)| invalid(format!("steps, line {line}"), why))?;
         self.calendar.check()?;
         self.workload.check(!self.steps.is_empty())?;
         self.faults.check(self)
@@ -343,22 +342,22 @@ impl Scenario {
 }
 
 impl Workload {
-    /// Where steps are played nobody else has to live.
+    /// Validates the workload. A scenario with steps needs no random subscribers.
     fn check(&self, has_steps: bool) -> Result<(), ScenarioError> {
         if self.seconds == 0 || self.seconds > SECONDS_MAX {
-            return Err(wrong("workload.seconds", format!("1 to {SECONDS_MAX}")));
+            return Err(invalid("workload.seconds", format!("1 to {SECONDS_MAX}")));
         }
         if self.people == 0 && !has_steps || self.people > PEOPLE_MAX {
-            return Err(wrong("workload.people", format!("1 to {PEOPLE_MAX}")));
+            return Err(invalid("workload.people", format!("1 to {PEOPLE_MAX}")));
         }
         range("workload.pause_ms", self.pause_ms, 1)?;
         for (key, ppm) in [("workload.twice_ppm", self.twice_ppm), ("workload.hot_sp_ppm", self.hot_sp_ppm)] {
             if ppm > 1_000_000 {
-                return Err(wrong(key, "at most 1000000, which is always"));
+                return Err(invalid(key, "at most 1000000, which is always"));
             }
         }
         if self.habits.total() == 0 {
-            return Err(wrong("workload.habits", "people must do something"));
+            return Err(invalid("workload.habits", "people must do something"));
         }
         Ok(())
     }
@@ -366,23 +365,23 @@ impl Workload {
 
 fn range(key: &str, [low, high]: [u64; 2], least: u64) -> Result<(), ScenarioError> {
     if low < least || low > high {
-        return Err(wrong(key, format!("[{low}, {high}] is not a range from {least} on")));
+        return Err(invalid(key, format!("[{low}, {high}] is not a range from {least} on")));
     }
     Ok(())
 }
 
 impl Faults {
     fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
-        for (place, rule) in self.rules.iter().enumerate() {
-            let key = |name: &str| format!("faults.rule[{place}].{name}");
+        for (index, rule) in self.rules.iter().enumerate() {
+            let key = |name: &str| format!("faults.rule[{index}].{name}");
             if rule.every_ms.is_none() && rule.at_ms.is_empty() {
-                return Err(wrong(key("every_ms"), "a rule says every_ms, at_ms or both"));
+                return Err(invalid(key("every_ms"), "a rule says every_ms, at_ms or both"));
             }
             if rule.every_ms == Some(0) {
-                return Err(wrong(key("every_ms"), "at least 1"));
+                return Err(invalid(key("every_ms"), "at least 1"));
             }
             if rule.until_ms.is_some_and(|until| until < rule.from_ms) {
-                return Err(wrong(key("until_ms"), "before from_ms"));
+                return Err(invalid(key("until_ms"), "before from_ms"));
             }
             if let Some(lasts) = rule.lasts_ms {
                 range(&key("lasts_ms"), lasts, 0)?;
@@ -392,17 +391,17 @@ impl Faults {
             }
             for (nth, target) in rule.targets.iter().enumerate() {
                 let key = key(&format!("targets[{nth}]"));
-                target.check(rule.kind.reach(), scenario).map_err(|why| wrong(key, why))?;
+                target.check(rule.kind.reach(), scenario).map_err(|why| invalid(key, why))?;
             }
         }
-        for (place, strike) in self.strikes.iter().flatten().enumerate() {
-            let key = format!("faults.strike[{place}].target");
-            strike.target.check(strike.kind.reach(), scenario).map_err(|why| wrong(key, why))?;
+        for (index, strike) in self.strikes.iter().flatten().enumerate() {
+            let key = format!("faults.strike[{index}].target");
+            strike.target.check(strike.kind.reach(), scenario).map_err(|why| invalid(key, why))?;
         }
         Ok(())
     }
 
-    /// The rules that hold: the usual ones, and those that are given.
+    /// Returns the effective rules: the defaults that apply, followed by the explicit rules.
     #[must_use]
     pub fn holding(&self, machines: u64) -> Vec<Rule> {
         let given: BTreeSet<FaultKind> = self.rules.iter().map(|rule| rule.kind).collect();

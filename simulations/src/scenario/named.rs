@@ -1,8 +1,8 @@
-//! Scenarios that come with the program.
+//! Built-in scenarios.
 
 use super::{Scenario, ScenarioError};
 
-/// Their names and texts.
+/// Name and TOML source of each built-in scenario.
 pub const NAMED: &[(&str, &str)] = &[
     ("calm", include_str!("../../scenarios/calm.toml")),
     ("first-steps", include_str!("../../scenarios/first-steps.toml")),
@@ -26,7 +26,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("stolen-certificate", include_str!("../../scenarios/stolen-certificate.toml")),
 ];
 
-/// The scenario of this name, if one comes with the program.
+/// Parses the built-in scenario `name`. Returns `None` if there is none.
 #[must_use]
 pub fn named(name: &str) -> Option<Result<Scenario, ScenarioError>> {
     let (_, text) = NAMED.iter().find(|(known, _)| *known == name)?;

@@ -1,4 +1,4 @@
-//! Targets of faults, as a scenario writes them.
+//! Fault targets and their syntax in scenarios.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,19 +15,19 @@ use crate::country::name_of;
 pub enum Target {
     /// `44-2`: a machine.
     Machine(ProvinceId, u64),
-    /// `leader:44`: whichever machine of the province leads then.
+    /// `leader:44`: the province's leader at the time of the fault.
     Leader(ProvinceId),
     /// `44`: a province.
     Province(ProvinceId),
-    /// `44-1>51-2`: the way from one machine to another.
+    /// `44-1>51-2`: the one-directional link from one machine to another.
     Link(String, String),
-    /// `all`: everybody.
+    /// `all`: no particular machine or province.
     All,
 }
 
 fn machine(text: &str) -> Option<(ProvinceId, u64)> {
-    let (province, place) = text.split_once('-')?;
-    Some((province.parse().ok()?, place.parse().ok().filter(|place| *place > 0)?))
+    let (province, number) = text.split_once('-')?;
+    Some((province.parse().ok()?, number.parse().ok().filter(|number| *number > 0)?))
 }
 
 impl FromStr for Target {
@@ -46,7 +46,7 @@ impl FromStr for Target {
             return Ok(Self::Link(name_of(from.0, from.1), name_of(to.0, to.1)));
         }
         match machine(text) {
-            Some((province, place)) => Ok(Self::Machine(province, place)),
+            Some((province, number)) => Ok(Self::Machine(province, number)),
             None => text.parse().map(Self::Province).map_err(|_| unknown()),
         }
     }
@@ -69,7 +69,7 @@ impl From<Target> for String {
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Machine(province, place) => write!(f, "{province}-{place}"),
+            Self::Machine(province, number) => write!(f, "{province}-{number}"),
             Self::Leader(province) => write!(f, "leader:{province}"),
             Self::Province(province) => write!(f, "{province}"),
             Self::Link(from, to) => write!(f, "{from}>{to}"),
@@ -79,15 +79,16 @@ impl fmt::Display for Target {
 }
 
 impl Target {
-    /// Is there such a target in the scenario, and can it be struck this way?
+    /// Checks that the target exists in `scenario` and is allowed by `reach`.
     pub(super) fn check(&self, reach: Reach, scenario: &Scenario) -> Result<(), String> {
-        let there = |province: &ProvinceId| scenario.provinces().contains(province);
-        let machine_there = |province: &ProvinceId, place: u64| there(province) && place <= scenario.topology.replicas;
+        let has_province = |province: &ProvinceId| scenario.provinces().contains(province);
+        let has_machine =
+            |province: &ProvinceId, number: u64| has_province(province) && number <= scenario.topology.replicas;
         let exists = match self {
-            Self::Machine(province, place) => machine_there(province, *place),
-            Self::Leader(province) | Self::Province(province) => there(province),
+            Self::Machine(province, number) => has_machine(province, *number),
+            Self::Leader(province) | Self::Province(province) => has_province(province),
             Self::Link(from, to) => {
-                let known = |name: &str| machine(name).is_some_and(|(province, place)| machine_there(&province, place));
+                let known = |name: &str| machine(name).is_some_and(|(province, number)| has_machine(&province, number));
                 known(from) && known(to)
             }
             Self::All => true,

@@ -1,11 +1,11 @@
-//! Every scenario that comes with the program can be read and written; mistakes are named by their key.
+//! Tests of scenario parsing, validation and fault scheduling.
 
 use super::*;
 use crate::people::Flow;
 use crate::world::SeededRandom;
 
 #[test]
-fn scenarios_that_come_with_the_program_are_read_and_written() {
+fn built_in_scenarios_round_trip_through_toml() {
     for (name, text) in NAMED {
         let scenario = Scenario::parse(text).unwrap_or_else(|error| panic!("{name}: {error}"));
         assert_eq!(scenario.name, *name);
@@ -16,23 +16,23 @@ fn scenarios_that_come_with_the_program_are_read_and_written() {
 }
 
 #[test]
-fn a_scenario_with_its_strikes_written_out_is_the_same_run() {
+fn explicit_fault_list_reproduces_the_schedule() {
     let scenario = Scenario::default();
     let drawn = strikes(&scenario, &SeededRandom::new(5));
     assert!(drawn.len() > 50);
     let mut exact = scenario;
     exact.faults.strikes = Some(drawn.clone());
-    let read = Scenario::parse(&exact.to_toml()).expect("what was written can be read");
+    let read = Scenario::parse(&exact.to_toml()).expect("the written scenario parses");
     assert_eq!(strikes(&read, &SeededRandom::new(6)), drawn);
 }
 
 #[test]
-fn every_kind_strikes_whom_it_can_and_within_its_time() {
+fn default_faults_have_valid_targets_and_times() {
     let scenario = Scenario::default();
     let mut kinds = BTreeSet::new();
     for seed in 0..60 {
         for strike in strikes(&scenario, &SeededRandom::new(seed)) {
-            strike.target.check(strike.kind.reach(), &scenario).expect("a target of this country");
+            strike.target.check(strike.kind.reach(), &scenario).expect("the target is valid");
             assert!(strike.at_ms < 60_000, "{strike:?}");
             kinds.insert(strike.kind);
         }
@@ -41,7 +41,7 @@ fn every_kind_strikes_whom_it_can_and_within_its_time() {
 }
 
 #[test]
-fn one_rule_more_changes_nothing_of_the_others() {
+fn added_rule_leaves_crash_count_unchanged() {
     let random = SeededRandom::new(3);
     let without = |kind: FaultKind, strikes: Vec<Strike>| -> Vec<Strike> {
         strikes.into_iter().filter(|strike| strike.kind != kind).collect()
@@ -59,7 +59,7 @@ fn one_rule_more_changes_nothing_of_the_others() {
 }
 
 #[test]
-fn mistakes_are_named_by_their_key() {
+fn invalid_scenario_error_names_the_key() {
     for (text, key) in [
         ("nonsense = 1", "nonsense"),
         ("[topology]\nreplicas = 2", "topology.replicas"),
@@ -88,10 +88,10 @@ fn mistakes_are_named_by_their_key() {
     }
 }
 
-/// Whoever writes a scenario has the document and the program only.
+/// Scenario authors have only the document and the binary, so the document must be complete.
 #[test]
 #[allow(clippy::disallowed_methods, reason = "the document is a file")]
-fn the_document_has_every_fault_and_habit_with_its_usual_values() {
+fn document_lists_every_fault_and_flow_with_its_defaults() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/SIMULATING.md");
     let document = std::fs::read_to_string(path).expect("the document");
     let range = |[low, high]: [u64; 2]| if low == high { low.to_string() } else { format!("{low} to {high}") };

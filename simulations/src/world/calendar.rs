@@ -1,5 +1,5 @@
-//! Business time (accounting 2): it is moved so that days end within a run, and may differ from province to province.
-//! Deadlines of requests, and the clocks that a group compares, stay as they are.
+//! Simulated business time (accounting 2). It is advanced so that days end within a run, and may differ between
+//! provinces. Request deadlines and the clocks that replicas compare are not affected.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,13 +10,13 @@ use mpss_runtime::{Clock, MovableClock};
 
 use super::{SeededRandom, SimClock};
 
-/// A day passes in so many moves. Each brings every retry that is waited for, so that few calls outlast their 24 hours.
-const MOVES: u32 = 3;
+/// Number of clock jumps per day. Each jump makes all pending retries due, so that few calls exceed their 24 hours.
+const JUMPS_PER_DAY: u32 = 3;
 
-/// The business clocks of a country. Cheap to clone.
+/// The business clocks of all provinces and external systems. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Calendar {
-    /// That of everybody outside.
+    /// Clock of the external systems.
     outside: Arc<MovableClock>,
     provinces: Arc<BTreeMap<ProvinceId, Arc<MovableClock>>>,
 }
@@ -26,43 +26,46 @@ pub struct Calendar {
 pub struct Midnight {
     /// The day that ends.
     pub day: BusinessDay,
-    /// Monotonic time at which it ends for everybody outside.
+    /// Monotonic time at which the day ends for the external systems.
     pub at: Duration,
 }
 
 impl Calendar {
-    /// Clocks that are not moved.
+    /// Creates clocks with no offset.
     #[must_use]
     pub fn new(clock: &SimClock, provinces: &[ProvinceId]) -> Self {
-        let right = || MovableClock::new(Arc::new(clock.of_another()), 0);
-        Self { outside: right(), provinces: Arc::new(provinces.iter().map(|province| (*province, right())).collect()) }
+        let new_clock = || MovableClock::new(Arc::new(clock.of_another()), 0);
+        Self {
+            outside: new_clock(),
+            provinces: Arc::new(provinces.iter().map(|province| (*province, new_clock())).collect()),
+        }
     }
 
-    /// The clock of everybody outside.
+    /// Returns the clock of the external systems.
     #[must_use]
     pub fn outside(&self) -> Arc<dyn Clock> {
         self.outside.clone()
     }
 
-    /// The clock of a province, on a machine that may be wrong besides.
+    /// Returns a province's business clock as seen on one machine, including that machine's skew.
     #[must_use]
     pub fn on(&self, province: ProvinceId, machine: SimClock) -> Arc<dyn Clock> {
         self.provinces[&province].over(Arc::new(machine))
     }
 
-    /// Business time of a province, as a right clock has it.
+    /// Returns the current business time of a province, without machine skew.
     #[must_use]
     pub fn now_in(&self, province: ProvinceId) -> LogTime {
         LogTime(self.provinces[&province].wall_ms())
     }
 
-    /// How far a province's clock is moved, in ms.
+    /// Returns the absolute offset of a province's clock, in ms.
     #[must_use]
     pub fn moved_ms(&self, province: ProvinceId) -> u64 {
         self.provinces[&province].ahead_ms().unsigned_abs()
     }
 
-    /// The days that end at these times from now, in ms.
+    /// Returns one day cut for each delay in `in_ms` (from now), for consecutive days starting today.
     #[must_use]
     pub fn midnights(&self, in_ms: &[u64]) -> Vec<Midnight> {
         let (today, now) = (LogTime(self.outside.wall_ms()).business_day(), self.outside.monotonic());
@@ -71,7 +74,7 @@ impl Calendar {
         (today.0..).zip(in_ms).map(midnight).collect()
     }
 
-    /// Moves the clocks so that days end at `midnights`; those of the provinces are up to `apart_ms` from each other.
+    /// Advances the clocks so that days end at `midnights`. The provinces' clocks differ by up to `apart_ms`.
     pub async fn pass_days(self, midnights: Vec<Midnight>, apart_ms: u64, random: Arc<SeededRandom>) {
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
         let offsets: Vec<i64> =
@@ -89,11 +92,11 @@ impl Calendar {
         let Some(first) = midnights.first() else { return };
         move_by(too_early_ms(*first));
         for pair in midnights.windows(2) {
-            // In the middle of the day, so that the time around each midnight runs as it does.
-            let part = (pair[1].at - pair[0].at) / (MOVES + 2);
-            for nth in 0..MOVES {
+            // Jump in the middle of the day, so that time runs at normal speed around each midnight.
+            let part = (pair[1].at - pair[0].at) / (JUMPS_PER_DAY + 2);
+            for nth in 0..JUMPS_PER_DAY {
                 self.outside.sleep_until(pair[0].at + part * (nth + 2)).await;
-                move_by(too_early_ms(pair[1]) / u64::from(MOVES - nth));
+                move_by(too_early_ms(pair[1]) / u64::from(JUMPS_PER_DAY - nth));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Virtual time: it passes only when nobody has anything to do.
+//! Virtual time, which advances only when all tasks are idle.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -9,44 +9,44 @@ use tokio::time::Instant;
 
 use super::gate::Gate;
 
-/// 2026-01-05 10:00 in China, when every run begins, in milliseconds since 1970.
+/// Start time of every run, 2026-01-05 10:00 China time, in ms since the Unix epoch.
 pub const BEGIN_MS: i64 = 1_767_578_400_000;
 
-/// One machine's clocks. Monotonic time is everybody's; the wall clock may be wrong.
+/// The clocks of one machine. Monotonic time is shared by all machines; the wall clock may be skewed.
 #[derive(Debug, Clone)]
 pub struct SimClock {
     begin: Instant,
     /// Skew of the wall clock, in milliseconds.
     ahead_ms: Arc<AtomicI64>,
-    /// The process that reads this clock: one that stands still does not wake.
+    /// Gate of the process that uses this clock. Sleeps do not complete while it is paused.
     gate: Gate,
 }
 
 impl SimClock {
-    /// A clock that is right. To be made when the run begins, inside its runtime.
+    /// Creates a clock without skew. Must be called at the start of the run, inside its runtime.
     #[must_use]
     pub fn new() -> Self {
         Self { begin: Instant::now(), ahead_ms: Arc::default(), gate: Gate::default() }
     }
 
-    /// Another machine's clock, which is right too.
+    /// Returns a clock for another machine, with the same origin and no skew.
     #[must_use]
     pub fn of_another(&self) -> Self {
         Self { begin: self.begin, ahead_ms: Arc::default(), gate: Gate::default() }
     }
 
-    /// The same clock as a process sees it that may be held.
+    /// Returns this clock for a process that `gate` can pause.
     #[must_use]
     pub fn seen_by(&self, gate: &Gate) -> Self {
         Self { gate: gate.clone(), ..self.clone() }
     }
 
-    /// Sets the wall clock wrong by this many milliseconds.
+    /// Sets the skew of the wall clock, in ms.
     pub fn set_ahead(&self, ms: i64) {
         self.ahead_ms.store(ms, Ordering::Relaxed);
     }
 
-    /// Milliseconds since the run began.
+    /// Returns the time since the start of the run, in ms.
     #[must_use]
     pub fn elapsed_ms(&self) -> u64 {
         u64::try_from(self.begin.elapsed().as_millis()).unwrap_or(u64::MAX)

@@ -1,5 +1,5 @@
-//! Recorded messages between parties: kept when a run is recorded, so that the way of an order through the country can
-//! be drawn.
+//! Log of HTTP requests and responses, kept for recorded runs so that the report can draw a sequence diagram of an
+//! order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,42 +8,42 @@ use parking_lot::Mutex;
 
 use crate::record::Hop;
 
-/// Characters of an order's id.
+/// Length of an order id, in characters.
 const ORDER_CHARS: usize = 27;
 
-/// One request and, perhaps, its answer.
+/// One request and its response, if any.
 #[derive(Debug, Clone)]
 pub struct Exchange {
-    /// The request's way.
+    /// The request.
     pub asked: Hop,
-    /// The answer's way; nothing when there was none.
+    /// The response; `None` if there was none.
     pub answered: Option<Hop>,
-    /// The request id it was sent with; empty when with none.
+    /// Idempotency key of the request; empty if it had none.
     pub key: String,
-    /// Orders named in it.
+    /// Ids of the orders named in the request or the response.
     pub orders: BTreeSet<String>,
 }
 
-/// All of them. Cheap to clone.
+/// The exchanges of a run. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Exchanges {
     kept: Option<Arc<Mutex<Vec<Exchange>>>>,
 }
 
 impl Exchanges {
-    /// Keeps exchanges, or not.
+    /// Creates an empty log, which records nothing unless `keep` is `true`.
     #[must_use]
     pub fn new(keep: bool) -> Self {
         Self { kept: keep.then(Arc::default) }
     }
 
-    /// True when exchanges are kept.
+    /// Returns `true` if exchanges are recorded.
     #[must_use]
     pub const fn are_kept(&self) -> bool {
         self.kept.is_some()
     }
 
-    /// A request was sent; gives its number.
+    /// Records a request and returns its index. `texts` are searched for order ids.
     pub fn asked(&self, asked: Hop, key: &str, texts: &[&[u8]]) -> usize {
         let Some(kept) = &self.kept else { return 0 };
         let orders = texts.iter().flat_map(|text| orders_in(text)).collect();
@@ -52,45 +52,46 @@ impl Exchanges {
         kept.len() - 1
     }
 
-    /// It arrived.
+    /// Records the arrival time of request `number`.
     pub fn arrived(&self, number: usize, at_ms: u64) {
         if let Some(kept) = &self.kept {
             kept.lock()[number].asked.arrived_ms = Some(at_ms);
         }
     }
 
-    /// It was answered.
-    pub fn answered(&self, number: usize, answer: Hop, text: &[u8]) {
+    /// Records the response to request `number`. `text` is searched for order ids.
+    pub fn answered(&self, number: usize, response: Hop, text: &[u8]) {
         if let Some(kept) = &self.kept {
             let mut kept = kept.lock();
             kept[number].orders.extend(orders_in(text));
-            kept[number].answered = Some(answer);
+            kept[number].answered = Some(response);
         }
     }
 
-    /// The ways of these orders; `keys` are the request ids they were placed with.
+    /// Returns the messages of each order, in order of time. `keys` maps idempotency keys to the ids of the orders.
     #[must_use]
     pub fn ways(&self, keys: &BTreeMap<String, String>) -> BTreeMap<String, Vec<Hop>> {
-        let mut ways: BTreeMap<String, Vec<Hop>> = keys.values().map(|order| (order.clone(), Vec::new())).collect();
-        let Some(kept) = &self.kept else { return ways };
+        let mut hops_by_order: BTreeMap<String, Vec<Hop>> =
+            keys.values().map(|order| (order.clone(), Vec::new())).collect();
+        let Some(kept) = &self.kept else { return hops_by_order };
         for exchange in kept.lock().iter() {
             let mut orders: BTreeSet<&str> = exchange.orders.iter().map(String::as_str).collect();
             orders.extend(keys.get(&exchange.key).map(String::as_str));
             for order in orders {
-                if let Some(way) = ways.get_mut(order) {
-                    way.push(exchange.asked.clone());
-                    way.extend(exchange.answered.clone());
+                if let Some(hops) = hops_by_order.get_mut(order) {
+                    hops.push(exchange.asked.clone());
+                    hops.extend(exchange.answered.clone());
                 }
             }
         }
-        for way in ways.values_mut() {
-            way.sort_by_key(|hop| hop.at_ms);
+        for hops in hops_by_order.values_mut() {
+            hops.sort_by_key(|hop| hop.at_ms);
         }
-        ways
+        hops_by_order
     }
 }
 
-/// Order ids in a text: a letter, 17 digits, province and number.
+/// Returns the order ids in `text`. An id consists of `O`, 17 digits, the province code and a sequence number.
 fn orders_in(text: &[u8]) -> Vec<String> {
     let is_order = |window: &[u8]| {
         window[0] == b'O'
@@ -107,14 +108,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn orders_are_found_in_any_text() {
+    fn order_ids_are_found_in_arbitrary_bytes() {
         let text = br#"{"order_id":"O20260105020000123-44-00007","of":["O20260105020000123-44-0000x"]}"#;
         assert_eq!(orders_in(text), ["O20260105020000123-44-00007"]);
         assert!(orders_in(b"O").is_empty());
     }
 
     #[test]
-    fn a_request_that_was_lost_is_part_of_the_way_by_its_key() {
+    fn lost_request_is_matched_to_its_order_by_key() {
         let exchanges = Exchanges::new(true);
         let hop = |at_ms| Hop { at_ms, ..Hop::default() };
         exchanges.asked(hop(5), "key-1", &[b"{}"]);

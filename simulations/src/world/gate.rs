@@ -1,5 +1,4 @@
-//! A process that stands still, as one that was stopped by a signal does: nothing of it runs, what is
-//! sent to it waits, and time goes on without it.
+//! Pausing of a simulated process, as by `SIGSTOP`: its tasks do not run and messages to it wait, while time continues.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 
 #[derive(Debug, Default)]
-struct Held {
+struct GateState {
     held: bool,
     waiting: Vec<Waker>,
 }
@@ -17,16 +16,16 @@ struct Held {
 /// Pauses and resumes one process. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Gate {
-    state: Arc<Mutex<Held>>,
+    state: Arc<Mutex<GateState>>,
 }
 
 impl Gate {
-    /// The process stands still from now on.
+    /// Pauses the process.
     pub fn hold(&self) {
         self.state.lock().held = true;
     }
 
-    /// The process goes on.
+    /// Resumes the process.
     pub fn release(&self) {
         let waiting = {
             let mut state = self.state.lock();
@@ -38,7 +37,7 @@ impl Gate {
         }
     }
 
-    /// True while the process stands still.
+    /// Returns `true` while the process is paused.
     #[must_use]
     pub fn is_held(&self) -> bool {
         self.state.lock().held
@@ -54,19 +53,19 @@ impl Gate {
         }
     }
 
-    /// Completes as soon as the process runs.
+    /// Waits until the process is not paused.
     pub async fn open(&self) {
         std::future::poll_fn(|context| self.poll_open(context)).await;
     }
 
-    /// `task`, which makes no step while the process stands still.
+    /// Wraps `task` so that it is not polled while the process is paused.
     #[must_use]
     pub fn guard(&self, task: BoxFuture<'static, ()>) -> Guarded {
         Guarded { gate: self.clone(), task }
     }
 }
 
-/// See [`Gate::guard`].
+/// A task that is not polled while its process is paused. Created by [`Gate::guard`].
 pub struct Guarded {
     gate: Gate,
     task: BoxFuture<'static, ()>,
@@ -90,7 +89,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(flavor = "current_thread", start_paused = true)]
-    async fn a_held_process_makes_no_step_and_misses_none() {
+    async fn paused_task_stops_and_resumes_without_skipping_steps() {
         let (gate, steps) = (Gate::default(), Arc::new(AtomicU32::new(0)));
         let counted = steps.clone();
         let task = gate.guard(Box::pin(async move {

@@ -1,4 +1,4 @@
-//! The simulated world of the nodes: clock, disk, network, tasks.
+//! The simulated environment of the nodes: clocks, randomness, network, tasks and the event trace.
 
 pub mod calendar;
 pub mod clock;

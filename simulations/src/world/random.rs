@@ -1,5 +1,4 @@
-//! Randomness from the seed. Every consumer has a source of its own, so that one more draw here does
-//! not change what is drawn there.
+//! Seeded randomness. Each consumer has its own stream, so that an extra draw in one does not change the others.
 
 use std::sync::Arc;
 
@@ -9,7 +8,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A seeded source.
+/// A seeded random number generator.
 #[derive(Debug)]
 pub struct SeededRandom {
     seed: u64,
@@ -17,34 +16,34 @@ pub struct SeededRandom {
 }
 
 impl SeededRandom {
-    /// The source of a whole run.
+    /// Creates the root generator of a run.
     #[must_use]
     pub fn new(seed: u64) -> Arc<Self> {
         Arc::new(Self { seed, draws: Mutex::new(SmallRng::seed_from_u64(seed)) })
     }
 
-    /// The source for `label`.
+    /// Derives an independent generator from this one's seed and `label`.
     #[must_use]
     pub fn named(&self, label: &str) -> Arc<Self> {
         Self::new(xxh3_64_with_seed(label.as_bytes(), self.seed))
     }
 
-    /// A number from `low` to `high`, both inside.
+    /// Returns a number in `low..=high`.
     #[must_use]
     pub fn between(&self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// True in `parts` of a million.
+    /// Returns `true` with a probability of `parts` per million.
     #[must_use]
     pub fn happens(&self, parts: u32) -> bool {
         self.below(1_000_000) < u64::from(parts)
     }
 
-    /// One of these.
+    /// Returns a random element of `from`.
     ///
     /// # Panics
-    /// When there is none.
+    /// If `from` is empty.
     #[must_use]
     pub fn pick<'a, T>(&self, from: &'a [T]) -> &'a T {
         &from[usize::try_from(self.below(from.len() as u64)).expect("an index")]

@@ -1,4 +1,4 @@
-//! The tasks of one process: they end together, as those of a killed process do.
+//! Task spawner of one simulated process. Killing the process aborts all its tasks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ struct Tasks {
     ended: bool,
 }
 
-/// Starts tasks and ends all of them at once.
+/// Spawns the tasks of one process, and can abort all of them at once.
 #[derive(Debug, Clone, Default)]
 pub struct SimSpawner {
     tasks: Arc<Mutex<Tasks>>,
@@ -24,19 +24,19 @@ pub struct SimSpawner {
 }
 
 impl SimSpawner {
-    /// The gate that pauses the process.
+    /// Returns the gate that pauses the process.
     #[must_use]
     pub fn gate(&self) -> &Gate {
         &self.gate
     }
 
-    /// True when the process has ended.
+    /// Returns `true` if the process has been killed.
     #[must_use]
     pub fn is_ended(&self) -> bool {
         self.tasks.lock().ended
     }
 
-    /// Ends the process: its tasks end where they wait, and none begins any more.
+    /// Kills the process: aborts its tasks at their current await point and ignores later spawns.
     pub fn kill(&self) {
         let mut tasks = self.tasks.lock();
         tasks.ended = true;

@@ -1,4 +1,4 @@
-//! The event trace: one hash over everything, and in words what a reader wants to know.
+//! The event trace: a hash of all events, for determinism checks, and a human-readable event log.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::clock::SimClock;
 use crate::record::Line;
 
-/// Lines kept when the run is not recorded: what led to a violation.
+/// Number of most recent lines kept if the run is not recorded, as context for a violation.
 const LINES_KEPT: usize = 2_000;
 
 struct Inner {
@@ -27,14 +27,14 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// An empty trace; `echo` prints every line as it comes, `keep_all` keeps every line.
+    /// Creates an empty trace. `echo` prints each line to stderr; `keep_all` keeps all lines, not only the most recent.
     #[must_use]
     pub fn new(clock: SimClock, echo: bool, keep_all: bool) -> Self {
         let inner = Inner { hash: Xxh3::new(), events: 0, lines: std::collections::VecDeque::new(), keep_all, echo };
         Self { clock, inner: Arc::new(Mutex::new(inner)) }
     }
 
-    /// Something that a reader of a failed run wants to know.
+    /// Adds an event to the log and to the hash.
     pub fn tell(&self, what: impl Into<String>) {
         let line = Line { at_ms: self.clock.elapsed_ms(), what: what.into() };
         let mut inner = self.inner.lock();
@@ -50,7 +50,7 @@ impl Trace {
         }
     }
 
-    /// Something too small to be told, which still must happen the same way every time.
+    /// Adds an event to the hash only: it is too minor to log, but must be deterministic.
     pub fn mark(&self, kind: u8, what: &[u8]) {
         let at = self.clock.elapsed_ms();
         let mut inner = self.inner.lock();
@@ -61,27 +61,28 @@ impl Trace {
         inner.events += 1;
     }
 
-    /// The hash of everything so far, and how much it was.
+    /// Returns the hash and the number of events so far.
     #[must_use]
     pub fn hash(&self) -> (u128, u64) {
         let inner = self.inner.lock();
         (inner.hash.digest128(), inner.events)
     }
 
-    /// The lines that are kept, oldest first.
+    /// Returns the retained lines, oldest first.
     #[must_use]
     pub fn lines(&self) -> Vec<Line> {
         self.inner.lock().lines.iter().cloned().collect()
     }
 
-    /// The newest lines that hold one of these words, and the newest of all, oldest first.
+    /// Returns up to `most` lines, oldest first: the last `most / 2`, and the latest earlier ones that contain any of
+    /// `words`.
     #[must_use]
     pub fn around(&self, words: &[String], most: usize) -> Vec<Line> {
         let inner = self.inner.lock();
         let newest = inner.lines.len().saturating_sub(most / 2);
         let mut found: Vec<Line> = Vec::new();
-        for (place, line) in inner.lines.iter().enumerate().rev() {
-            if found.len() < most && (place >= newest || words.iter().any(|word| line.what.contains(word.as_str()))) {
+        for (index, line) in inner.lines.iter().enumerate().rev() {
+            if found.len() < most && (index >= newest || words.iter().any(|word| line.what.contains(word.as_str()))) {
                 found.push(line.clone());
             }
         }

@@ -5,40 +5,40 @@ use std::collections::BTreeMap;
 /// Messages that a condition applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum About {
-    /// All of them.
+    /// All messages.
     All,
-    /// Those from or to one machine.
+    /// Messages from or to one machine.
     Machine(String),
 }
 
-/// What happens to messages for a while. Rates are in parts of a million.
+/// A temporary degradation of the network. Rates are in parts per million.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Condition {
-    /// Messages it applies to.
+    /// Messages that the condition applies to.
     pub about: About,
-    /// Added to the time on the way, shortest and longest, in milliseconds.
+    /// Minimum and maximum added latency, in ms.
     pub delay_ms: (u64, u64),
-    /// Lost.
+    /// Rate of lost messages.
     pub lost: u32,
-    /// Arriving twice.
+    /// Rate of duplicated messages.
     pub doubled: u32,
-    /// Overtaking what was sent before, because a connection broke and was opened again.
+    /// Rate of messages that may overtake earlier ones, because the connection broke and was reopened.
     pub reordered: u32,
-    /// Arriving with a bit that is another one; messages between replicas alone.
+    /// Rate of messages with a flipped bit. Applies only between replicas.
     pub turned: u32,
 }
 
 impl Condition {
-    /// Nothing happens to these messages.
+    /// Returns a condition that has no effect on the messages.
     #[must_use]
     pub const fn fair(about: About) -> Self {
         Self { about, delay_ms: (0, 0), lost: 0, doubled: 0, reordered: 0, turned: 0 }
     }
 }
 
-/// Conditions that apply to one message.
+/// The combined conditions of one link.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Weather {
+pub(super) struct LinkConditions {
     pub(super) delay_ms: (u64, u64),
     pub(super) lost: u32,
     pub(super) doubled: u32,
@@ -46,18 +46,18 @@ pub(super) struct Weather {
     pub(super) turned: u32,
 }
 
-impl Weather {
-    /// A good local network.
+impl LinkConditions {
+    /// Returns the conditions of a healthy local network.
     pub(super) fn fair() -> Self {
         Self { delay_ms: (0, 1), ..Self::default() }
     }
 }
 
-/// All conditions at the moment.
+/// All active conditions and cuts.
 #[derive(Debug, Default)]
 pub(super) struct Conditions {
-    holding: BTreeMap<u64, Condition>,
-    /// From machine to machine, one way: how many faults cut it.
+    active: BTreeMap<u64, Condition>,
+    /// Number of faults that cut each one-directional link.
     cuts: BTreeMap<(String, String), u32>,
     next: u64,
 }
@@ -65,12 +65,12 @@ pub(super) struct Conditions {
 impl Conditions {
     pub(super) fn begin(&mut self, condition: Condition) -> u64 {
         self.next += 1;
-        self.holding.insert(self.next, condition);
+        self.active.insert(self.next, condition);
         self.next
     }
 
     pub(super) fn end(&mut self, number: u64) {
-        self.holding.remove(&number);
+        self.active.remove(&number);
     }
 
     pub(super) fn cut(&mut self, from: &str, to: &str) {
@@ -91,24 +91,24 @@ impl Conditions {
         !self.cuts.is_empty() && self.cuts.contains_key(&(from.to_owned(), to.to_owned()))
     }
 
-    /// The worst of each that holds between two machines, on top of a good local network.
-    pub(super) fn weather(&self, from: &str, to: &str) -> Weather {
-        let mut weather = Weather::fair();
-        for condition in self.holding.values() {
+    /// Combines the conditions that apply from `from` to `to`: delays add up, and the highest of each rate applies.
+    pub(super) fn between(&self, from: &str, to: &str) -> LinkConditions {
+        let mut link = LinkConditions::fair();
+        for condition in self.active.values() {
             let applies = match &condition.about {
                 About::All => true,
                 About::Machine(machine) => machine == from || machine == to,
             };
             if applies {
-                weather.delay_ms.0 += condition.delay_ms.0;
-                weather.delay_ms.1 += condition.delay_ms.1;
-                weather.lost = weather.lost.max(condition.lost);
-                weather.doubled = weather.doubled.max(condition.doubled);
-                weather.reordered = weather.reordered.max(condition.reordered);
-                weather.turned = weather.turned.max(condition.turned);
+                link.delay_ms.0 += condition.delay_ms.0;
+                link.delay_ms.1 += condition.delay_ms.1;
+                link.lost = link.lost.max(condition.lost);
+                link.doubled = link.doubled.max(condition.doubled);
+                link.reordered = link.reordered.max(condition.reordered);
+                link.turned = link.turned.max(condition.turned);
             }
         }
-        weather
+        link
     }
 }
 
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_link_that_two_faults_cut_is_joined_when_both_are_over() {
+    fn link_cut_twice_heals_after_both_faults_end() {
         let mut conditions = Conditions::default();
         conditions.cut("a", "b");
         conditions.cut("a", "b");
@@ -129,14 +129,14 @@ mod tests {
     }
 
     #[test]
-    fn weather_is_the_worst_of_what_holds() {
+    fn overlapping_conditions_add_delays_and_take_highest_rate() {
         let mut conditions = Conditions::default();
         let all = conditions.begin(Condition { lost: 5, delay_ms: (1, 4), ..Condition::fair(About::All) });
         conditions.begin(Condition { lost: 9, ..Condition::fair(About::Machine("a".to_owned())) });
-        let weather = conditions.weather("b", "a");
-        assert_eq!((weather.lost, weather.delay_ms), (9, (1, 5)));
-        assert_eq!(conditions.weather("b", "c").lost, 5);
+        let link = conditions.between("b", "a");
+        assert_eq!((link.lost, link.delay_ms), (9, (1, 5)));
+        assert_eq!(conditions.between("b", "c").lost, 5);
         conditions.end(all);
-        assert_eq!(conditions.weather("b", "c"), Weather::fair());
+        assert_eq!(conditions.between("b", "c"), LinkConditions::fair());
     }
 }

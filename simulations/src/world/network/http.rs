@@ -1,4 +1,4 @@
-//! HTTP between everybody: from the street to a province, and from province to province.
+//! Simulated HTTP, from clients to provinces and between provinces.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,20 +14,20 @@ use mpss_runtime::{BoxFuture, Clock, Spawner};
 use tokio::sync::oneshot;
 use tower::ServiceExt;
 
-use super::{Fate, Network, Way, machine};
+use super::{Network, Outcome, Transit, machine};
 use crate::record::Hop;
 use crate::world::SimSpawner;
 
-/// A request over HTTP.
+/// An HTTP request.
 #[derive(Debug, Clone)]
 pub struct HttpAsk {
-    /// `GET`, `POST`, …
+    /// Method, such as `GET` or `POST`.
     pub method: String,
     /// Path and query.
     pub path: String,
-    /// Names and values.
+    /// Header names and values.
     pub headers: Vec<(String, String)>,
-    /// The body.
+    /// Request body.
     pub body: Bytes,
 }
 
@@ -37,7 +37,7 @@ impl HttpAsk {
         for (name, value) in &self.headers {
             request = request.header(name, value);
         }
-        request.body(Body::from(self.body.clone())).expect("a request of our own is one")
+        request.body(Body::from(self.body.clone())).expect("the request is well-formed")
     }
 
     fn key(&self) -> &str {
@@ -46,14 +46,14 @@ impl HttpAsk {
     }
 }
 
-/// A response over HTTP.
+/// An HTTP response.
 #[derive(Debug, Clone)]
 pub struct HttpReply {
-    /// The status.
+    /// Status code.
     pub status: u16,
-    /// Names and values.
+    /// Header names and values.
     pub headers: Vec<(String, String)>,
-    /// The body.
+    /// Response body.
     pub body: Bytes,
 }
 
@@ -68,13 +68,13 @@ impl HttpReply {
         Self { status: parts.status.as_u16(), headers, body }
     }
 
-    /// A header's value.
+    /// Returns the value of the header `name` (case-sensitive).
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
-    fn words(&self) -> String {
+    fn summary(&self) -> String {
         let body: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
         let word =
             ["code", "status", "fate", "answer"].iter().find_map(|name| body[*name].as_str()).unwrap_or_default();
@@ -83,10 +83,10 @@ impl HttpReply {
 }
 
 impl Network {
-    /// One HTTP request from a machine to a site.
+    /// Sends an HTTP request from the machine `from` to the server at `address`, with the timeout `deadline`.
     ///
     /// # Errors
-    /// [`NoReply`].
+    /// [`NoReply::NotSent`] if no connection was made; [`NoReply::Unknown`] if the request may have been processed.
     pub async fn ask(
         &self,
         from: &str,
@@ -94,14 +94,14 @@ impl Network {
         request: HttpAsk,
         deadline: Duration,
     ) -> Result<HttpReply, NoReply> {
-        let answered = self.ask_whole(from, address, request);
-        match tokio::time::timeout(deadline, answered).await {
+        let response = self.round_trip(from, address, request);
+        match tokio::time::timeout(deadline, response).await {
             Ok(result) => result,
             Err(_) => Err(NoReply::Unknown),
         }
     }
 
-    async fn ask_whole(&self, from: &str, address: &str, request: HttpAsk) -> Result<HttpReply, NoReply> {
+    async fn round_trip(&self, from: &str, address: &str, request: HttpAsk) -> Result<HttpReply, NoReply> {
         let clock = &self.inner.clock;
         let exchanges = &self.inner.exchanges;
         let number = if exchanges.are_kept() {
@@ -120,39 +120,39 @@ impl Network {
         };
         let to = machine(address).to_owned();
         self.inner.eavesdropper.over_http(from, &to, &request.path, &request.body, false);
-        let way = match self.fate(from, address) {
-            Fate::Arrives(way) => {
-                clock.sleep(way.after).await;
-                way
+        let transit = match self.draw_outcome(from, address) {
+            Outcome::Arrives(transit) => {
+                clock.sleep(transit.after).await;
+                transit
             }
-            Fate::Cut if self.inner.random.happens(500_000) => return Err(NoReply::NotSent),
-            Fate::Cut | Fate::Lost => return std::future::pending().await,
+            Outcome::Cut if self.inner.random.happens(500_000) => return Err(NoReply::NotSent),
+            Outcome::Cut | Outcome::Lost => return std::future::pending().await,
         };
         let Some((spawner, router)) = self.site(address) else { return Err(NoReply::NotSent) };
-        // What is sent to a process that stands still waits in its machine's buffers.
+        // Data sent to a paused process waits in its machine's buffers.
         spawner.gate().open().await;
         exchanges.arrived(number, clock.elapsed_ms());
-        if way.doubled {
+        if transit.doubled {
             drop(self.serve(from, &spawner, router.clone(), &request));
         }
         let reply = self.serve(from, &spawner, router, &request).await.map_err(|_| NoReply::Unknown)?;
         let sent_ms = clock.elapsed_ms();
-        let back = self.fate(address, from);
-        if let Fate::Arrives(Way { after, .. }) = back {
+        let back = self.draw_outcome(address, from);
+        if let Outcome::Arrives(Transit { after, .. }) = back {
             clock.sleep(after).await;
         }
         if exchanges.are_kept() {
-            let arrived_ms = matches!(back, Fate::Arrives(_)).then(|| clock.elapsed_ms());
+            let arrived_ms = matches!(back, Outcome::Arrives(_)).then(|| clock.elapsed_ms());
             let (by, to) = (machine(address).to_owned(), from.to_owned());
-            let hop = Hop { at_ms: sent_ms, arrived_ms, from: by, to, what: reply.words() };
+            let hop = Hop { at_ms: sent_ms, arrived_ms, from: by, to, what: reply.summary() };
             exchanges.answered(number, hop, &reply.body);
         }
         match back {
-            Fate::Arrives(_) => {
+            Outcome::Arrives(_) => {
                 self.inner.eavesdropper.over_http(from, &to, &request.path, &reply.body, true);
                 Ok(reply)
             }
-            Fate::Lost | Fate::Cut => std::future::pending().await,
+            Outcome::Lost | Outcome::Cut => std::future::pending().await,
         }
     }
 
@@ -160,11 +160,17 @@ impl Network {
         self.inner.state.lock().sites.get(address).cloned()
     }
 
-    fn serve(&self, from: &str, spawner: &SimSpawner, router: Router, ask: &HttpAsk) -> oneshot::Receiver<HttpReply> {
+    fn serve(
+        &self,
+        from: &str,
+        spawner: &SimSpawner,
+        router: Router,
+        http_request: &HttpAsk,
+    ) -> oneshot::Receiver<HttpReply> {
         let (sender, reply) = oneshot::channel();
-        self.inner.trace.mark(2, ask.path.as_bytes());
-        self.inner.trace.mark(2, &ask.body);
-        let mut request = ask.request();
+        self.inner.trace.mark(2, http_request.path.as_bytes());
+        self.inner.trace.mark(2, &http_request.body);
+        let mut request = http_request.request();
         if let Some(node) = self.certificate(from) {
             request.extensions_mut().insert(node);
         }
@@ -175,7 +181,7 @@ impl Network {
                 let Ok(response) = router.oneshot(request).await;
                 let reply = HttpReply::read(response).await;
                 trace.mark(3, &reply.body);
-                // Whoever asked may have given up.
+                // The client may have timed out.
                 let _ = sender.send(reply);
             }),
         );
@@ -200,14 +206,14 @@ impl NodeLink for SimLink {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let address = url.trim_start_matches("http://").trim_end_matches('/');
-        let ask = HttpAsk {
+        let request = HttpAsk {
             method: call.method.clone(),
             path: call.path.clone(),
             headers: call.headers.clone(),
             body: call.body.clone(),
         };
         Box::pin(async move {
-            let reply = self.network.ask(&self.machine, address, ask, deadline).await?;
+            let reply = self.network.ask(&self.machine, address, request, deadline).await?;
             Ok(PeerReply { status: reply.status, headers: reply.headers, body: reply.body })
         })
     }

@@ -1,4 +1,4 @@
-//! The network: links between replicas and HTTP between everybody, late, lossy and cut as told.
+//! Simulated network: replication links and HTTP, with configurable delay, loss and partitions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,56 +21,56 @@ mod replicas;
 pub use conditions::{About, Condition};
 pub use http::{HttpAsk, HttpReply};
 
-use conditions::{Conditions, Weather};
-use replicas::{Delivery, Serving};
+use conditions::{Conditions, LinkConditions};
+use replicas::{Delivery, Server};
 
 /// Totals of messages and faults.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Passed {
-    /// Messages that were handed over.
+    /// Messages that were neither lost nor cut.
     pub delivered: u64,
-    /// Messages that were lost by chance.
+    /// Messages that were lost at random.
     pub lost: u64,
-    /// Messages that met a cut.
+    /// Messages that were dropped by a partition.
     pub cut: u64,
-    /// Messages that arrived twice.
+    /// Messages that were duplicated.
     pub doubled: u64,
-    /// Messages that left their line.
+    /// Messages that were sent on a new connection and so could overtake earlier ones.
     pub reordered: u64,
-    /// Messages in which a bit turned.
+    /// Messages with a flipped bit.
     pub turned: u64,
-    /// Messages that were on their way for longer than a good network takes.
+    /// Messages that took longer than on a healthy network (1 ms).
     pub delayed: u64,
 }
 
-/// Whoever listens to what replicas say to each other.
+/// Observer of network traffic.
 pub trait Eavesdropper: Send + Sync + 'static {
-    /// A machine asks another.
+    /// Called when a replica sends a request to another replica.
     fn asked(&self, from: &str, to: &str, request: &Bytes);
-    /// Somebody asks a machine over HTTP, or has heard its answer: path, then body.
+    /// Called with the body when an HTTP request is sent, and again (`answered`) when its response arrives.
     fn over_http(&self, from: &str, to: &str, path: &str, body: &Bytes, answered: bool);
-    /// A machine is about to answer what it was asked.
+    /// Called just before a replica responds to a request.
     fn answering(&self, machine: &str, request: &Bytes, answer: &Bytes);
 }
 
 /// A simulated connection between two replicas.
-struct Line {
+struct Connection {
     waiting: mpsc::UnboundedSender<(Duration, Delivery)>,
-    /// When the last message on it arrives: nothing behind it arrives before.
+    /// Arrival time of the last queued message. Later messages do not arrive before it.
     last: Duration,
-    /// It broke: what is on it arrives still, and nobody hears what is answered.
+    /// Set when the connection breaks: queued requests still arrive, but their responses are dropped.
     broken: Arc<AtomicBool>,
-    /// One of its ends is gone, and everything on it with it.
+    /// Set when either machine shuts down: queued requests are dropped.
     gone: Arc<AtomicBool>,
 }
 
 #[derive(Default)]
 struct State {
-    /// The node that each machine can prove to be, as by its certificate.
+    /// The node identity in each machine's certificate.
     certificates: BTreeMap<String, NodeName>,
-    replicas: BTreeMap<String, Serving>,
+    replicas: BTreeMap<String, Server>,
     sites: BTreeMap<String, (SimSpawner, Router)>,
-    lines: BTreeMap<(String, String), Line>,
+    connections: BTreeMap<(String, String), Connection>,
     conditions: Conditions,
     passed: Passed,
     next: u64,
@@ -85,27 +85,27 @@ struct Inner {
     eavesdropper: Arc<dyn Eavesdropper>,
 }
 
-/// The network. Cheap to clone. Addresses are `machine:port`.
+/// The simulated network. Cheap to clone. Addresses are `machine:port`.
 #[derive(Clone)]
 pub struct Network {
     inner: Arc<Inner>,
 }
 
-/// Fate of one message.
-enum Fate {
-    Arrives(Way),
+/// Outcome of sending one message.
+enum Outcome {
+    Arrives(Transit),
     Lost,
     Cut,
 }
 
-/// Delivery of a message: delay and copies.
+/// Delay and faults of a message that arrives.
 #[derive(Clone, Copy)]
-struct Way {
+struct Transit {
     after: Duration,
     doubled: bool,
-    /// The connection breaks first, and this goes on a new one: it may overtake what is on the old one.
-    afresh: bool,
-    /// A bit of it turns.
+    /// Whether the connection breaks first. The message then uses a new one and may overtake earlier messages.
+    reconnect: bool,
+    /// Whether one bit is flipped.
     turned: bool,
 }
 
@@ -114,7 +114,7 @@ fn machine(address: &str) -> &str {
 }
 
 impl Network {
-    /// A network in fair weather.
+    /// Creates a network without faults.
     #[must_use]
     pub fn new(
         clock: SimClock,
@@ -127,34 +127,34 @@ impl Network {
         Self { inner: Arc::new(Inner { state, clock, random, trace, exchanges, eavesdropper }) }
     }
 
-    /// A condition holds from now on; gives its number.
+    /// Activates a condition and returns its id, for [`Self::end`].
     #[must_use]
     pub fn begin(&self, condition: Condition) -> u64 {
         self.inner.state.lock().conditions.begin(condition)
     }
 
-    /// It holds no more.
+    /// Deactivates the condition with the id `number`.
     pub fn end(&self, number: u64) {
         self.inner.state.lock().conditions.end(number);
     }
 
-    /// Nothing from machine `from` reaches machine `to` any more.
+    /// Drops all messages from machine `from` to machine `to`.
     pub fn cut(&self, from: &str, to: &str) {
         self.inner.state.lock().conditions.cut(from, to);
     }
 
-    /// It does again, unless something else cuts it too.
+    /// Undoes one [`Self::cut`]. The link heals when no cut remains.
     pub fn join(&self, from: &str, to: &str) {
         self.inner.state.lock().conditions.join(from, to);
     }
 
-    /// Totals so far.
+    /// Returns the message totals so far.
     #[must_use]
     pub fn passed(&self) -> Passed {
         self.inner.state.lock().passed
     }
 
-    /// Everything that `machine` sends from now on is known to come from `node`. No TLS is spoken.
+    /// Authenticates everything that `machine` sends from now on as coming from `node`. TLS itself is not simulated.
     pub fn certify(&self, machine: &str, node: NodeName) {
         self.inner.state.lock().certificates.insert(machine.to_owned(), node);
     }
@@ -163,47 +163,47 @@ impl Network {
         self.inner.state.lock().certificates.get(machine(address)).copied()
     }
 
-    /// Replication's way for the process on `address`.
+    /// Returns the replication transport for the process at `address`.
     #[must_use]
     pub fn transport(&self, address: &str, spawner: SimSpawner) -> Arc<dyn Transport> {
         replicas::transport(self, address, spawner)
     }
 
-    /// HTTP from `machine`, as the provinces use it.
+    /// Returns the inter-province HTTP client for `machine`.
     #[must_use]
     pub fn link(&self, machine: &str) -> Arc<dyn NodeLink> {
         http::link(self, machine)
     }
 
-    /// A site is reached at `address` from now on; it works as long as its process does.
+    /// Serves `router` at `address`. Requests run as tasks of `spawner`, so they end with its process.
     pub fn open_site(&self, address: &str, spawner: SimSpawner, router: Router) {
         self.inner.state.lock().sites.insert(address.to_owned(), (spawner, router));
     }
 
-    /// Everything on a machine is gone.
+    /// Removes all servers and connections of a machine.
     pub fn shut(&self, name: &str) {
         let mut state = self.inner.state.lock();
         state.sites.retain(|address, _| machine(address) != name);
         state.replicas.retain(|address, _| machine(address) != name);
-        // What is on its lines is lost: it never reaches the process that comes after.
-        state.lines.retain(|(from, to), line| {
+        // Queued messages are dropped, so that they never reach the machine's next process.
+        state.connections.retain(|(from, to), connection| {
             let stays = machine(from) != name && machine(to) != name;
-            line.gone.store(!stays, Ordering::Relaxed);
+            connection.gone.store(!stays, Ordering::Relaxed);
             stays
         });
     }
 
-    /// Nothing is wrong on the way between two machines, in either direction.
+    /// Returns `true` if no fault affects the link between two machines, in either direction.
     #[must_use]
     pub fn is_fair(&self, one: &str, other: &str) -> bool {
         let state = self.inner.state.lock();
         let conditions = &state.conditions;
-        let is_fair = |from, to| !conditions.is_cut(from, to) && conditions.weather(from, to) == Weather::fair();
+        let is_fair = |from, to| !conditions.is_cut(from, to) && conditions.between(from, to) == LinkConditions::fair();
         is_fair(one, other) && is_fair(other, one)
     }
 
-    /// What arrives of a message in which a bit turns; nothing when the receiver sees it.
-    fn turn_a_bit(&self, message: &Bytes) -> Option<Bytes> {
+    /// Flips one bit of the framed message. Returns `None` if the receiver detects the corruption.
+    fn flip_bit(&self, message: &Bytes) -> Option<Bytes> {
         let mut bytes = mpss_runtime::real::tcp::framed(message);
         let bit = self.inner.random.below(bytes.len() as u64 * 8);
         bytes[usize::try_from(bit / 8).expect("a byte of a message")] ^= 1 << (bit % 8);
@@ -211,45 +211,45 @@ impl Network {
         mpss_runtime::real::tcp::unframed(bytes).ok()
     }
 
-    /// The connection from one replica to another ends; what is on it arrives still, and nobody hears what is answered.
-    fn break_line(&self, from: &str, to: &str) {
-        let line = self.inner.state.lock().lines.remove(&(from.to_owned(), to.to_owned()));
-        if let Some(line) = line {
-            line.broken.store(true, Ordering::Relaxed);
+    /// Breaks the connection between two replicas. Queued requests still arrive, but their responses are dropped.
+    fn break_connection(&self, from: &str, to: &str) {
+        let connection = self.inner.state.lock().connections.remove(&(from.to_owned(), to.to_owned()));
+        if let Some(connection) = connection {
+            connection.broken.store(true, Ordering::Relaxed);
         }
     }
 
-    fn fate(&self, from: &str, to: &str) -> Fate {
+    fn draw_outcome(&self, from: &str, to: &str) -> Outcome {
         let mut state = self.inner.state.lock();
         let (from, to) = (machine(from), machine(to));
         if state.conditions.is_cut(from, to) {
             state.passed.cut += 1;
-            return Fate::Cut;
+            return Outcome::Cut;
         }
-        let Weather { delay_ms, lost, doubled, reordered, turned } = state.conditions.weather(from, to);
+        let LinkConditions { delay_ms, lost, doubled, reordered, turned } = state.conditions.between(from, to);
         let random = &self.inner.random;
         if random.happens(lost) {
             state.passed.lost += 1;
-            return Fate::Lost;
+            return Outcome::Lost;
         }
-        let way = Way {
+        let transit = Transit {
             after: Duration::from_millis(random.between(delay_ms.0, delay_ms.1)),
             doubled: random.happens(doubled),
-            afresh: random.happens(reordered),
+            reconnect: random.happens(reordered),
             turned: turned > 0 && random.happens(turned),
         };
         state.passed.delivered += 1;
-        state.passed.doubled += u64::from(way.doubled);
-        state.passed.reordered += u64::from(way.afresh);
-        state.passed.delayed += u64::from(way.after > Duration::from_millis(1));
-        Fate::Arrives(way)
+        state.passed.doubled += u64::from(transit.doubled);
+        state.passed.reordered += u64::from(transit.reconnect);
+        state.passed.delayed += u64::from(transit.after > Duration::from_millis(1));
+        Outcome::Arrives(transit)
     }
 
-    /// Puts a message on the line from one replica to another; lines keep the order.
-    fn send(&self, from: &str, way: Way, delivery: Delivery) {
+    /// Queues a message on the connection between two replicas. Each connection preserves order.
+    fn send(&self, from: &str, transit: Transit, delivery: Delivery) {
         let now = self.inner.clock.monotonic();
-        if way.doubled {
-            let later = now + way.after + Duration::from_millis(self.inner.random.between(0, 50));
+        if transit.doubled {
+            let later = now + transit.after + Duration::from_millis(self.inner.random.between(0, 50));
             let (network, copy) = (self.clone(), delivery.copied());
             tokio::spawn(async move {
                 network.inner.clock.sleep_until(later).await;
@@ -258,22 +258,22 @@ impl Network {
         }
         let mut state = self.inner.state.lock();
         let key = (from.to_owned(), delivery.to.clone());
-        if way.afresh
-            && let Some(old) = state.lines.remove(&key)
+        if transit.reconnect
+            && let Some(old) = state.connections.remove(&key)
         {
             old.broken.store(true, Ordering::Relaxed);
         }
-        let line = state.lines.entry(key).or_insert_with(|| {
-            let (waiting, coming) = mpsc::unbounded_channel();
+        let connection = state.connections.entry(key).or_insert_with(|| {
+            let (waiting, receiver) = mpsc::unbounded_channel();
             let gone = Arc::default();
-            tokio::spawn(replicas::carry(self.clone(), coming, Arc::clone(&gone)));
-            Line { waiting, last: Duration::ZERO, broken: Arc::default(), gone }
+            tokio::spawn(replicas::run_connection(self.clone(), receiver, Arc::clone(&gone)));
+            Connection { waiting, last: Duration::ZERO, broken: Arc::default(), gone }
         });
-        let at = line.last.max(now + way.after);
-        line.last = at;
-        let delivery = Delivery { broken: line.broken.clone(), ..delivery };
-        // The other end lives as long as the line stands in the table.
-        let _ = line.waiting.send((at, delivery));
+        let at = connection.last.max(now + transit.after);
+        connection.last = at;
+        let delivery = Delivery { broken: connection.broken.clone(), ..delivery };
+        // The receiver lives as long as the connection is in the map.
+        let _ = connection.waiting.send((at, delivery));
     }
 }
 

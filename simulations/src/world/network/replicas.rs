@@ -1,6 +1,6 @@
-//! Calls between replicas. They are begun in the order they were sent, as on one connection. Where the
-//! weather puts messages out of order, a connection breaks: what is on it arrives still, nobody hears
-//! the answers, and what is sent next, on a new connection, may overtake it.
+//! Simulated replication transport. Requests start in the order they were sent, as on one TCP connection. Reordering is
+//! modelled as a broken connection: its queued requests still arrive, their responses are dropped, and requests on the
+//! new connection may overtake them.
 
 use std::io;
 use std::sync::Arc;
@@ -12,36 +12,36 @@ use mpss_runtime::transport::ServeGuard;
 use mpss_runtime::{BoxFuture, CallError, Clock, Handler, NodeName, Spawner, Transport};
 use tokio::sync::{mpsc, oneshot};
 
-use super::{Fate, Network, machine};
+use super::{Network, Outcome, machine};
 use crate::world::SimSpawner;
 
-/// A request on its way.
+/// A request in flight.
 pub(super) struct Delivery {
     pub(super) from: Option<NodeName>,
     pub(super) to: String,
     pub(super) request: Bytes,
-    pub(super) answer: oneshot::Sender<Bytes>,
-    /// The connection it came on is broken.
+    pub(super) response_sender: oneshot::Sender<Bytes>,
+    /// Whether the request's connection is broken.
     pub(super) broken: Arc<AtomicBool>,
 }
 
 impl Delivery {
-    /// The same request, with an answer that goes nowhere.
+    /// Returns a duplicate of the request whose response is discarded.
     pub(super) fn copied(&self) -> Self {
         let (to, request) = (self.to.clone(), self.request.clone());
-        Self { from: self.from, to, request, answer: oneshot::channel().0, broken: Arc::default() }
+        Self { from: self.from, to, request, response_sender: oneshot::channel().0, broken: Arc::default() }
     }
 }
 
-/// Whoever answers at an address.
-pub(super) struct Serving {
+/// The handler that serves an address.
+pub(super) struct Server {
     number: u64,
     spawner: SimSpawner,
     handler: Arc<dyn Handler>,
 }
 
-/// Hands over what is on one line, one after the other, as long as both its ends are there.
-pub(super) async fn carry(
+/// Delivers the messages of one connection in order, until either machine shuts down.
+pub(super) async fn run_connection(
     network: Network,
     mut waiting: mpsc::UnboundedReceiver<(Duration, Delivery)>,
     gone: Arc<AtomicBool>,
@@ -57,30 +57,30 @@ pub(super) async fn carry(
 
 impl Network {
     pub(super) async fn deliver(&self, delivery: Delivery) {
-        let serving = |network: &Self| {
+        let server = |network: &Self| {
             let state = network.inner.state.lock();
-            let serving = state.replicas.get(&delivery.to)?;
-            Some((serving.spawner.clone(), serving.handler.clone()))
+            let server = state.replicas.get(&delivery.to)?;
+            Some((server.spawner.clone(), server.handler.clone()))
         };
-        let Some((spawner, handler)) = serving(self) else { return };
-        // What is sent to a process that stands still waits in its machine's buffers.
+        let Some((spawner, handler)) = server(self) else { return };
+        // Data sent to a paused process waits in its machine's buffers.
         spawner.gate().open().await;
         if spawner.is_ended() {
             return;
         }
         self.inner.trace.mark(1, &delivery.request);
-        let Delivery { from, to, request, answer, broken } = delivery;
-        // The order of arrival is kept by beginning here.
+        let Delivery { from, to, request, response_sender, broken } = delivery;
+        // Calling the handler here, not in the spawned task, preserves the order of arrival.
         let Some(work) = handler.handle(from, request.clone()) else { return };
         let eavesdropper = self.inner.eavesdropper.clone();
         spawner.spawn(
             "call",
             Box::pin(async move {
-                let answered = work.await;
-                eavesdropper.answering(machine(&to), &request, &answered);
+                let response = work.await;
+                eavesdropper.answering(machine(&to), &request, &response);
                 if !broken.load(Ordering::Relaxed) {
-                    // Whoever asked may have given up.
-                    let _ = answer.send(answered);
+                    // The caller may have timed out.
+                    let _ = response_sender.send(response);
                 }
             }),
         );
@@ -109,17 +109,17 @@ impl Transport for SimTransport {
         if self.spawner.is_ended() {
             return Box::pin(async { Err(CallError::Unreachable(to)) });
         }
-        let there = network.inner.state.lock().replicas.contains_key(&to);
-        let (answer, answered) = oneshot::channel();
-        // A sender that is kept and never used is silence.
+        let is_listening = network.inner.state.lock().replicas.contains_key(&to);
+        let (response_sender, response_receiver) = oneshot::channel();
+        // Keeping the sender without using it makes the call time out.
         let mut silent = None;
-        match network.fate(&from, &to) {
-            Fate::Arrives(_) if !there => return Box::pin(async { Err(CallError::Unreachable(to)) }),
-            Fate::Arrives(way) => {
+        match network.draw_outcome(&from, &to) {
+            Outcome::Arrives(_) if !is_listening => return Box::pin(async { Err(CallError::Unreachable(to)) }),
+            Outcome::Arrives(transit) => {
                 network.inner.eavesdropper.asked(machine(&from), machine(&to), &request);
-                let request = if way.turned {
-                    let Some(request) = network.turn_a_bit(&request) else {
-                        network.break_line(&from, &to);
+                let request = if transit.turned {
+                    let Some(request) = network.flip_bit(&request) else {
+                        network.break_connection(&from, &to);
                         return Box::pin(async { Err(CallError::Unknown(to)) });
                     };
                     request
@@ -130,33 +130,33 @@ impl Transport for SimTransport {
                     from: network.certificate(&from),
                     to: to.clone(),
                     request,
-                    answer,
+                    response_sender,
                     broken: Arc::default(),
                 };
-                network.send(&from, way, delivery);
+                network.send(&from, transit, delivery);
             }
-            Fate::Cut if network.inner.random.happens(500_000) => {
+            Outcome::Cut if network.inner.random.happens(500_000) => {
                 return Box::pin(async { Err(CallError::Unreachable(to)) });
             }
-            Fate::Cut | Fate::Lost => silent = Some(answer),
+            Outcome::Cut | Outcome::Lost => silent = Some(response_sender),
         }
         Box::pin(async move {
             let _silent = silent;
             let unknown = || CallError::Unknown(to.clone());
-            let reply = tokio::time::timeout(deadline, answered);
+            let reply = tokio::time::timeout(deadline, response_receiver);
             let reply = reply.await.map_err(|_| unknown())?.map_err(|_| unknown())?;
-            match network.fate(&to, &from) {
-                Fate::Arrives(way) => {
-                    network.inner.clock.sleep(way.after).await;
-                    if !way.turned {
+            match network.draw_outcome(&to, &from) {
+                Outcome::Arrives(transit) => {
+                    network.inner.clock.sleep(transit.after).await;
+                    if !transit.turned {
                         return Ok(reply);
                     }
-                    network.turn_a_bit(&reply).ok_or_else(|| {
-                        network.break_line(&from, &to);
+                    network.flip_bit(&reply).ok_or_else(|| {
+                        network.break_connection(&from, &to);
                         unknown()
                     })
                 }
-                Fate::Lost | Fate::Cut => Err(unknown()),
+                Outcome::Lost | Outcome::Cut => Err(unknown()),
             }
         })
     }
@@ -166,14 +166,14 @@ impl Transport for SimTransport {
             let mut state = self.network.inner.state.lock();
             state.next += 1;
             let number = state.next;
-            state.replicas.insert(self.address.clone(), Serving { number, spawner: self.spawner.clone(), handler });
+            state.replicas.insert(self.address.clone(), Server { number, spawner: self.spawner.clone(), handler });
             number
         };
         let (network, address) = (self.network.clone(), self.address.clone());
         Box::pin(std::future::ready(Ok(ServeGuard::new(move || {
             let mut state = network.inner.state.lock();
-            // A successor may serve the address already.
-            if state.replicas.get(&address).is_some_and(|serving| serving.number == number) {
+            // A restarted process may already serve the address.
+            if state.replicas.get(&address).is_some_and(|server| server.number == number) {
                 state.replicas.remove(&address);
             }
         }))))
