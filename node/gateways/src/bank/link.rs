@@ -58,8 +58,15 @@ type Key = (MessageType, Stan, MonthDayTime);
 /// A message queued for writing.
 struct Outgoing {
     message: Message,
-    /// Set before its first byte is written.
-    write_started: Arc<AtomicBool>,
+    /// Set by the writer before the first byte, or by the requester when it gives up. The first of the two wins.
+    claimed: Arc<AtomicBool>,
+}
+
+impl Outgoing {
+    /// Returns the message to write, or `None` if the requester has already reported it as not sent.
+    fn claim(self) -> Option<Message> {
+        (!self.claimed.swap(true, Ordering::SeqCst)).then_some(self.message)
+    }
 }
 
 struct Shared {
@@ -94,14 +101,7 @@ impl TcpBankLine {
     /// Spawns the task that connects and reconnects to the bank.
     #[must_use]
     pub fn keep(options: LineOptions, wire: Arc<Wire>, seams: &Seams) -> Self {
-        let shared = Arc::new(Shared {
-            waiting: Mutex::default(),
-            late: Mutex::default(),
-            late_arrived: Notify::new(),
-            window: Semaphore::new(options.in_flight_max),
-            open: watch::Sender::new(None),
-            stan: AtomicU32::new(0),
-        });
+        let shared = Arc::new(Shared::new(options.in_flight_max));
         let connector = Connector { shared: shared.clone(), options, wire, seams: seams.clone() };
         let task = seams.spawner.spawn("bank line", Box::pin(async move { connector.run().await }));
         Self { shared, clock: seams.clock.clone(), task }
@@ -119,28 +119,42 @@ impl TcpBankLine {
         // Cannot fail: `self` owns the sender.
         let _ = open.wait_for(Option::is_some).await;
     }
+}
 
-    async fn send_request(&self, request: Message, timeout: Duration) -> Result<Message, Lost> {
-        let write_started = Arc::new(AtomicBool::new(false));
+impl Shared {
+    fn new(in_flight_max: usize) -> Self {
+        Self {
+            waiting: Mutex::default(),
+            late: Mutex::default(),
+            late_arrived: Notify::new(),
+            window: Semaphore::new(in_flight_max),
+            open: watch::Sender::new(None),
+            stan: AtomicU32::new(0),
+        }
+    }
+
+    async fn send_request(&self, clock: &dyn Clock, request: Message, timeout: Duration) -> Result<Message, Lost> {
+        let claimed = Arc::new(AtomicBool::new(false));
         let key = key_of(&request, request.kind().answer().ok_or(Lost::NotSent)?).ok_or(Lost::NotSent)?;
         let exchange = async {
             // A message that refers to an earlier one must be delivered eventually, so it waits for reconnection. A new
             // request fails immediately while disconnected.
             if request.get(number::ORIGINAL_DATA).is_some() {
-                self.wait_open().await;
+                // Cannot fail: `self` owns the sender.
+                let _ = self.open.subscribe().wait_for(Option::is_some).await;
             }
             // If the window stays full until the timeout, nothing is sent.
-            let _permit = self.shared.window.acquire().await.map_err(|_| Lost::NotSent)?;
-            let Some(out) = self.shared.open.borrow().clone() else { return Err(Lost::NotSent) };
+            let _permit = self.window.acquire().await.map_err(|_| Lost::NotSent)?;
+            let Some(out) = self.open.borrow().clone() else { return Err(Lost::NotSent) };
             let (sender, receiver) = oneshot::channel();
-            self.shared.waiting.lock().insert(key, sender);
-            let queued = Outgoing { message: request, write_started: write_started.clone() };
+            self.waiting.lock().insert(key, sender);
+            let queued = Outgoing { message: request, claimed: claimed.clone() };
             out.send(queued).map_err(|_| Lost::NotSent)?;
-            receiver.await.map_err(|_| lost(&write_started))
+            receiver.await.map_err(|_| lost(&claimed))
         };
-        let result = within(&*self.clock, timeout, exchange).await.unwrap_or_else(|| Err(lost(&write_started)));
+        let result = within(clock, timeout, exchange).await.unwrap_or_else(|| Err(lost(&claimed)));
         if result.is_err() {
-            self.shared.waiting.lock().remove(&key);
+            self.waiting.lock().remove(&key);
         }
         result
     }
@@ -155,8 +169,9 @@ async fn within<R>(clock: &dyn Clock, deadline: Duration, work: impl Future<Outp
     }
 }
 
-fn lost(write_started: &AtomicBool) -> Lost {
-    if write_started.load(Ordering::SeqCst) { Lost::Unknown } else { Lost::NotSent }
+/// Gives a request up. If its write has not started, it never will.
+fn lost(claimed: &AtomicBool) -> Lost {
+    if claimed.swap(true, Ordering::SeqCst) { Lost::Unknown } else { Lost::NotSent }
 }
 
 fn key_of(message: &Message, kind: MessageType) -> Option<Key> {
@@ -165,7 +180,7 @@ fn key_of(message: &Message, kind: MessageType) -> Option<Key> {
 
 impl BankLink for TcpBankLine {
     fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
-        Box::pin(self.send_request(request, timeout))
+        Box::pin(self.shared.send_request(&*self.clock, request, timeout))
     }
 
     fn late(&self) -> BoxFuture<'_, Message> {
@@ -285,10 +300,10 @@ impl Connector {
                     }
                 }
                 queued = outgoing.recv() => {
-                    let Some(Outgoing { message, write_started }) = queued else { return Ok(()) };
-                    let frame = self.wire.seal(message)?;
-                    write_started.store(true, Ordering::SeqCst);
-                    writer.write_all(&frame).await?;
+                    let Some(queued) = queued else { return Ok(()) };
+                    if let Some(message) = queued.claim() {
+                        writer.write_all(&self.wire.seal(message)?).await?;
+                    }
                 }
                 () = self.seams.clock.sleep(self.options.line_test) => {
                     if std::mem::replace(&mut echo_pending, true) {
@@ -370,5 +385,37 @@ impl Connector {
         message.set_network_code(code);
         message.set_receiver(&self.options.institution);
         message
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mpss_runtime::testing::VirtualClock;
+
+    use super::*;
+
+    const TIMEOUT: Duration = Duration::from_secs(5);
+
+    fn purchase() -> Message {
+        let mut message = Message::new(MessageType::FinancialRequest);
+        let (date, time) = MonthDay::new(1, 2).zip(TimeOfDay::new(3, 4, 5)).expect("a valid time");
+        message.set_transmission_time(MonthDayTime { date, time });
+        message.set_stan(Stan::new(1).expect("in range"));
+        message
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn request_that_times_out_in_the_queue_is_never_written() {
+        let (shared, clock) = (Shared::new(1), VirtualClock::default());
+        let (sender, mut queue) = mpsc::unbounded_channel();
+        shared.open.send_replace(Some(sender));
+
+        let result = shared.send_request(&clock, purchase(), TIMEOUT).await;
+        assert!(matches!(result, Err(Lost::NotSent)));
+        assert!(queue.recv().await.expect("it was queued").claim().is_none());
+
+        let write = async { queue.recv().await.and_then(Outgoing::claim) };
+        let (result, written) = tokio::join!(shared.send_request(&clock, purchase(), TIMEOUT), write);
+        assert!(matches!(result, Err(Lost::Unknown)) && written.is_some());
     }
 }
