@@ -21,8 +21,8 @@ impl Visit {
         let page = self.query.get("page").parse::<usize>().unwrap_or(1).clamp(1, pages);
         let address = |page: usize| {
             let others = self.query.without("page").filter(|(name, _)| *name != "lang");
-            let others = others.map(|(name, value)| format!("{name}={}&", mpss_channels::http::encoded(value)));
-            format!("{path}?{}page={page}", others.collect::<String>())
+            let mut query = form_urlencoded::Serializer::new(String::new());
+            format!("{path}?{}", query.extend_pairs(others).append_pair("page", &page.to_string()).finish())
         };
         Paged {
             items: items.into_iter().skip((page - 1) * rows).take(rows).collect(),

@@ -367,11 +367,9 @@ impl Visit {
 
     /// A page's frame: what all pages have. `back` is the path of the page as it can be asked for again.
     pub(crate) fn page(&self, title: &str, back: &str) -> Page {
-        let mut other = format!("{back}?");
-        for (name, value) in self.query.without("lang") {
-            other.push_str(&format!("{name}={}&", mpss_channels::http::encoded(value)));
-        }
-        other.push_str(&format!("lang={}", self.lang.other().word()));
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        query.extend_pairs(self.query.without("lang")).append_pair("lang", self.lang.other().word());
+        let other = format!("{back}?{}", query.finish());
         let who = match self.area {
             Area::Subscribers => self.subscriber().map(|msisdn| msisdn.to_string()),
             Area::People => self.person_name().map(str::to_owned),

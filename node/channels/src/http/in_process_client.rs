@@ -18,6 +18,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use tower::ServiceExt;
 
+use super::percent::encoded;
 use crate::http::api_state::ApiState;
 use crate::intake::request_id::IDEMPOTENCY_KEY;
 use crate::intake::{EdgeCode, Problem, field};
@@ -229,17 +230,4 @@ async fn told<T: DeserializeOwned>(response: Response) -> Result<T, ApiProblem> 
         }
         Err(problem)
     }
-}
-
-/// Percent-encoded, as part of a path or a query.
-pub fn encoded(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'~') {
-            encoded.push(char::from(byte));
-        } else {
-            encoded.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    encoded
 }

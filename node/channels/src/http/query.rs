@@ -1,5 +1,6 @@
 //! Query parameters: known ones, once each.
 
+use super::percent::decoded;
 use crate::intake::{EdgeCode, Problem};
 
 /// Parameters in one query at most.
@@ -64,27 +65,19 @@ const NUMBERS: [&str; 3] = ["msisdn", "caller", "called"];
 /// Percent-decoding, with `+` for a space as forms write it, except where it begins a subscriber's number with its country code
 /// or the offset of a time: there it stays what it is.
 fn decode(name: &str, value: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(value.len());
-    let mut rest = value.bytes();
-    while let Some(byte) = rest.next() {
-        if byte == b'+' {
-            let begins_number = NUMBERS.contains(&name)
-                && bytes.is_empty()
-                && rest.len() > 0
-                && rest.clone().all(|byte| byte.is_ascii_digit());
-            let time = bytes.iter().rposition(|byte| matches!(byte, b'T' | b't')).map(|at| &bytes[at + 1..]);
-            let is_time = |byte: &u8| byte.is_ascii_digit() || matches!(byte, b':' | b'.');
-            let begins_offset = time.is_some_and(|time| time.contains(&b':') && time.iter().all(is_time));
-            bytes.push(if begins_number || begins_offset { b'+' } else { b' ' });
-        } else if byte == b'%' {
-            let (high, low) = (rest.next()?, rest.next()?);
-            let digit = |byte: u8| char::from(byte).to_digit(16);
-            bytes.push(u8::try_from(digit(high)? * 16 + digit(low)?).ok()?);
-        } else {
-            bytes.push(byte);
-        }
+    let is_digits = |digits: &str| !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+    if NUMBERS.contains(&name) && value.strip_prefix('+').is_some_and(is_digits) {
+        return Some(value.to_owned());
     }
-    String::from_utf8(bytes).ok()
+    let is_time = |time: &str| time.contains(':') && time.bytes().all(|byte| matches!(byte, b'0'..=b':' | b'.'));
+    let mut parts = value.split('+');
+    let mut text = decoded(parts.next()?)?;
+    for part in parts {
+        let begins_offset = text.rsplit_once(['T', 't']).is_some_and(|(_, time)| is_time(time));
+        text.push(if begins_offset { '+' } else { ' ' });
+        text.push_str(&decoded(part)?);
+    }
+    Some(text)
 }
 
 #[cfg(test)]

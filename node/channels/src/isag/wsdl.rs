@@ -105,9 +105,8 @@ impl Part {
     /// `&names=ctcc` for China Telecom's names.
     pub(crate) fn asked(query: &str) -> Option<(Self, Family)> {
         let (mut part, mut family) = (None, Family::ParlayX);
-        for pair in query.split('&') {
-            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            match (name.to_ascii_lowercase().as_str(), value) {
+        for (name, value) in form_urlencoded::parse(query.as_bytes()) {
+            match (name.to_ascii_lowercase().as_str(), &*value) {
                 ("wsdl", "") if part.is_none() => part = Some(Self::Service),
                 ("wsdl", "interface") if part.is_none() => part = Some(Self::Interface),
                 ("wsdl", "faults") if part.is_none() => part = Some(Self::Faults),
