@@ -31,7 +31,7 @@ use super::words::Words;
 /// The field of a form that says which page it is from.
 pub(crate) const TOKEN: &str = "form_token";
 /// Lifetime of the language cookie, in seconds.
-const LANGUAGE_S: u32 = 31_536_000;
+const LANGUAGE_S: u64 = 31_536_000;
 /// The part of its idle time after which a session is sealed anew.
 const RENEW: u64 = 10;
 
@@ -182,10 +182,7 @@ impl Visit {
             visit.set(Cookie::Guest, Some(visit.guest.clone()));
         }
         if asked.is_some() {
-            let secure = portal.secure();
-            let text =
-                format!("mpss-lang={}; Path=/; Max-Age={LANGUAGE_S}; SameSite=Strict; HttpOnly{secure}", lang.word());
-            visit.cookies.push(HeaderValue::from_str(&text).expect("words of ours are ASCII"));
+            visit.set_cookie("mpss-lang", lang.word(), LANGUAGE_S);
         }
         visit.renew(now);
         visit
@@ -336,8 +333,19 @@ impl Visit {
         all.iter().for_each(|cookie| self.set(*cookie, None));
     }
 
+    /// Adds a `Set-Cookie` header to the response. A `max_age_s` of zero removes the cookie.
+    fn set_cookie(&mut self, name: &str, value: &str, max_age_s: u64) {
+        let cookie = cookie::Cookie::build((name, value))
+            .path("/")
+            .max_age(cookie::time::Duration::seconds(max_age_s.cast_signed()))
+            .http_only(true)
+            .same_site(cookie::SameSite::Strict)
+            .secure(self.portal.secure());
+        self.cookies.push(HeaderValue::try_from(cookie.to_string()).expect("cookie names and values are ASCII"));
+    }
+
     fn set(&mut self, cookie: Cookie, session: Option<Session>) {
-        let (name, secure) = (self.portal.cookie_name(cookie), self.portal.secure());
+        let name = self.portal.cookie_name(cookie);
         let (value, age_s) = match &session {
             Some(session) => {
                 let value = self.portal.seal.seal(&name, session, &*self.portal.context.seams.random);
@@ -345,8 +353,7 @@ impl Visit {
             }
             None => (String::new(), 0),
         };
-        let text = format!("{name}={value}; Path=/; Max-Age={age_s}; HttpOnly; SameSite=Strict{secure}");
-        self.cookies.push(HeaderValue::from_str(&text).expect("names and seals are ASCII"));
+        self.set_cookie(&name, &value, age_s);
         match (cookie, session) {
             (Cookie::Guest, Some(session)) => self.guest = session,
             (Cookie::Guest, None) => {}
@@ -472,7 +479,7 @@ impl Visit {
 impl super::PortalParts {
     /// The province is in the name: cookies know no ports, and two provinces may be one machine.
     fn cookie_name(&self, cookie: Cookie) -> String {
-        let prefix = if self.secure().is_empty() { "" } else { "__Host-" };
+        let prefix = if self.secure() { "__Host-" } else { "" };
         let what = match cookie {
             Cookie::Guest => "guest",
             Cookie::Subscriber => "subscriber",
@@ -483,8 +490,8 @@ impl super::PortalParts {
         format!("{prefix}mpss-{}-{what}", self.context.province)
     }
 
-    fn secure(&self) -> &'static str {
-        if self.settings().cookie_secure || self.site != Site::Everybody { "; Secure" } else { "" }
+    fn secure(&self) -> bool {
+        self.settings().cookie_secure || self.site != Site::Everybody
     }
 
     /// Is this still who it was? A new payment password, and a person who is taken out of the settings, end their sessions.
@@ -507,7 +514,7 @@ impl super::PortalParts {
 
 fn cookies_of(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
     let all = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
-    all.flat_map(|text| text.split(';')).filter_map(|pair| pair.trim().split_once('='))
+    all.flat_map(cookie::Cookie::split_parse).flatten().filter_map(|cookie| cookie.name_raw().zip(cookie.value_raw()))
 }
 
 /// Does the form come from a page of ours, as far as the browser says? Old ones say nothing; the form's token decides then.

@@ -33,13 +33,13 @@ async fn a_form_that_is_not_ours_moves_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn cookies_are_for_this_host_and_no_script() {
-    for (secure, prefix, end) in [(true, "__Host-mpss-44-", "; Secure"), (false, "mpss-44-", "SameSite=Strict")] {
+    for (secure, prefix) in [(true, "__Host-mpss-44-"), (false, "mpss-44-")] {
         let site = Site::open_with(|settings| settings.portal.cookie_secure = secure).await;
         site.trial.open(local(1), Money::yuan(1)).await;
         let mut browser = site.browser();
         let seen = browser.signs_in(local(1), RIGHT).await;
         let cookie = seen.set_cookies.iter().find(|cookie| cookie.contains("subscriber=")).unwrap();
-        assert!(cookie.starts_with(prefix) && cookie.ends_with(end), "{cookie}");
+        assert!(cookie.starts_with(prefix) && cookie.contains("; Secure") == secure, "{cookie}");
         for flag in ["; HttpOnly", "; SameSite=Strict", "; Path=/"] {
             assert!(cookie.contains(flag), "{cookie}");
         }
