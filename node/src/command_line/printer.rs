@@ -1,8 +1,10 @@
 //! Standard output. Everything else in the crate writes through it, so that tests can read what a person would, and
 //! colours go to terminals only.
 
-use std::fmt::Write as _;
 use std::io::{self, IsTerminal, Write};
+
+pub use comfy_table::CellAlignment as Align;
+use unicode_width::UnicodeWidthStr;
 
 /// Where output goes. A reader that has gone away (a closed pipe) ends nothing: what is done is
 /// done whether or not someone reads about it.
@@ -34,14 +36,16 @@ pub enum Paint {
 }
 
 impl Paint {
-    const fn code(self) -> &'static str {
-        match self {
+    /// Wraps `text` in the ANSI escape codes of this colour.
+    fn apply(self, text: &str) -> String {
+        let code = match self {
             Self::Good => "32",
             Self::Bad => "1;31",
             Self::Notice => "33",
             Self::Heading => "1",
             Self::Faint => "2",
-        }
+        };
+        format!("\u{1b}[{code}m{text}\u{1b}[0m")
     }
 }
 
@@ -93,7 +97,7 @@ impl Printer {
     /// `text` in a colour, when colours are on.
     #[must_use]
     pub fn paint(&self, paint: Paint, text: &str) -> String {
-        if self.colour { format!("\u{1b}[{}m{text}\u{1b}[0m", paint.code()) } else { text.to_owned() }
+        if self.colour { paint.apply(text) } else { text.to_owned() }
     }
 
     /// A table, indented by two spaces.
@@ -107,14 +111,7 @@ impl Printer {
 /// Columns a terminal gives `text`: a Chinese character takes two.
 #[must_use]
 pub fn width(text: &str) -> usize {
-    text.chars()
-        .map(|c| match u32::from(c) {
-            0x1100..=0x115f | 0x2e80..=0x303e | 0x3041..=0xa4cf | 0xac00..=0xd7a3 | 0xf900..=0xfaff => 2,
-            0xfe30..=0xfe6f | 0xff00..=0xff60 | 0xffe0..=0xffe6 | 0x1f300..=0x1f64f | 0x20000..=0x3fffd => 2,
-            0x0300..=0x036f | 0x200b..=0x200f => 0,
-            _ => 1,
-        })
-        .sum()
+    text.width()
 }
 
 /// `text` filled with spaces to `columns`; never cut.
@@ -147,60 +144,50 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     lines
 }
 
-/// Alignment of a column.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Align {
-    /// Words.
-    Left,
-    /// Figures.
-    Right,
-}
-
 /// Rows under headings, aligned by what a terminal shows.
 #[derive(Debug, Clone)]
 pub struct Table {
-    columns: Vec<(String, Align)>,
-    rows: Vec<Vec<(String, Option<Paint>)>>,
+    layout: comfy_table::Table,
+    /// The colour of each cell, row by row; the heading is the first row.
+    paints: Vec<Vec<Option<Paint>>>,
 }
 
 impl Table {
     /// A table with these columns.
     #[must_use]
     pub fn new(columns: &[(&str, Align)]) -> Self {
-        Self { columns: columns.iter().map(|(name, align)| ((*name).to_owned(), *align)).collect(), rows: Vec::new() }
+        let mut table = Self { layout: comfy_table::Table::new(), paints: Vec::new() };
+        table.layout.load_style(comfy_table::presets::NOTHING);
+        table.painted_row(columns.iter().map(|(name, _)| ((*name).to_owned(), Some(Paint::Heading))).collect());
+        for (column, (_, align)) in table.layout.column_iter_mut().zip(columns) {
+            column.set_padding((2, 0)).set_cell_alignment(*align);
+        }
+        table
     }
 
     /// Adds a row.
     pub fn row<S: Into<String>>(&mut self, cells: impl IntoIterator<Item = S>) {
-        self.rows.push(cells.into_iter().map(|cell| (cell.into(), None)).collect());
+        self.painted_row(cells.into_iter().map(|cell| (cell.into(), None)).collect());
     }
 
-    /// Adds a row in colours.
+    /// Adds a row in colours. Line breaks in a cell become spaces.
     pub fn painted_row(&mut self, cells: Vec<(String, Option<Paint>)>) {
-        self.rows.push(cells);
+        self.paints.push(cells.iter().map(|(_, paint)| *paint).collect());
+        self.layout.add_row(cells.into_iter().map(|(text, _)| text.replace('\n', " ")));
     }
 
     fn lay_out(&self, colour: bool) -> String {
-        let mut widths: Vec<usize> = self.columns.iter().map(|(name, _)| width(name)).collect();
-        for row in &self.rows {
-            for (cell, wide) in row.iter().zip(&mut widths) {
-                *wide = (*wide).max(width(&cell.0));
-            }
-        }
         let mut out = String::new();
-        let heading: Vec<_> = self.columns.iter().map(|(name, _)| (name.clone(), Some(Paint::Heading))).collect();
-        for row in std::iter::once(&heading).chain(&self.rows) {
-            let mut line = String::from(" ");
-            for (((cell, paint), wide), (_, align)) in row.iter().zip(&widths).zip(&self.columns) {
-                let fill = " ".repeat(wide - width(cell));
-                let shown = match paint {
-                    Some(paint) if colour => format!("\u{1b}[{}m{cell}\u{1b}[0m", paint.code()),
-                    _ => cell.clone(),
-                };
-                let (before, after) = if *align == Align::Right { (fill.as_str(), "") } else { ("", fill.as_str()) };
-                let _ = write!(line, " {before}{shown}{after} ");
+        for ((line, row), paints) in self.layout.lines().zip(self.layout.row_iter()).zip(&self.paints) {
+            // Colours are added after the layout, which would count escape codes as text.
+            let mut rest = line.trim_end();
+            for (cell, paint) in row.cell_iter().map(comfy_table::Cell::content).zip(paints).filter(|_| colour) {
+                let Some((padding, after)) = rest.split_once(&cell) else { break };
+                out.push_str(padding);
+                out.push_str(&paint.map_or_else(|| cell.clone(), |paint| paint.apply(&cell)));
+                rest = after;
             }
-            out.push_str(line.trim_end());
+            out.push_str(rest);
             out.push('\n');
         }
         out
@@ -253,9 +240,9 @@ mod tests {
         assert_eq!(printer.paint(Paint::Good, "ok"), "ok");
         printer.colour = true;
         assert_eq!(printer.paint(Paint::Good, "ok"), "\u{1b}[32mok\u{1b}[0m");
-        let mut table = Table::new(&[("a", Align::Right)]);
-        table.painted_row(vec![("1".into(), Some(Paint::Bad))]);
-        assert!(table.lay_out(true).contains("\u{1b}[1;31m1\u{1b}[0m"));
+        let mut table = Table::new(&[("a", Align::Left), ("fen", Align::Right)]);
+        table.painted_row(vec![("1".into(), None), ("1".into(), Some(Paint::Bad))]);
+        assert_eq!(table.lay_out(true).lines().nth(1), Some("  1    \u{1b}[1;31m1\u{1b}[0m"));
     }
 
     #[test]

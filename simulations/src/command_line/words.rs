@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use mpss_node::command_line::{Align, Printer, Table};
+
 use super::PASSED;
 use crate::oracle;
 use crate::record::{Record, Verdict};
@@ -71,20 +73,20 @@ pub(super) fn scenarios(name: Option<&str>) -> Result<u8, String> {
     Ok(PASSED)
 }
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
 pub(super) fn faults() -> Result<u8, String> {
-    println!("{:<24} {:>9} {:>15} {:>15}  it", "kind", "every ms", "lasts ms", "strength");
+    let figures = ["every ms", "lasts ms", "strength"].map(|name| (name, Align::Right));
+    let mut table = Table::new(&[&[("kind", Align::Left)], &figures[..], &[("it", Align::Left)]].concat());
     for kind in FaultKind::ALL {
         let ([shortest, longest], [least, most]) = (kind.usual_lasts_ms(), kind.usual_strength());
-        println!(
-            "{:<24} {:>9} {:>15} {:>15} {}",
-            kind.name(),
-            kind.usual_every_ms(),
+        table.row([
+            kind.name().to_owned(),
+            kind.usual_every_ms().to_string(),
             format!("{shortest}..{longest}"),
             format!("{least}..{most}"),
-            kind.about()
-        );
+            kind.about().to_owned(),
+        ]);
     }
+    Printer::stdout().table(&table);
     Ok(PASSED)
 }
 

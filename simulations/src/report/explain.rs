@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
+use mpss_node::command_line::pad;
 use unicode_width::UnicodeWidthStr;
 
 use super::numbers;
@@ -357,17 +358,12 @@ fn columns(entries: &[Entry], colour: bool) -> String {
     let mut text = String::new();
     for entry in entries {
         let at = numbers::clock(entry.at_ms);
-        let word = coloured(&padded(entry.kind.word(), kind), entry.kind.colour(), colour);
-        let line = format!("{at:>time$}  {word}  {}  {}", padded(&entry.subject, subject), entry.what);
+        let word = coloured(&pad(entry.kind.word(), kind), entry.kind.colour(), colour);
+        let line = format!("{at:>time$}  {word}  {}  {}", pad(&entry.subject, subject), entry.what);
         put(&mut text, line.trim_end());
         text.push('\n');
     }
     text
-}
-
-fn padded(content: &str, columns: usize) -> String {
-    let missing = columns.saturating_sub(content.width());
-    format!("{content}{}", " ".repeat(missing))
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use mpss_tests::process::Process;
 use mpss_tests::{binary, reaper};
 use reqwest::header::{ACCEPT_LANGUAGE, COOKIE, LOCATION, SET_COOKIE};
 use serde_json::{Value, json};
+use unicode_width::UnicodeWidthStr;
 
 /// Business time at which every demo and sandbox starts, far from the day cut.
 const STARTS_AT: &str = "2026-11-23T12:00:00+08:00";
@@ -111,7 +112,7 @@ fn whole_steps(text: &str) -> Vec<String> {
                 words.push_str(more);
             }
             _ => {
-                let at = line.char_indices().find(|(at, _)| columns(&line[..*at]) >= FIGURES_FROM);
+                let at = line.char_indices().find(|(at, _)| line[..*at].width() >= FIGURES_FROM);
                 let (words, figures) = line.split_at(at.map_or(line.len(), |(at, _)| at));
                 steps.push((words.trim_end().to_owned(), figures.to_owned()));
             }
@@ -120,17 +121,12 @@ fn whole_steps(text: &str) -> Vec<String> {
     steps.into_iter().map(|(words, figures)| format!("{words} {figures}")).collect()
 }
 
-/// Columns of a terminal: a Chinese letter takes two.
-fn columns(line: &str) -> usize {
-    line.chars().map(|letter| if ('\u{2e80}'..='\u{ff60}').contains(&letter) { 2 } else { 1 }).sum()
-}
-
 #[test]
 fn the_scripted_day_is_told_and_ends_well() {
     let output = run(binary::mpss(), &[]);
     let text = told(&output);
     assert!(output.status.success(), "{:?}\n{text}", output.status);
-    let wide: Vec<_> = text.lines().filter(|line| line.contains('✓') && columns(line) > 100).collect();
+    let wide: Vec<_> = text.lines().filter(|line| line.contains('✓') && line.width() > 100).collect();
     assert!(wide.is_empty(), "wider than a terminal: {wide:#?}");
     let steps = whole_steps(&text);
     let shown = |words: &[&str]| steps.iter().any(|line| words.iter().all(|word| line.contains(word)));
