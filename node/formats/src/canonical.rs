@@ -1,6 +1,6 @@
 //! The canonical reconciliation file, written and read (accounting 3.2).
 
-use std::io::{self, Read, Write};
+use std::io::Read;
 
 use mpss_domain::{BusinessDay, LogTime};
 
@@ -15,26 +15,22 @@ const COLUMNS: [&str; 9] = ["line", "kind", "our_id", "their_id", "time", "amoun
 
 /// Writes a canonical file: numbers its lines and ends it with their total.
 #[derive(Debug)]
-pub struct CanonicalWriter<W> {
-    csv: Writer<W>,
+pub struct CanonicalWriter {
+    csv: Writer,
     lines: u64,
     sums: Sums,
 }
 
-impl<W: Write> CanonicalWriter<W> {
-    /// Writes the header.
-    ///
-    /// # Errors
-    /// Those of `out`.
-    pub fn new(out: W) -> io::Result<Self> {
-        Ok(Self { csv: Writer::new(out, &COLUMNS)?, lines: 0, sums: Sums::default() })
+impl Default for CanonicalWriter {
+    /// Starts a file with its header row.
+    fn default() -> Self {
+        Self { csv: Writer::new(&COLUMNS), lines: 0, sums: Sums::default() }
     }
+}
 
+impl CanonicalWriter {
     /// Writes a line under the next number. One without a time gets the start of its day.
-    ///
-    /// # Errors
-    /// Those of `out`.
-    pub fn line(&mut self, line: &Line<'_>) -> io::Result<()> {
+    pub fn line(&mut self, line: &Line<'_>) {
         self.lines += 1;
         self.sums.add(line);
         self.csv.row(&[
@@ -47,23 +43,21 @@ impl<W: Write> CanonicalWriter<W> {
             Cell::Count(line.fee_fen),
             Cell::Plain(line.status.word()),
             Cell::Day(line.day),
-        ])
+        ]);
     }
 
-    /// What is written to, for whoever sends it on in pieces.
-    pub const fn get_mut(&mut self) -> &mut W {
-        self.csv.get_mut()
+    /// Returns the bytes written since the last call, so that a large file can be sent in parts.
+    pub fn take(&mut self) -> Vec<u8> {
+        self.csv.take()
     }
 
-    /// Writes the total line and gives back what was written to, not flushed.
-    ///
-    /// # Errors
-    /// Those of `out`.
-    pub fn finish(mut self, counterparty: &str, day: BusinessDay, made_at: LogTime) -> io::Result<W> {
+    /// Writes the total line and returns the bytes that [`Self::take`] has not returned.
+    #[must_use]
+    pub fn finish(mut self, counterparty: &str, day: BusinessDay, made_at: LogTime) -> Vec<u8> {
         let Sums { amount_fen, fee_fen } = self.sums;
         let time = Some(made_at);
-        self.line(&Line { kind: "total", our_id: counterparty, time, amount_fen, fee_fen, day, ..Line::default() })?;
-        Ok(self.csv.into_inner())
+        self.line(&Line { kind: "total", our_id: counterparty, time, amount_fen, fee_fen, day, ..Line::default() });
+        self.take()
     }
 }
 

@@ -96,16 +96,12 @@ pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
 /// The batch as CSV with the columns `name`, `bank`, `account`, `amount_fen`, `reference` and `note`.
 #[must_use]
 pub fn csv(batch: &Batch<'_>) -> Vec<u8> {
-    let written = || {
-        let mut csv = Writer::new(Vec::new(), &["name", "bank", "account", "amount_fen", "reference", "note"])?;
-        for Payout { to, amount_fen, reference, note } in batch.payouts {
-            let [name, bank, account, reference, note] =
-                [to.name, to.bank, to.number, reference, note].map(Cell::Named);
-            csv.row(&[name, bank, account, Cell::Count(*amount_fen), reference, note])?;
-        }
-        std::io::Result::Ok(csv.into_inner())
-    };
-    written().expect("writing to memory does not fail")
+    let mut csv = Writer::new(&["name", "bank", "account", "amount_fen", "reference", "note"]);
+    for Payout { to, amount_fen, reference, note } in batch.payouts {
+        let [name, bank, account, reference, note] = [to.name, to.bank, to.number, reference, note].map(Cell::Named);
+        csv.row(&[name, bank, account, Cell::Count(*amount_fen), reference, note]);
+    }
+    csv.take()
 }
 
 fn fits(account: &Account<'_>) -> Result<(), Unwritable> {

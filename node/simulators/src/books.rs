@@ -153,28 +153,25 @@ impl Books {
     /// One customer's file of a day in the canonical CSV; its total line names `counterparty`.
     ///
     /// # Errors
-    /// A sentence, when lines of that day are no longer kept or can not be written.
+    /// A sentence, when lines of that day are no longer kept.
     pub fn file(&self, counterparty: &str, customer: &str, day: BusinessDay) -> Result<Vec<u8>, String> {
         if self.lost_to >= Some(day) {
             return Err(format!("only the last {LINES_MAX} lines are kept, and some of {day} are not among them"));
         }
-        let write = || {
-            let mut writer = CanonicalWriter::new(Vec::new())?;
-            for line in self.of_day(customer, day) {
-                writer.line(&Line {
-                    kind: line.kind,
-                    our_id: &line.our_id,
-                    their_id: &line.their_id,
-                    time: Some(line.at),
-                    amount_fen: line.amount.as_fen().unsigned_abs(),
-                    day,
-                    ..Line::default()
-                })?;
-            }
-            // Dated by the day, not by the request: the same books give the same bytes.
-            writer.finish(counterparty, day, day.next().start())
-        };
-        write().map_err(|error| error.to_string())
+        let mut writer = CanonicalWriter::default();
+        for line in self.of_day(customer, day) {
+            writer.line(&Line {
+                kind: line.kind,
+                our_id: &line.our_id,
+                their_id: &line.their_id,
+                time: Some(line.at),
+                amount_fen: line.amount.as_fen().unsigned_abs(),
+                day,
+                ..Line::default()
+            });
+        }
+        // Dated by the day, not by the request: the same books give the same bytes.
+        Ok(writer.finish(counterparty, day, day.next().start()))
     }
 
     /// The same as the answer to a tester.

@@ -43,12 +43,12 @@ pub(super) fn time(at: LogTime) -> Field {
 }
 
 /// A file under way.
-pub(super) struct Sheet(Writer<Vec<u8>>);
+pub(super) struct Sheet(Writer);
 
 impl Sheet {
     pub(super) fn new(columns: &str) -> Self {
         let columns: Vec<_> = columns.split_whitespace().collect();
-        Self(Writer::new(Vec::new(), &columns).expect("writing to memory does not fail"))
+        Self(Writer::new(&columns))
     }
 
     pub(super) fn row(&mut self, fields: &[Field]) {
@@ -56,11 +56,11 @@ impl Sheet {
             Field::Own(text) => Cell::Plain(text),
             Field::Named(text) => Cell::Named(text),
         });
-        self.0.row(&cells.collect::<Vec<_>>()).expect("writing to memory does not fail");
+        self.0.row(&cells.collect::<Vec<_>>());
     }
 
     /// What was written since the last time.
     pub(super) fn take(&mut self) -> Bytes {
-        std::mem::take(self.0.get_mut()).into()
+        self.0.take().into()
     }
 }

@@ -1,7 +1,5 @@
 //! Writing CSV that a spreadsheet opens without losing a zero or running a formula (accounting 3.2, CWE-1236).
 
-use std::io::{self, Write};
-
 use mpss_domain::{BusinessDay, LogTime};
 
 use crate::china_time;
@@ -26,62 +24,45 @@ pub enum Cell<'a> {
     Empty,
 }
 
-/// Writes UTF-8 with LF, one call of `out` a row.
+/// Writes CSV to memory, in UTF-8 with LF line endings.
 #[derive(Debug)]
-pub struct Writer<W> {
-    out: W,
-    row: Vec<u8>,
-}
+pub struct Writer(csv::Writer<Vec<u8>>);
 
-impl<W: Write> Writer<W> {
-    /// Writes the header.
-    ///
-    /// # Errors
-    /// Those of `out`.
-    pub fn new(out: W, header: &[&str]) -> io::Result<Self> {
-        let mut writer = Self { out, row: Vec::new() };
-        writer.row(&header.iter().copied().map(Cell::Plain).collect::<Vec<_>>())?;
-        Ok(writer)
+impl Writer {
+    /// Starts a file with the given header row.
+    #[must_use]
+    pub fn new(header: &[&str]) -> Self {
+        let mut writer = Self::empty();
+        writer.row(&header.iter().copied().map(Cell::Plain).collect::<Vec<_>>());
+        writer
     }
 
-    /// Writes a row.
-    ///
-    /// # Errors
-    /// Those of `out`.
-    pub fn row(&mut self, cells: &[Cell<'_>]) -> io::Result<()> {
-        render(cells, &mut self.row)?;
-        self.out.write_all(&self.row)
+    fn empty() -> Self {
+        Self(csv::WriterBuilder::new().flexible(true).from_writer(Vec::new()))
     }
 
-    /// What is written to, for whoever sends it on in pieces.
-    pub const fn get_mut(&mut self) -> &mut W {
-        &mut self.out
+    /// Appends a row.
+    pub fn row(&mut self, cells: &[Cell<'_>]) {
+        self.0.write_record(cells.iter().map(render)).expect("writing to memory does not fail");
     }
 
-    /// Gives it back, not flushed.
-    pub fn into_inner(self) -> W {
-        self.out
+    /// Returns the bytes written since the last call, so that a large file can be sent in parts.
+    pub fn take(&mut self) -> Vec<u8> {
+        std::mem::replace(self, Self::empty()).0.into_inner().expect("writing to memory does not fail")
     }
 }
 
-fn render(cells: &[Cell<'_>], row: &mut Vec<u8>) -> io::Result<()> {
-    row.clear();
-    for (at, cell) in cells.iter().enumerate() {
-        if at > 0 {
-            row.push(b',');
-        }
-        match *cell {
-            Cell::Plain(text) => field(row, "", text),
-            Cell::Named(text) => field(row, guard(text), text),
-            Cell::Number(number) => write!(row, "{number}")?,
-            Cell::Count(count) => write!(row, "{count}")?,
-            Cell::Time(time) => write!(row, "{}", china_time(time))?,
-            Cell::Day(day) => write!(row, "{day}")?,
-            Cell::Empty => {}
-        }
-    }
-    row.push(b'\n');
-    Ok(())
+fn render(cell: &Cell<'_>) -> Vec<u8> {
+    let text = match *cell {
+        Cell::Plain(text) => text.to_owned(),
+        Cell::Named(text) => [guard(text), text].concat(),
+        Cell::Number(number) => number.to_string(),
+        Cell::Count(count) => count.to_string(),
+        Cell::Time(time) => china_time(time).to_string(),
+        Cell::Day(day) => day.to_string(),
+        Cell::Empty => String::new(),
+    };
+    text.into_bytes().into_iter().map(|byte| byte.max(b' ')).collect()
 }
 
 fn guard(text: &str) -> &'static str {
@@ -89,17 +70,4 @@ fn guard(text: &str) -> &'static str {
     let formula = text.trim_start_matches(|letter| letter <= ' ').starts_with(['=', '+', '-', '@']);
     let number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     if formula || number || text.starts_with('\'') { "'" } else { "" }
-}
-
-fn field(row: &mut Vec<u8>, guard: &str, text: &str) {
-    let quote: &[u8] = if text.bytes().any(|byte| byte == b',' || byte == b'"') { b"\"" } else { b"" };
-    row.extend_from_slice(quote);
-    row.extend_from_slice(guard.as_bytes());
-    for byte in text.bytes() {
-        if byte == b'"' {
-            row.push(byte);
-        }
-        row.push(byte.max(b' '));
-    }
-    row.extend_from_slice(quote);
 }

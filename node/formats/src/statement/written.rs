@@ -165,11 +165,9 @@ pub fn canonical(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
         day,
         ..Line::default()
     });
-    let written = CanonicalWriter::new(Vec::new()).and_then(|mut file| {
-        [opening].into_iter().chain(entries).chain([closing]).try_for_each(|line| file.line(&line))?;
-        file.finish("custody", day, statement.made_at)
-    });
-    Ok(written.expect("writing to memory does not fail"))
+    let mut file = CanonicalWriter::default();
+    [opening].into_iter().chain(entries).chain([closing]).for_each(|line| file.line(&line));
+    Ok(file.finish("custody", day, statement.made_at))
 }
 
 /// The closing balance of a statement that every format has room for.

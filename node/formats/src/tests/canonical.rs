@@ -4,9 +4,9 @@ use super::{Reader, SP, at, day, edited, golden, outcomes};
 use crate::{CanonicalWriter, Line, Status, Summary};
 
 fn file(counterparty: &str, lines: &[Line<'_>]) -> Vec<u8> {
-    let mut file = CanonicalWriter::new(Vec::new()).expect("memory");
-    lines.iter().for_each(|line| file.line(&Line { day: day(), ..*line }).expect("memory"));
-    file.finish(counterparty, day(), at(25)).expect("memory")
+    let mut file = CanonicalWriter::default();
+    lines.iter().for_each(|line| file.line(&Line { day: day(), ..*line }));
+    file.finish(counterparty, day(), at(25))
 }
 
 fn sample() -> &'static str {
@@ -23,11 +23,11 @@ fn the_sample_is_read_and_written_again_byte_for_byte() {
             "refund|R20261123080000000-44-00000||23T16:00:00|100|0|done|"
         ]
     );
-    let mut again = CanonicalWriter::new(Vec::new()).expect("memory");
-    let each = |line: &Line<'_>| again.line(line).expect("memory");
+    let mut again = CanonicalWriter::default();
+    let each = |line: &Line<'_>| again.line(line);
     let summary = crate::read(&reader.layout, std::io::Cursor::new(sample()), &reader.expected, reader.bounds, each);
     assert_eq!(summary.expect("sound"), Summary { lines: 2, sum_fen: 500, fee_fen: 2, ..Summary::default() });
-    assert_eq!(again.finish(SP, day(), at(25)).expect("memory"), golden("canonical"));
+    assert_eq!(again.finish(SP, day(), at(25)), golden("canonical"));
 }
 
 #[test]

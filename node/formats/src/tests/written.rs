@@ -14,9 +14,9 @@ fn text(bytes: Vec<u8>) -> String {
 #[test]
 fn a_spreadsheet_keeps_zeros_and_runs_nothing() {
     let names = ["007", "=1+1", "+1", "-1", "@a", "\t=1", "'x", "a,\"b\"", "two\nlines", "7a"];
-    let mut file = csv::Writer::new(Vec::new(), &["name", "fen"]).expect("memory");
-    names.iter().for_each(|name| file.row(&[Cell::Named(name), Cell::Number(-5)]).expect("memory"));
-    let file = text(file.into_inner());
+    let mut file = csv::Writer::new(&["name", "fen"]);
+    names.iter().for_each(|name| file.row(&[Cell::Named(name), Cell::Number(-5)]));
+    let file = text(file.take());
     assert_eq!(file.replace(",-5\n", ";"), "name,fen\n'007;'=1+1;'+1;'-1;'@a;' =1;''x;\"a,\"\"b\"\"\";two lines;7a;");
     let mut read = Vec::new();
     let each = |row: Result<csv::Row<'_>, Fault>| read.push(row.expect("a row").get("name").to_owned());

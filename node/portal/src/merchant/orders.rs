@@ -11,7 +11,7 @@ use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{LogTime, OrderId, SpId, State};
-use serde::Serialize;
+use mpss_formats::csv::{Cell, Writer};
 use serde_json::json;
 
 use crate::page::Page;
@@ -55,8 +55,7 @@ struct OneOrder {
     reason: String,
 }
 
-/// An order as its merchant sees it; in this order of columns in the file.
-#[derive(Serialize)]
+/// An order as its merchant sees it.
 struct Row {
     order_id: String,
     at: String,
@@ -158,17 +157,22 @@ pub(super) async fn file(visit: Visit) -> Shown {
             "there are too many orders for one file: choose a day or a status, or download the settlement's statement";
         return visit.told(Err(Problem::field(EdgeCode::InvalidChoice, "day", why).into()));
     }
-    // Spreadsheets take a file for UTF-8 when it begins with this mark.
-    let mut writer = csv::Writer::from_writer("\u{feff}".as_bytes().to_vec());
-    for mut row in rows {
-        // A title that begins like a formula would be one.
-        if row.title.starts_with(['=', '+', '-', '@', '\t', '\r']) {
-            row.title.insert(0, '\'');
-        }
-        row.at = visit.page("", "").when(&row.at);
-        writer.serialize(row).expect("a row of texts is a line");
+    let mut writer = Writer::new(&["order_id", "at", "title", "quantity", "amount", "refunded", "status", "buyer"]);
+    let page = visit.page("", "");
+    for row in rows {
+        writer.row(&[
+            Cell::Plain(&row.order_id),
+            Cell::Plain(&page.when(&row.at)),
+            Cell::Named(&row.title),
+            Cell::Count(row.quantity.into()),
+            Cell::Plain(&row.amount),
+            Cell::Plain(&row.refunded),
+            Cell::Plain(row.status),
+            Cell::Plain(&row.buyer),
+        ]);
     }
-    let text = writer.into_inner().expect("a Vec takes everything");
+    // Spreadsheets take a file for UTF-8 when it begins with this mark.
+    let text = ["\u{feff}".as_bytes(), &writer.take()].concat();
     let type_and_name = [
         (CONTENT_TYPE, HeaderValue::from_static("text/csv; charset=utf-8")),
         (CONTENT_DISPOSITION, HeaderValue::from_static("attachment; filename=\"orders.csv\"")),

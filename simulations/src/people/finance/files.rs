@@ -38,15 +38,12 @@ struct File<'a> {
 
 impl<'a> File<'a> {
     fn of(party: &'a Counterparty, day: BusinessDay, lines: &[BookLine], planted: Vec<Planted>) -> Self {
-        let write = || {
-            let mut writer = CanonicalWriter::new(Vec::new())?;
-            for BookLine { kind, our_id, their_id, amount, at, .. } in lines {
-                let (time, amount_fen) = (Some(*at), amount.as_fen().unsigned_abs());
-                writer.line(&Line { kind, our_id, their_id, time, amount_fen, day, ..Line::default() })?;
-            }
-            writer.finish(&party.to_string(), day, day.next().start())
-        };
-        Self { party, day, bytes: write().expect("memory takes any line").into(), planted }
+        let mut writer = CanonicalWriter::default();
+        for BookLine { kind, our_id, their_id, amount, at, .. } in lines {
+            let (time, amount_fen) = (Some(*at), amount.as_fen().unsigned_abs());
+            writer.line(&Line { kind, our_id, their_id, time, amount_fen, day, ..Line::default() });
+        }
+        Self { party, day, bytes: writer.finish(&party.to_string(), day, day.next().start()).into(), planted }
     }
 }
 

@@ -18,13 +18,13 @@ use utoipa_axum::routes;
 use super::uploads::day_of;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::intake::{EdgeCode, Problem, field};
+use crate::intake::{Problem, field};
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(show))
 }
 
-fn write(file: &mut CanonicalWriter<Vec<u8>>, at: LogTime, line: &ClearingLine) -> io::Result<()> {
+fn write(file: &mut CanonicalWriter, at: LogTime, line: &ClearingLine) {
     let id = line.ours.map(|id| id.to_string()).unwrap_or_default();
     let theirs = line.their_id();
     let (our_id, their_id) = match line.counterparty {
@@ -42,7 +42,7 @@ fn write(file: &mut CanonicalWriter<Vec<u8>>, at: LogTime, line: &ClearingLine) 
         fee_fen: line.fee.as_fen().unsigned_abs(),
         day: line.day,
         ..Line::default()
-    })
+    });
 }
 
 /// Get our lines with a counterparty of one day.
@@ -65,14 +65,14 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     // So a day that is over has the same bytes whenever it is asked for.
     let made_at = now.min(day.next().start());
     let lines = Lines::of_days(&api.context, &party, day..=day).await?;
-    let file = CanonicalWriter::new(Vec::new()).map_err(|_| EdgeCode::Internal)?;
+    let file = CanonicalWriter::default();
     let parts = futures::stream::try_unfold(Some((lines, file, party)), move |rest| async move {
         let Some((mut lines, mut file, party)) = rest else { return io::Result::Ok(None) };
         let Some(part) = lines.next_part().await.map_err(io::Error::other)? else {
-            return Ok(Some((file.finish(&party.to_string(), day, made_at)?, None)));
+            return Ok(Some((file.finish(&party.to_string(), day, made_at), None)));
         };
-        part.iter().try_for_each(|(at, line)| write(&mut file, *at, line))?;
-        Ok(Some((std::mem::take(file.get_mut()), Some((lines, file, party)))))
+        part.iter().for_each(|(at, line)| write(&mut file, *at, line));
+        Ok(Some((file.take(), Some((lines, file, party)))))
     });
     Ok(([(CONTENT_TYPE, "text/csv; charset=utf-8")], Body::from_stream(parts)).into_response())
 }
