@@ -74,8 +74,7 @@ impl AuditKey {
     /// Returns the note's signature line for `head`, including the newline.
     #[must_use]
     pub fn sign(&self, head: &Head) -> String {
-        let signature = self.secret.sign(head.to_string().as_bytes()).to_bytes();
-        format!("— {} {}\n", self.public.name(), BASE64.encode(&[&self.public.id()[..], &signature].concat()))
+        signature_line(&self.public.name(), &self.secret, &head.to_string())
     }
 }
 
@@ -100,11 +99,7 @@ impl VerifierKey {
     /// Returns `true` if `line` is this key's signature of `head`.
     #[must_use]
     pub fn has_signed(&self, head: &Head, line: &str) -> bool {
-        let signature = || {
-            let encoded = line.strip_prefix(&format!("— {} ", self.name()))?.strip_suffix('\n')?;
-            Signature::from_slice(BASE64.decode(encoded.as_bytes()).ok()?.strip_prefix(&self.id())?).ok()
-        };
-        signature().is_some_and(|signature| self.key.verify_strict(head.to_string().as_bytes(), &signature).is_ok())
+        is_signature(&self.name(), &self.key, &head.to_string(), line)
     }
 
     /// Returns the key as `name+id+key`, followed by its PEM form for OpenSSL.
@@ -117,19 +112,72 @@ impl VerifierKey {
     fn name(&self) -> String {
         format!("{}{NAME_END}", self.province)
     }
-
-    fn typed(&self) -> Vec<u8> {
-        [&[ED25519][..], self.key.as_bytes()].concat()
-    }
-
-    fn id(&self) -> [u8; 4] {
-        let digest = Sha256::new().chain_update(self.name()).chain_update("\n").chain_update(self.typed()).finalize();
-        std::array::from_fn(|place| digest[place])
-    }
 }
 
 impl fmt::Display for VerifierKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}+{}+{}", self.name(), hex::encode(self.id()), BASE64.encode(&self.typed()))
+        f.write_str(&encode_key(&self.name(), &self.key))
+    }
+}
+
+fn typed_key(key: &VerifyingKey) -> Vec<u8> {
+    [&[ED25519][..], key.as_bytes()].concat()
+}
+
+fn key_id(name: &str, key: &VerifyingKey) -> [u8; 4] {
+    let digest = Sha256::new().chain_update(name).chain_update("\n").chain_update(typed_key(key)).finalize();
+    std::array::from_fn(|index| digest[index])
+}
+
+fn encode_key(name: &str, key: &VerifyingKey) -> String {
+    format!("{name}+{}+{}", hex::encode(key_id(name, key)), BASE64.encode(&typed_key(key)))
+}
+
+fn signature_line(name: &str, secret: &SigningKey, text: &str) -> String {
+    let (id, signature) = (key_id(name, &secret.verifying_key()), secret.sign(text.as_bytes()).to_bytes());
+    format!("— {name} {}\n", BASE64.encode(&[&id[..], &signature].concat()))
+}
+
+fn is_signature(name: &str, key: &VerifyingKey, text: &str, line: &str) -> bool {
+    let signature = || {
+        let encoded = line.strip_prefix(&format!("— {name} "))?.strip_suffix('\n')?;
+        Signature::from_slice(BASE64.decode(encoded.as_bytes()).ok()?.strip_prefix(&key_id(name, key))?).ok()
+    };
+    signature().is_some_and(|signature| key.verify_strict(text.as_bytes(), &signature).is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use ct_merkle::mem_backed_tree::MemoryBackedTree;
+    use mpss_domain::audit::tree::leaf;
+
+    use super::*;
+
+    #[test]
+    fn tree_root_equals_ct_merkle_at_every_size() {
+        let (mut tree, mut reference) = (Tree::default(), MemoryBackedTree::<Sha256, String>::new());
+        for size in 0..=260 {
+            assert_eq!(tree.root(), reference.root().as_bytes()[..], "{size} leaves");
+            let record = "x".repeat(size);
+            tree.push(leaf(record.as_bytes()));
+            reference.push(record);
+        }
+    }
+
+    /// The example of `golang.org/x/mod/sumdb/note`, the reference implementation of signed notes.
+    #[test]
+    fn key_and_signature_equal_the_published_vector() {
+        let name = "PeterNeumann";
+        let text =
+            "If you think cryptography is the answer to your problem,\nthen you don't know what your problem is.\n";
+        let line = "— PeterNeumann \
+            x08go/ZJkuBS9UG/SffcvIAQxVBtiFupLLr8pAcElZInNIuGUgYN1FFYC2pZSNXgKvqfqdngotpRZb6KE6RyyBwJnAM=\n";
+        let typed_seed = BASE64.decode(b"AYEKFALVFGyNhPJEMzD1QIDr+Y7hfZx09iUvxdXHKDFz").expect("base64");
+        let secret = SigningKey::try_from(&typed_seed[1..]).expect("32 bytes");
+        let key = secret.verifying_key();
+        assert_eq!(encode_key(name, &key), "PeterNeumann+c74f20a3+ARpc2QcUPDhMQegwxbzhKqiBfsVkmqq/LDE4izWy10TW");
+        assert_eq!(signature_line(name, &secret, text), line);
+        assert!(is_signature(name, &key, text, line));
+        assert!(!is_signature(name, &key, &text.replace("answer", "key"), line));
     }
 }
