@@ -582,6 +582,9 @@ refusals! {
     /// Nothing is posted on the word of the national platform alone.
     PositionsDiffer = 11124 "positions_differ" never "省际头寸与本省流水不符"
         "The positions are not those of this province's lines.";
+    /// A payout file needs the holder, bank and number of the account that pays.
+    CustodyAccountMissing = 11125 "custody_account_missing" never "未设置备付金账户，请先在账务策略中填写 custody_account"
+        "Set name, bank and number of custody_account in the accounting policy, then create the payout file again.";
 }
 
 impl Refusal {

@@ -6,7 +6,7 @@
 //! agreement bank [version=2 approval_from=10.00 reserve_ppm=50000 wait=0 …]           fee-plan shop from=1 ppm=6000 min=0.01
 //! adjust j1 o1 way=write_off by=mei     check-adjustment j1 by=lan [no]     undo-adjustment j1 as=j2 by=mei
 //! settle n1 with=shop upto=0 by=mei     check-settlement n1 by=lan [no]     see-settlement n1 status=approved payout=1.00
-//! payout-account shop     instruct n1     bank-says n1 returned
+//! cdr-policy version=1 holder=mpss bank=icbc account=1     payout-account shop     instruct n1     bank-says n1 returned
 //! check-day 0     positions 0 with=51 owes=1.00     certify 0     see-day 0 status=checked     alarms file_missing=1
 //! ```
 //!
@@ -206,6 +206,11 @@ impl Stage {
                 records_max: words.get("records").map_or(Ok(20_000), number)?,
                 bytes_max: words.get("bytes").map_or(Ok(10 << 20), number)?,
                 empty_every_open_ms: words.get("empty_every").map(duration_ms).transpose()?,
+                custody_account: mpss_domain::accounting::terms::CustodyAccount {
+                    name: words.get("holder").unwrap_or_default().to_owned(),
+                    bank: words.get("bank").unwrap_or_default().to_owned(),
+                    number: words.get("account").unwrap_or_default().to_owned(),
+                },
                 ..AccountingPolicy::default()
             })),
             "agreement" => {

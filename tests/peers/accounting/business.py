@@ -106,6 +106,9 @@ class Province(Door):
     def payout_account(self, sp, number, name="广州茶业有限公司"):
         self.change(f"/v1/sps/{sp}/payout-account", {"name": name, "bank": "102100099996", "number": number})
 
+    def custody_account(self):
+        self.change("/v1/accounting-policy", {"custody_account": {"name": "移动支付平台", "bank": "102100099996", "number": "3602000001"}})
+
     def checked(self, day, seconds=TIMEOUT):
         """The day, once K1 to K9 hold."""
         seen = self.status_of(f"/v1/accounting/days/{day}", "checked", "netted", "certified", seconds=seconds)

@@ -31,6 +31,7 @@ def written_by_us(demo):
     for one, number in ((sp, CLOSED), (other, OPEN)):
         fee_plan(here, one)
         here.payout_account(one, number, "=1+1")
+    here.custody_account()
     here.agree("bank", D)
     here.agree("sp:*", D, authority="ours", auto={})
     products = [here.product(sp, 1001 + at, title) for at, title in enumerate(HOSTILE)]

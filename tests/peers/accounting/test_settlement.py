@@ -34,6 +34,7 @@ def test_three_periods_settle_to_the_fen_despite_a_returned_payout(demo):
     fee_plan(here, sp)
     here.agree(f"sp:{sp}", D, authority="ours", auto={}, approval_from_fen=10_000, settle=SETTLE | {"reserve_ppm": 50_000})
     here.agree("custody", D, layout="camt053", auto={})
+    here.custody_account()
     here.payout_account(sp, CLOSED)
     products = [here.product(sp, price) for price in (10_000, 5000, 30, 20_000)]
 

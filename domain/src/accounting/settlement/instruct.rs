@@ -36,7 +36,7 @@ pub struct InstructPayouts {
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`] for too many; of each settlement [`Refusal::SettlementNotFound`],
 /// [`Refusal::SettlementOver`], and [`Refusal::SettlementAccountMissing`] without an account, or with the one that a payout has
-/// come back from; [`Refusal::NothingToSettle`].
+/// come back from; [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
 pub(crate) fn instruct_payouts(state: &mut State, ask: &InstructPayouts) -> Result<Outcome, Refusal> {
     if ask.settlements.len() > PAYOUTS_MAX {
         return Err(Refusal::AmountOutOfRange);
@@ -60,10 +60,13 @@ pub(crate) fn instruct_payouts(state: &mut State, ask: &InstructPayouts) -> Resu
     if paying.is_empty() {
         return Err(Refusal::NothingToSettle);
     }
+    let from = state.accounting_policy().custody_account.clone();
+    if [&from.name, &from.bank, &from.number].iter().any(|part| part.is_empty()) {
+        return Err(Refusal::CustodyAccountMissing);
+    }
     // From here it must succeed.
     let id: PayoutFileId = state.ids.issue(state.now, state.province);
     let payouts = paying.into_iter().map(|(row, account)| instruct(state, row, account)).collect();
-    let from = state.accounting_policy().custody_account.clone();
     let file = PayoutFile { id, format: ask.format, payouts, from, by: ask.by.clone(), at: state.now, sha256: None };
     state.entry.digest.feed(&file);
     state.accounting.settlements.files.insert(id, file);

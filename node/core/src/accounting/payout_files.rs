@@ -11,9 +11,6 @@ use crate::caller::{Caller, CallerRequest};
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 
-/// Stands for what the policy does not say of the custody account: the schema takes it, a bank does not.
-const NOT_CONFIGURED: &str = "NOT-CONFIGURED";
-
 /// The bytes of an instruction, once their SHA-256 stands in the log. The caller has checked `payout.release`.
 ///
 /// # Errors
@@ -59,13 +56,11 @@ fn written(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8
         reference,
         note,
     });
-    let from = [&file.from.name, &file.from.bank, &file.from.number];
-    let [name, bank, number] = from.map(|text| if text.is_empty() { NOT_CONFIGURED } else { text.as_str() });
     let batch = Batch {
         id: &file.id.to_string(),
         made_at: file.at,
         pay_on: file.at.business_day(),
-        from: Account { name, bank, number },
+        from: Account { name: &file.from.name, bank: &file.from.bank, number: &file.from.number },
         payouts: &payouts.collect::<Vec<_>>(),
     };
     match file.format {

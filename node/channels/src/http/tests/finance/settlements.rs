@@ -116,10 +116,17 @@ async fn pay_twice(shop: &Shop, sp: &str, id: &str) {
     shop.agree(&account, json!({"bank": "工商银行", "number": FIRST_ACCOUNT})).await;
     assert_eq!(shop.get(&account).await.a("PayoutAccount")["last_four"], "9876");
 
+    for format in ["pain.001", "csv"] {
+        shop.ask(instruct(format)).await.problem(422, "custody_account_missing");
+    }
+    assert_eq!(shop.get(&format!("/v1/settlements/{id}")).await.text("status"), "approved");
+    let custody = json!({"name": "移动支付平台", "bank": "工商银行", "number": "3602000001"});
+    shop.agree("/v1/accounting-policy", json!({"custody_account": custody})).await;
+
     let file = shop.ask(instruct("pain.001")).await.is(201);
     let reference = shop.get(&format!("/v1/settlements/{id}")).await.text("payout_reference");
     let xml = std::str::from_utf8(&file.bytes).unwrap();
-    for part in [FIRST_ACCOUNT, ">132.43<", "NOT-CONFIGURED", &reference] {
+    for part in [FIRST_ACCOUNT, ">132.43<", ">3602000001<", &reference] {
         assert!(xml.contains(part), "{part}: {xml}");
     }
     let logged = shop.state().payout_file(file.header("mpss-payout-file-id").unwrap().parse().unwrap()).unwrap().sha256;
