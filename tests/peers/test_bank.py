@@ -1,4 +1,4 @@
-"""Payments at a third-party bank host (pyiso8583) by a province of three nodes.
+"""Payments at a test bank host built on pyiso8583, by a province of three nodes.
 
 The bank's ledger is compared with the province's, and tshark dissects every message. The scenarios run concurrently,
 each with its own card, because most of them wait for the node's fixed bank timeout of 20 s.

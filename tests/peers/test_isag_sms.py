@@ -1,4 +1,4 @@
-"""A day with a third-party ISAG that carries all SMS: SOAP 1.1 by the npm package soap.
+"""A day with a test ISAG that carries all SMS: SOAP 1.1 by the npm package soap.
 
 The ISAG builds its server and clients from the WSDL that the nodes serve. It loses a fifth of its responses, is busy at
 times, repeats receipts and inbound SMS, and omits some receipts. Every SMS in the province's audit must reach its handset

@@ -1,4 +1,4 @@
-"""A day with a third-party SMS centre: SMPP 3.4 by the npm package smpp.
+"""A day with a test SMSC: SMPP 3.4 by the npm package smpp.
 
 The centre loses a fifth of its responses, drops the connection, throttles, and repeats receipts and inbound SMS. Every
 SMS in the province's audit must reach its handset exactly once, and nothing else may.

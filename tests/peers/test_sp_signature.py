@@ -1,4 +1,4 @@
-"""An SP whose signatures are made and verified by third-party libraries, against a province of three nodes.
+"""An SP whose signatures are made and verified by http-message-signatures and gmssl, against a province of three nodes.
 
 Signed requests must be accepted and tampered ones refused with their own codes. The platform's webhooks must verify. After
 an outage the SP must find every event once and in order at every node, even if the leader was killed meanwhile.

@@ -1,4 +1,4 @@
-"""Software that is not ours reads what we write, and we read what it was written for (accounting 9.14)."""
+"""pandas, LibreOffice, pycamt and mt-940 read the files that the platform writes and reads (accounting 9.14)."""
 
 import collections
 import csv

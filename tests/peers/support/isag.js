@@ -1,5 +1,4 @@
-// An ISAG and the handsets behind it: SOAP 1.1 as the npm package `soap` speaks it, from the WSDL that the nodes serve;
-// nothing of it written by the project.
+// An ISAG and the handsets behind it: SOAP 1.1 as the npm package `soap` speaks it, from the WSDL that the nodes serve.
 //
 //   node isag.js NUMBER SECRET     prints {"sms": port, "control": port} in one line
 //

@@ -1,4 +1,4 @@
-"""A day of SMS traffic through a third-party gateway, shared by the SMPP and the ISAG tests.
+"""A day of SMS traffic through a test gateway (npm package smpp or soap), shared by the SMPP and the ISAG tests.
 
 Subscribers open accounts, are topped up, buy, query, freeze, pay and confirm, by SMS wherever possible. The gateway
 loses, delays and repeats messages, and the leader is killed once.

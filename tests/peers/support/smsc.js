@@ -1,4 +1,4 @@
-// An SMS centre and its handsets: SMPP 3.4 as the npm package `smpp` speaks it, nothing of it written by the project.
+// An SMS centre and its handsets: SMPP 3.4 as the npm package `smpp` speaks it.
 //
 //   node smsc.js SYSTEM_ID PASSWORD SOURCE     prints {"smpp": port, "control": port} in one line
 //
