@@ -1,6 +1,7 @@
 //! SPs of the demo and the sandbox are admitted without an application, so they get their bank account apart.
 
-use serde_json::json;
+use mpss_domain::accounting::terms::CustodyAccount;
+use serde_json::{Value, json};
 
 use super::{Answer, Caller};
 use crate::command_line::Failure;
@@ -13,14 +14,30 @@ pub(super) fn number_of(sp: &str) -> String {
     sp.chars().filter(char::is_ascii_digit).collect()
 }
 
-/// Has two people enter the account of `sp`; gives the last answer. `None` under rules that keep no accounts.
+/// The account from which each province of the demo pays.
+pub(super) fn custody_account() -> CustodyAccount {
+    CustodyAccount { name: "示例支付平台".to_owned(), bank: BANK.to_owned(), number: "3602000001".to_owned() }
+}
+
+/// Sets the payout account of `sp`, and the province's custody account if it has none. Returns the last response, or `None`
+/// under rules that keep no accounts.
 pub(crate) async fn enter(caller: &Caller, nodes: &[String], sp: &str) -> Result<Option<Answer>, Failure> {
-    let path = format!("/v1/sps/{sp}/payout-account");
-    let asked =
-        caller.replace(nodes, &path, &json!({ "bank": BANK, "number": number_of(sp), "by": "finance-1" })).await?;
-    if !asked.is_done() {
-        return Ok(Some(asked).filter(|asked| asked.code() != "not_yet"));
+    const POLICY: &str = "/v1/accounting-policy";
+    let account = json!({ "bank": BANK, "number": number_of(sp) });
+    let mut response = change(caller, nodes, &format!("/v1/sps/{sp}/payout-account"), account).await?;
+    if response.is_done() && caller.get(nodes, POLICY).await?.body["custody_account"]["name"] == "" {
+        response = change(caller, nodes, POLICY, json!({ "custody_account": custody_account() })).await?;
+    }
+    Ok(Some(response).filter(|response| response.code() != "not_yet"))
+}
+
+/// Requests a change as one staff user and approves it as another.
+async fn change(caller: &Caller, nodes: &[String], path: &str, mut body: Value) -> Result<Answer, Failure> {
+    body["by"] = json!("finance-1");
+    let requested = caller.replace(nodes, path, &body).await?;
+    if !requested.is_done() {
+        return Ok(requested);
     }
     let approval = json!({ "decision": "approve", "by": "finance-2" });
-    caller.post(nodes, &format!("{path}/approval"), &approval).await.map(Some)
+    caller.post(nodes, &format!("{path}/approval"), &approval).await
 }

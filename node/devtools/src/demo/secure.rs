@@ -7,6 +7,7 @@ use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::staff::Staff;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
+use mpss_domain::accounting::terms::AccountingPolicy;
 use mpss_domain::command::SetPayoutAccount;
 use mpss_domain::command::{AdmitSp, ChangePerson, MakeToken, RecoverPerson};
 use mpss_domain::sps::admission::SettlementAccount;
@@ -90,6 +91,11 @@ async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestEr
         let account = PayoutAccount { holder: SP_NAME.to_owned(), account };
         propose(Verb::SetPayoutAccount(Box::new(SetPayoutAccount { counterparty: Counterparty::Sp(sp), account })))
             .await?;
+        let policy =
+            AccountingPolicy { version: 1, custody_account: payout_account::custody_account(), ..Default::default() };
+        if context.replica.read(|state| state.accounting_policy().version == 0) {
+            propose(Verb::SetAccountingPolicy(Box::new(policy))).await?;
+        }
     }
     let (mut people, mut tokens, staff) = (json!({}), json!({}), Staff::new(context.clone()));
     for (text, role) in PEOPLE.into_iter().filter(|(_, role)| *role != Role::National || context.province.is_national())
