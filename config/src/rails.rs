@@ -108,15 +108,21 @@ impl std::fmt::Debug for RailSettings {
     }
 }
 
-/// The switch's own code, which no acquirer has.
-const SWITCH: &str = "00010000";
+/// Settings that identify the province to the bank, with their defaults, which are only examples.
+const BANK_IDENTITY: [(&str, &str); 3] = [
+    ("rails.bank_institution", "00010000"),
+    ("rails.bank_terminal", "MPSS0001"),
+    ("rails.bank_merchant", "898110048140001"),
+];
 
 /// A MAC needs the key of its length, and a bank needs to know who asks: what one institution sends is
 /// told apart by its own numbers only.
 pub(crate) fn check(checked: &mut Checked) {
     let has_bank = checked.text("rails.bank_address").is_some_and(|address| !address.is_empty());
-    if has_bank && checked.text("rails.bank_institution") == Some(SWITCH) {
-        checked.add("rails.bank_institution", "must be the code this province is known by at the bank".to_owned());
+    for (key, example) in BANK_IDENTITY {
+        if has_bank && checked.text(key) == Some(example) {
+            checked.add(key, "must be the code this province is known by at the bank".to_owned());
+        }
     }
     let (Some(mac), Some(key)) = (checked.text("rails.bank_mac"), checked.text("rails.bank_mac_key")) else { return };
     let digits = match mac {

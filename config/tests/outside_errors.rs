@@ -23,6 +23,17 @@ fn a_recharge_platform_needs_the_key_of_the_vault() {
 }
 
 #[test]
+fn bank_with_example_identity_is_rejected() {
+    let bank = "[rails]\nbank_address = \"10.44.0.30:6001\"\n";
+    let errors = told(bank, &[]);
+    for key in ["rails.bank_institution", "rails.bank_terminal", "rails.bank_merchant"] {
+        assert!(errors.iter().any(|error| error.starts_with(key)), "{key}: {errors:?}");
+    }
+    let own = "bank_institution = \"48024400\"\nbank_terminal = \"MPSS4401\"\nbank_merchant = \"898440148140001\"\n";
+    Settings::parse(&format!("{GOOD}{bank}{own}"), "file x.toml", []).unwrap();
+}
+
+#[test]
 fn a_key_that_is_only_shown_needs_one_that_signs() {
     let variable = |name: &str, byte: &str| (format!("MPSS__SP__{name}"), byte.repeat(32));
     let alone = Settings::parse(GOOD, "file x.toml", [variable("PUBLISHED_KEY", "5a")]).unwrap_err().to_string();
