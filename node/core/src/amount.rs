@@ -3,11 +3,8 @@
 use std::fmt;
 
 use mpss_domain::Money;
-use rust_decimal::Decimal;
+pub use mpss_formats::amount::{parse_yuan, yuan};
 use serde::{Serialize, Serializer};
-
-/// No amount that may be named has more digits than `10000000.00`.
-const AMOUNT_CHARS_MAX: usize = 11;
 
 /// Why a text is no amount, in a sentence for whoever wrote it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -31,18 +28,10 @@ pub fn parse_amount(text: &str) -> Result<Money, NoAmount> {
     if places.is_some_and(|places| places.len() > 2) {
         return Err(NoAmount("an amount has at most two places: the fen is the smallest unit"));
     }
-    if text.len() > AMOUNT_CHARS_MAX {
-        return Err(NoAmount("the amount is larger than any single request may name"));
-    }
-    let mut decimal = Decimal::from_str_exact(text).map_err(|_| NoAmount("not a decimal number"))?;
-    // With at most two places this only adds zeros: the mantissa becomes whole fen.
-    decimal.rescale(2);
-    let fen = i64::try_from(decimal.mantissa()).expect("eleven characters of digits fit into 64 bits");
-    let money = Money::fen(fen);
-    if money > Money::REQUEST_MAX {
-        return Err(NoAmount("the amount is larger than any single request may name"));
-    }
-    Ok(money)
+    let money = parse_yuan(text).and_then(|fen| i64::try_from(fen).ok()).map(Money::fen);
+    money
+        .filter(|money| *money <= Money::REQUEST_MAX)
+        .ok_or(NoAmount("the amount is larger than any single request may name"))
 }
 
 /// An amount as it is written on the wire: yuan with two places.
@@ -73,9 +62,7 @@ impl Serialize for YuanSum {
 
 impl fmt::Display for YuanSum {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let sign = if self.0 < 0 { "-" } else { "" };
-        let fen = self.0.unsigned_abs();
-        write!(f, "{sign}{}.{:02}", fen / 100, fen % 100)
+        f.write_str(&yuan(self.0))
     }
 }
 

@@ -1,4 +1,6 @@
-//! Amounts as files write them, to and from whole fen.
+//! Conversion between decimal yuan and whole fen. Callers add the limits of their own format.
+
+use rust_decimal::Decimal;
 
 /// The largest amount of a line, and the largest sum of a file: eighteen digits, as in ISO 20022. Several of them still
 /// add up within `i64`.
@@ -16,20 +18,75 @@ pub(crate) fn digits(text: &str) -> Option<u64> {
     (!text.is_empty()).then_some(number)
 }
 
-/// Fen of an amount in yuan without a sign. Places after the second must be zeros: nothing is rounded.
-pub(crate) fn fen_of_yuan(text: &str, point: char) -> Option<u64> {
-    let (yuan, places) = text.split_once(point).unwrap_or((text, ""));
+/// Parses decimal yuan, such as `12`, `12.3` or `-0.050`, into fen.
+///
+/// Returns `None` for a fraction of a fen (nothing is rounded), for more than 96 bits, and for any other syntax: a plus
+/// sign, an exponent, separators, or no digit before the point.
+#[must_use]
+pub fn parse_yuan(text: &str) -> Option<i128> {
+    let (sign, unsigned) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+    let (whole, places) = unsigned.split_once('.').unwrap_or((unsigned, ""));
     let places = places.trim_end_matches('0');
-    let fen = match places.len() {
-        0 => 0,
-        1 => digits(places)? * 10,
-        2 => digits(places)?,
-        _ => return None,
-    };
-    digits(yuan)?.checked_mul(100)?.checked_add(fen).filter(|fen| *fen <= FEN_MAX)
+    // `Decimal` alone also accepts `+1`, `.5` and `1_000`.
+    if whole.is_empty() || places.len() > 2 || !whole.bytes().chain(places.bytes()).all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    // Padding zeros are left out: `Decimal` takes at most 28 places, and recurses once for each digit.
+    let start = whole.len() - whole.trim_start_matches('0').len().max(1);
+    let end = whole.len() + if places.is_empty() { 0 } else { 1 + places.len() };
+    let decimal = Decimal::from_str_exact(&unsigned[start..end]).ok()?;
+    Some(sign * decimal.mantissa() * 10_i128.pow(2 - decimal.scale()))
 }
 
-/// Yuan with two places.
-pub(crate) fn yuan(fen: u64, point: char) -> String {
-    format!("{}{point}{:02}", fen / 100, fen % 100)
+/// Formats fen as yuan with two decimal places: `12.30`, `-0.05`.
+///
+/// An amount of more than 96 bits, which no ledger reaches, is written as `<number> fen`.
+#[must_use]
+pub fn yuan(fen: impl Into<i128>) -> String {
+    let fen = fen.into();
+    Decimal::try_from_i128_with_scale(fen, 2).map_or_else(|_| format!("{fen} fen"), |yuan| yuan.to_string())
+}
+
+/// Parses an unsigned yuan amount of a file into fen, up to [`FEN_MAX`].
+pub(crate) fn fen_of_yuan(text: &str) -> Option<u64> {
+    u64::try_from(parse_yuan(text)?).ok().filter(|fen| *fen <= FEN_MAX && !text.starts_with('-'))
+}
+
+#[cfg(test)]
+mod tests {
+    use mpss_domain::Money;
+
+    use super::*;
+
+    #[test]
+    fn formatted_amounts_equal_the_domain_and_parse_back() {
+        for fen in [0, 5, -5, 100, 1_230, -1_230, i64::MAX, i64::MIN] {
+            assert_eq!(yuan(fen), Money::fen(fen).to_string());
+            assert_eq!(parse_yuan(&yuan(fen)), Some(fen.into()));
+        }
+        assert_eq!(yuan(1_i128 << 96), "79228162514264337593543950336 fen");
+    }
+
+    #[test]
+    fn padding_zeros_are_ignored() {
+        let zeros = "0".repeat(100_000);
+        for (text, fen) in
+            [("12", 1_200), ("12.", 1_200), ("00", 0), ("0.50", 50), (&format!("{zeros}1.2{zeros}"), 120)]
+        {
+            assert_eq!(parse_yuan(text), Some(fen));
+        }
+    }
+
+    #[test]
+    fn other_syntax_and_fractions_of_a_fen_are_rejected() {
+        let huge = "9".repeat(100_000);
+        for text in
+            ["", "-", ".5", "+1", "--1", "1_0", "1,5", "1e3", " 1", "１", "1.2.", "1.0.0", "1.+0", "0.001", &huge]
+        {
+            assert_eq!(parse_yuan(text), None, "{text}");
+        }
+        for text in ["-0", "-1", "10000000000000000"] {
+            assert_eq!(fen_of_yuan(text), None, "{text}");
+        }
+    }
 }

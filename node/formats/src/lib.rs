@@ -9,7 +9,7 @@
 //! The crate knows form only. It never decides what a line means for the books, and has no clock, disk or thread: the
 //! same bytes give the same lines on every replica. `docs/LAYOUTS.md` describes the formats.
 
-mod amount;
+pub mod amount;
 mod canonical;
 pub mod csv;
 mod fault;

@@ -67,7 +67,7 @@ pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
     }
     let totals = |xml: &mut Xml| {
         xml.leaf("NbOfTxs", &batch.payouts.len().to_string());
-        xml.leaf("CtrlSum", &yuan(sum_fen, '.'));
+        xml.leaf("CtrlSum", &yuan(sum_fen));
     };
     Ok(Xml::document("pain.001.001.09", "CstmrCdtTrfInitn", |xml| {
         xml.element("GrpHdr", |xml| {

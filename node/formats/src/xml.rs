@@ -44,7 +44,7 @@ impl Xml {
     }
 
     pub(crate) fn amount(&mut self, name: &str, fen: u64) {
-        self.line(&format!("<{name} Ccy=\"CNY\">{}</{name}>", yuan(fen, '.')));
+        self.line(&format!("<{name} Ccy=\"CNY\">{}</{name}>", yuan(fen)));
     }
 
     fn line(&mut self, line: &str) {

@@ -363,7 +363,7 @@ impl Sp {
             0 => json!({ "status": "unknown" }),
             _ if paid => json!({ "status": "paid" }),
             fen => json!({
-                "status": "due", "amount": format!("{}.{:02}", fen / 100, fen % 100), "payer": "李*",
+                "status": "due", "amount": mpss_formats::amount::yuan(fen), "payer": "李*",
                 "customer": number.split('-').next(),
             }),
         })

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_channels::TO_LEADER;
+use mpss_core::amount::parse_yuan;
+pub use mpss_core::amount::yuan;
 use mpss_routing::PeerCall;
 use mpss_routing::http::NodeLink;
 use mpss_runtime::Clock;
@@ -285,19 +287,7 @@ impl Caller {
 
 /// Fen of an amount as the interface writes it (yuan with two places); `None` when it is something else.
 pub fn fen(text: &str) -> Option<i128> {
-    let (yuan, places) = text.split_once('.')?;
-    let digits = yuan.strip_prefix('-').unwrap_or(yuan);
-    if places.len() != 2 || digits.is_empty() || !digits.bytes().chain(places.bytes()).all(|byte| byte.is_ascii_digit())
-    {
-        return None;
-    }
-    format!("{yuan}{places}").parse().ok()
-}
-
-/// An amount as the interface writes it.
-pub fn yuan(fen: i128) -> String {
-    let sign = if fen < 0 { "-" } else { "" };
-    format!("{sign}{}.{:02}", fen.abs() / 100, fen.abs() % 100)
+    parse_yuan(text).filter(|fen| yuan(*fen) == text)
 }
 
 #[cfg(test)]

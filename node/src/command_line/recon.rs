@@ -72,7 +72,7 @@ fn text(value: &Value) -> &str {
 }
 
 fn in_yuan(fen: &Value) -> String {
-    yuan(fen.as_i64().unwrap_or_default().into())
+    yuan(fen.as_i64().unwrap_or_default())
 }
 
 /// The run, once it is matched.

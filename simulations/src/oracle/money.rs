@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mpss_core::amount::yuan;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{LedgerAccount, Money as Fen, ProvinceId, TransferStatus};
+use mpss_domain::{LedgerAccount, ProvinceId, TransferStatus};
 
 use super::{AtRest, Property, Seen};
 
@@ -108,8 +109,4 @@ impl Property for Money {
         }
         wrong
     }
-}
-
-fn yuan(fen: i128) -> String {
-    i64::try_from(fen).map_or_else(|_| format!("{fen} fen"), |fen| Fen::fen(fen).to_string())
 }

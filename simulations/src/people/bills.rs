@@ -1,6 +1,7 @@
 //! Payers of bills: they ask what is due and pay it; neighbours pay the same bill, some twice at once; some
 //! pay without a look, or less, and some want the money back, whole or in part.
 
+use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
 use serde_json::json;
@@ -8,7 +9,7 @@ use serde_json::json;
 use super::cards::Bought;
 use super::flows::Flow;
 use super::scene::PRICE;
-use super::subscriber_workload::{Living, yuan};
+use super::subscriber_workload::Living;
 use crate::outside::due_on;
 use crate::world::SeededRandom;
 

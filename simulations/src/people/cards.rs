@@ -1,6 +1,7 @@
 //! Buyers of PIN cards: they look at what they bought, now and then twice or at two places at once, are
 //! asked for it by somebody who is not the buyer, and some want their money back, in time or too late.
 
+use mpss_core::amount::yuan;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
@@ -10,7 +11,7 @@ use super::Reveal;
 use super::api_session::Answer;
 use super::flows::Flow;
 use super::scene::PRICE;
-use super::subscriber_workload::{Living, yuan};
+use super::subscriber_workload::Living;
 use crate::world::SeededRandom;
 
 /// Turns in which something new is bought, in parts of a million.

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use mpss_core::amount::yuan;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::{Clock, Random};
@@ -11,7 +12,7 @@ use serde_json::json;
 use super::Answer;
 use super::flows::Flow;
 use super::scene::{Goods, PRICE};
-use super::subscriber_workload::{Living, yuan};
+use super::subscriber_workload::Living;
 use crate::world::SeededRandom;
 
 /// A code is good for a minute, and remembered for longer.

@@ -1,13 +1,14 @@
 //! Buyers by phone bill and by bank card, and who tops up by bank card: they open the account first, the bank binds
 //! the card, and they confirm it with the code of a text.
 
+use mpss_core::amount::yuan;
 use mpss_domain::Msisdn;
 use mpss_runtime::Random;
 use serde_json::json;
 
 use super::api_session::{Answer, Body};
 use super::flows::Flow;
-use super::subscriber_workload::{Living, yuan};
+use super::subscriber_workload::Living;
 use crate::outside::{BANK_KEY, token_of};
 use crate::world::SeededRandom;
 

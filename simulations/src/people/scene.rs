@@ -1,7 +1,8 @@
 //! Test data of a run: products on sale, and subscribers by province.
 
+use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
-use mpss_domain::{Money, NumberPlan, ProvinceId};
+use mpss_domain::{NumberPlan, ProvinceId};
 use mpss_routing::subscribers_of;
 use serde_json::{Value, json};
 
@@ -49,10 +50,6 @@ pub struct Scene {
     pub goods: Vec<Goods>,
     /// Subscribers, province by province.
     pub people: Vec<Person>,
-}
-
-fn yuan(fen: i64) -> String {
-    Money::fen(fen).to_string()
 }
 
 async fn must(

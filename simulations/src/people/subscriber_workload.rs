@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use mpss_core::amount::yuan;
+use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
-use mpss_domain::{Money, ProvinceId};
 use mpss_runtime::{Clock, Random};
 use serde_json::{Value, json};
 
@@ -79,10 +80,6 @@ pub(super) struct Living {
     pub(super) parcels: Vec<Bought>,
     /// Recharge cards I have had.
     pub(super) scratched: u32,
-}
-
-pub(super) fn yuan(fen: i64) -> String {
-    Money::fen(fen).to_string()
 }
 
 /// Lives until `until`.

@@ -3,6 +3,8 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_core::amount::parse_yuan;
+pub use mpss_core::amount::yuan;
 use reqwest::Method;
 use serde_json::Value;
 
@@ -115,16 +117,8 @@ impl Answer {
 /// When it is anything else.
 #[must_use]
 pub fn fen(text: &str) -> i64 {
-    let (yuan, places) = text.split_once('.').unwrap_or_else(|| panic!("{text:?} has no two places"));
-    assert_eq!(places.len(), 2, "{text:?} has no two places");
-    format!("{yuan}{places}").parse().unwrap_or_else(|_| panic!("{text:?} is no amount"))
-}
-
-/// An amount as the interface writes it.
-#[must_use]
-pub fn yuan(fen: i64) -> String {
-    let sign = if fen < 0 { "-" } else { "" };
-    format!("{sign}{}.{:02}", fen.abs() / 100, fen.abs() % 100)
+    let fen = parse_yuan(text).filter(|fen| yuan(*fen) == text).and_then(|fen| i64::try_from(fen).ok());
+    fen.unwrap_or_else(|| panic!("{text:?} is not yuan with two places"))
 }
 
 /// A caller. Cheap to clone; clones share connections and record.

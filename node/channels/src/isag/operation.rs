@@ -1,13 +1,13 @@
 //! Operations of Parlay X Payment that SPs may call, read from the body of a message. Parts are known by their names,
 //! whatever namespace they are in and in whatever order they come.
 
+use mpss_core::amount::parse_yuan;
 use mpss_domain::{Money, Msisdn};
 use mpss_gateways::parlay_x::names::{Interface, Names};
 use mpss_gateways::soap::Element;
 use serde::Serialize;
 
 use super::fault::{Code, Fault};
-use crate::intake::amount;
 use crate::intake::field::Shown;
 
 /// Characters of a reference code or of the number of a reservation at most.
@@ -162,19 +162,11 @@ fn is_reference(text: &str) -> bool {
 
 /// `xsd:decimal` in yuan, as far as it is whole fen: a plus in front and zeros at both ends mean nothing.
 fn yuan(text: &str) -> Result<Money, Fault> {
-    let text = text.strip_prefix('+').unwrap_or(text);
-    let (whole, places) = text.split_once('.').unwrap_or((text, ""));
-    let whole = match whole.trim_start_matches('0') {
-        "" => "0",
-        whole => whole,
-    };
-    let places = places.trim_end_matches('0');
-    let plain = if places.is_empty() { whole.to_owned() } else { format!("{whole}.{places}") };
-    let digits = text.bytes().any(|byte| byte.is_ascii_digit());
-    match amount::amount("amount", &plain) {
-        Ok(money) if digits => Ok(money),
-        _ => Err(Fault::input("charge.amount")),
-    }
+    // `xsd:decimal` needs no digit before the point.
+    let fen = parse_yuan(&format!("0{}", text.strip_prefix('+').unwrap_or(text)));
+    let money = fen.and_then(|fen| i64::try_from(fen).ok()).map(Money::fen);
+    let has_digits = text.bytes().any(|byte| byte.is_ascii_digit());
+    money.filter(|money| has_digits && *money <= Money::REQUEST_MAX).ok_or_else(|| Fault::input("charge.amount"))
 }
 
 #[cfg(test)]

@@ -104,7 +104,7 @@ impl Page<'_> {
             if element.currency != *currency {
                 return Err(Fault::not(at, path, element.currency, currency));
             }
-            fen_of_yuan(text, '.').map(Some).ok_or_else(|| not("an amount in whole fen"))
+            fen_of_yuan(text).map(Some).ok_or_else(|| not("an amount in whole fen"))
         };
         match path.strip_prefix("NtryDtls/TxDtls") {
             Some("") => {

@@ -112,7 +112,7 @@ impl Message<'_> {
         let parts = || {
             let (day, rest) = date(text.strip_prefix(['C', 'D'])?)?;
             let (currency, amount) = rest.split_at_checked(3)?;
-            Some((day, currency, fen_of_yuan(amount, ',')?.cast_signed()))
+            Some((day, currency, parse_amount(amount)?.cast_signed()))
         };
         let (day, currency, fen) = parts().ok_or_else(|| Fault::not(field.at, &field.tag, text, "a balance"))?;
         if currency != self.currency {
@@ -146,10 +146,15 @@ fn entry(text: &str) -> Option<Booking<'_>> {
     Some(Booking {
         credit,
         reversal: reversal || &kind.as_bytes()[1..] == b"RTI",
-        amount_fen: fen_of_yuan(amount, ',')?,
+        amount_fen: parse_amount(amount)?,
         day: Some(day),
         reference: reference.trim(),
         bank_reference: Some(bank_reference.trim()).filter(|it| *it != "NONREF").unwrap_or(""),
         ..Booking::default()
     })
+}
+
+/// Parses an MT940 amount, which has a decimal comma, into fen.
+fn parse_amount(text: &str) -> Option<u64> {
+    fen_of_yuan(&text.replace(',', ".")).filter(|_| !text.contains('.'))
 }

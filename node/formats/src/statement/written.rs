@@ -108,7 +108,12 @@ pub fn mt940(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
     let closing_fen = closing_fen(statement)?;
     let date = |day: BusinessDay| day.to_string().replace('-', "").split_off(2);
     let balance = |fen: i64| {
-        format!("{}{}CNY{}", if fen < 0 { 'D' } else { 'C' }, date(statement.day), yuan(fen.unsigned_abs(), ','))
+        format!(
+            "{}{}CNY{}",
+            if fen < 0 { 'D' } else { 'C' },
+            date(statement.day),
+            yuan(fen.unsigned_abs()).replace('.', ",")
+        )
     };
     let mut lines = vec![
         format!(":20:{}", statement.id),
@@ -123,7 +128,7 @@ pub fn mt940(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
             Movement::Returned => "RD",
             Movement::Received => "C",
         };
-        let (day, amount) = (date(entry.time.business_day()), yuan(entry.amount_fen, ','));
+        let (day, amount) = (date(entry.time.business_day()), yuan(entry.amount_fen).replace('.', ","));
         let reference = if entry.reference.is_empty() { "NONREF" } else { entry.reference };
         let slashes = if entry.bank_reference.is_empty() { "" } else { "//" };
         lines.push(format!(":61:{day}{}{mark}{amount}NTRF{reference}{slashes}{}", &day[2..], entry.bank_reference));

@@ -50,9 +50,7 @@ impl Row<'_> {
         let fen = match self.table.unit {
             _ if text.is_empty() => 0,
             Unit::Fen => digits(number).ok_or_else(|| self.not(column, "an amount in fen"))?,
-            Unit::Yuan => {
-                fen_of_yuan(number, '.').ok_or_else(|| self.not(column, "an amount in yuan and whole fen"))?
-            }
+            Unit::Yuan => fen_of_yuan(number).ok_or_else(|| self.not(column, "an amount in yuan and whole fen"))?,
         };
         Ok(if text.starts_with(['-', 'D']) { -fen.cast_signed() } else { fen.cast_signed() })
     }

@@ -7,6 +7,7 @@ use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_domain::{LogTime, Money, SpId};
+use mpss_formats::amount::parse_yuan;
 use mpss_runtime::BoxFuture;
 use serde::Deserialize;
 
@@ -79,7 +80,7 @@ impl SpBooks {
 
     /// It has delivered the order of a notice, or taken it back.
     pub(super) fn book(&mut self, name: &str, kind: &'static str, notice: &Notice) {
-        let fen = notice.amount.split_once('.').and_then(|(yuan, places)| format!("{yuan}{places}").parse().ok());
+        let fen = parse_yuan(&notice.amount).and_then(|fen| i64::try_from(fen).ok());
         // A notice through the ISAG does not name the SP.
         let customer = if notice.sp_id.is_empty() { name } else { &notice.sp_id };
         self.books.book(Deed {

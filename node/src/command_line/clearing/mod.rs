@@ -124,7 +124,7 @@ fn provinces(cluster: &Value) -> Option<(ProvinceId, Vec<ProvinceId>)> {
 
 fn print_open(here: ProvinceId, there: ProvinceId, items: &Items, printer: &mut Printer) {
     let (open, all) = (items.open().count(), items.judged().count());
-    let net = yuan(items.open().map(|(_, item)| item.here + item.there).sum());
+    let net = yuan(items.open().map(|(_, item)| item.here + item.there).sum::<i128>());
     printer.line(format!("✗ {here} and {there}: {open} of {all} items open, net {net} yuan"));
     let (ours, theirs) = (format!("claim of {here}"), format!("claim of {there}"));
     let mut table = Table::new(&[
