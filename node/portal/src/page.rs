@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 
 use super::Site;
 use super::table::Lang;
-use super::words::{Words, error, named};
+use super::words::{error, named};
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
@@ -25,7 +25,6 @@ static STYLE_PATH: LazyLock<String> = LazyLock::new(|| {
 /// Data shared by all pages.
 pub(crate) struct Page {
     pub(crate) lang: Lang,
-    pub(crate) w: &'static Words,
     pub(crate) title: String,
     /// Name of the portal's province.
     pub(crate) province: String,
@@ -61,30 +60,48 @@ pub(crate) struct Way {
 }
 
 impl Page {
+    /// Shorthand for [`Lang::t`] in the language of the request.
+    pub(crate) fn t<T>(&self, zh: T, en: T) -> T {
+        self.lang.t(zh, en)
+    }
+
     /// The navigation of whoever looks at the page.
     pub(crate) fn ways(&self) -> Vec<Way> {
-        let w = self.w;
         let is_at_finance = !self.finance.is_empty()
             && (self.here.starts_with(crate::finance::TODAY) || self.keeps_books && !self.is_reviewer);
         let mut all = match (self.is_reviewer, self.is_sp, self.is_people, self.who.is_some()) {
             _ if is_at_finance => self.finance.clone(),
-            (true, ..) => vec![("/desk", w.desk), ("/desk/applications", w.applications), ("/desk/sps", w.sps)],
+            (true, ..) => vec![
+                ("/desk", self.t("商品审核", "Product review")),
+                ("/desk/applications", self.t("商户申请", "Merchant applications")),
+                ("/desk/sps", self.t("商户", "Merchants")),
+            ],
             (_, true, ..) => vec![
-                ("/sp", w.own_goods),
-                ("/sp/orders", w.orders),
-                ("/sp/settlement", w.settlement),
-                ("/sp/keys", w.keys),
+                ("/sp", self.t("我的商品", "My products")),
+                ("/sp/orders", self.t("订单", "Orders")),
+                ("/sp/settlement", self.t("结算", "Settlement")),
+                ("/sp/keys", self.t("密钥", "Keys")),
             ],
             _ if self.site == Site::Staff => Vec::new(),
-            (_, _, true, _) => vec![("/people/sign-in", w.sign_in), ("/", w.for_subscribers)],
-            (.., true) => vec![("/", w.home), ("/orders", w.orders), ("/accounts", w.accounts)],
-            _ => vec![("/", w.catalogue), ("/sign-in", w.sign_in), ("/open", w.open)],
+            (_, _, true, _) => {
+                vec![("/people/sign-in", self.t("登录", "Sign in")), ("/", self.t("用户门户", "For subscribers"))]
+            }
+            (.., true) => vec![
+                ("/", self.t("首页", "Home")),
+                ("/orders", self.t("订单", "Orders")),
+                ("/accounts", self.t("账户", "Accounts")),
+            ],
+            _ => vec![
+                ("/", self.t("商品", "Shop")),
+                ("/sign-in", self.t("登录", "Sign in")),
+                ("/open", self.t("开通账户", "Open an account")),
+            ],
         };
         if self.site == Site::Staff && self.who.is_some() {
-            all.push((crate::operator::WAITING, w.waiting_acts));
+            all.push((crate::operator::WAITING, self.t("待复核", "Awaiting approval")));
         }
         if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
-            all.push((path, w.finance));
+            all.push((path, self.t("财务", "Finance")));
         }
         let leads = |path: &str| self.here == path || self.here.starts_with(&format!("{path}/"));
         let here = all.iter().map(|(path, _)| *path).filter(|path| leads(path)).max_by_key(|path| path.len());
@@ -131,13 +148,13 @@ impl Page {
             return text.to_owned();
         }
         let known = Refusal::LIST.iter().find(|known| known.code == code);
-        known.map_or_else(|| code.to_owned(), |known| sentence(self.lang.pick(known.zh, known.en)))
+        known.map_or_else(|| code.to_owned(), |known| sentence(self.t(known.zh, known.en)))
     }
 
     /// A time limit in seconds, as `30 s` or `1.5 s`.
     pub(crate) fn seconds(&self, ms: &u32) -> String {
         let text = format!("{}.{:03}", ms / 1_000, ms % 1_000);
-        format!("{} {}", text.trim_end_matches('0').trim_end_matches('.'), self.lang.pick("秒", "s"))
+        format!("{} {}", text.trim_end_matches('0').trim_end_matches('.'), self.t("秒", "s"))
     }
 
     /// An amount of the interface, such as `12345.60`, as people read it: `¥12,345.60`.
@@ -257,7 +274,7 @@ impl Trouble {
             _ => "",
         };
         let field = why.field.clone().unwrap_or_else(|| usual.to_owned());
-        let text = error(lang, &why.code, &field).unwrap_or_else(|| lang.pick(&why.detail_zh, &why.detail));
+        let text = error(lang, &why.code, &field).unwrap_or_else(|| lang.t(&why.detail_zh, &why.detail));
         Self { field, text: sentence(text), code: why.code.clone() }
     }
 }
@@ -293,9 +310,9 @@ impl CameOut {
     }
 
     /// Under way: the page looks again by itself.
-    pub(crate) fn open(w: &Words) -> Self {
-        let why = Some(w.still_open.to_owned());
-        Self { tone: "", mark: "wait", title: w.in_progress.to_owned(), why }
+    pub(crate) fn open(lang: Lang) -> Self {
+        let why = Some(lang.t("处理中，本页会自动刷新。", "Processing. This page refreshes automatically.").to_owned());
+        Self { tone: "", mark: "wait", title: lang.t("处理中", "Processing").to_owned(), why }
     }
 }
 

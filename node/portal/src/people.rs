@@ -91,7 +91,7 @@ async fn show(visit: Visit) -> Response {
 }
 
 fn page(visit: &Visit, status: StatusCode, why: Option<(&str, &str, &str)>) -> Response {
-    let mut p = visit.page(visit.w.sign_in, "/people/sign-in");
+    let mut p = visit.page(visit.t("登录", "Sign in"), "/people/sign-in");
     p.trouble = why.map(|(field, text, code)| Trouble {
         field: field.to_owned(),
         text: text.to_owned(),
@@ -105,10 +105,18 @@ async fn judge(mut visit: Visit) -> Response {
     let now = visit.portal.context.seams.clock.monotonic();
     // The address first: who has guessed too often from one does not go on to lock other people's names.
     if !visit.portal.from.begin(&visit.address, now) || !visit.portal.names.begin(&name, now) {
-        return page(&visit, StatusCode::TOO_MANY_REQUESTS, Some(("", visit.w.locked, "too_many_attempts")));
+        return page(
+            &visit,
+            StatusCode::TOO_MANY_REQUESTS,
+            Some((
+                "",
+                visit.t("尝试次数过多，请稍后再试。", "Too many attempts. Please try again later."),
+                "too_many_attempts",
+            )),
+        );
     }
     if !is_right(&visit, &name).await {
-        let why = ("password", visit.w.wrong_person, "wrong_name_or_password");
+        let why = ("password", visit.t("用户名或密码错误。", "Wrong user name or password."), "wrong_name_or_password");
         return page(&visit, StatusCode::UNPROCESSABLE_ENTITY, Some(why));
     }
     visit.portal.names.forgive(&name);

@@ -1,4 +1,4 @@
-//! Localisation: languages, and the form of the table of texts.
+//! Page languages. Every text is written where it is used, as a Chinese and English pair passed to [`Lang::t`].
 
 /// A language of the portals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,39 +46,14 @@ impl Lang {
         }
     }
 
-    pub(crate) const fn pick<'a>(self, zh: &'a str, en: &'a str) -> &'a str {
+    /// Returns the Chinese or the English variant of a text.
+    pub(crate) fn t<T>(self, zh: T, en: T) -> T {
         match self {
             Self::Chinese => zh,
             Self::English => en,
         }
     }
 }
-
-/// The texts of both languages from lines of `name: Chinese, English;`.
-macro_rules! words {
-    ($($name:ident: $zh:literal, $en:literal;)*) => {
-        /// The texts of one language.
-        #[derive(Debug)]
-        pub(crate) struct Words {
-            $(pub(crate) $name: &'static str,)*
-        }
-
-        impl Words {
-            const CHINESE: Self = Self { $($name: $zh,)* };
-            const ENGLISH: Self = Self { $($name: $en,)* };
-
-            /// The texts of `lang`.
-            pub(crate) const fn of(lang: Lang) -> &'static Self {
-                match lang {
-                    Lang::Chinese => &Self::CHINESE,
-                    Lang::English => &Self::ENGLISH,
-                }
-            }
-        }
-    };
-}
-
-pub(crate) use words;
 
 #[cfg(test)]
 mod tests {

@@ -26,7 +26,6 @@ use super::page::{Message, Page, Plain, Trouble, status_of};
 use super::session::{Session, Who as SignedIn, drawn_id};
 use super::table::Lang;
 use super::upload::{self, Upload};
-use super::words::Words;
 
 /// The field of a form that says which page it is from.
 pub(crate) const TOKEN: &str = "form_token";
@@ -74,7 +73,6 @@ impl std::convert::From<Response> for Refused {
 pub(crate) struct Visit {
     pub(crate) portal: Portal,
     pub(crate) lang: Lang,
-    pub(crate) w: &'static Words,
     pub(crate) area: Area,
     pub(crate) query: Fields,
     pub(crate) form: Fields,
@@ -113,7 +111,11 @@ impl FromRequest<Portal> for Visit {
         (visit.id, visit.address) = (id, address);
         let whose = visit.address.bytes().fold(0_u64, |sum, byte| sum.wrapping_mul(131).wrapping_add(byte.into()));
         if portal.addresses.admit(whose, portal.context.seams.clock.monotonic()).is_err() {
-            return Err(visit.message(StatusCode::TOO_MANY_REQUESTS, visit.w.too_many, "too_many_requests"));
+            return Err(visit.message(
+                StatusCode::TOO_MANY_REQUESTS,
+                visit.t("请求过于频繁，请稍后再试。", "Too many requests. Please try again in a moment."),
+                "too_many_requests",
+            ));
         }
         if is_change(&parts.method) {
             visit.take_form(&parts, body).await?;
@@ -162,7 +164,6 @@ impl Visit {
         let mut visit = Self {
             portal: portal.clone(),
             lang,
-            w: Words::of(lang),
             area: if people { Area::People } else { Area::Subscribers },
             query,
             form: Fields::default(),
@@ -217,7 +218,7 @@ impl Visit {
         let has_file = self.area == Area::People && parts.uri.path().ends_with(upload::PATH_END);
         let wanted = if has_file { "multipart/form-data" } else { "application/x-www-form-urlencoded" };
         if !media.eq_ignore_ascii_case(wanted) || !is_ours(headers) {
-            return Err(self.message(StatusCode::FORBIDDEN, self.w.form_not_ours, "form_not_ours"));
+            return Err(self.csrf_rejection());
         }
         if has_file {
             // What can not be read has no token, and is refused for that.
@@ -231,12 +232,23 @@ impl Visit {
         }
         // Whoever fills in a form was given a cookie with it: trying again would not bring it back.
         if self.without_cookies && !self.form.get(TOKEN).is_empty() {
-            return Err(self.message(StatusCode::FORBIDDEN, self.w.cookies_needed, "cookies_needed"));
+            return Err(self.message(StatusCode::FORBIDDEN, self.t("浏览器未送回 Cookie，未作任何更改。请允许本站使用 Cookie，并通过 HTTPS 打开本页。", "Your browser did not send our cookie back. Nothing was changed; please allow cookies for this site, and open it over HTTPS."), "cookies_needed"));
         }
         if !self.portal.seal.is_form_of(self.session(), self.form.get(TOKEN)) {
-            return Err(self.message(StatusCode::FORBIDDEN, self.w.form_not_ours, "form_not_ours"));
+            return Err(self.csrf_rejection());
         }
         Ok(())
+    }
+
+    fn csrf_rejection(&self) -> Response {
+        self.message(
+            StatusCode::FORBIDDEN,
+            self.t(
+                "页面已过期，未作任何更改，请重试。",
+                "This page has expired. Nothing was changed; please try again.",
+            ),
+            "form_not_ours",
+        )
     }
 
     /// The session whose forms the pages of this area carry.
@@ -271,6 +283,11 @@ impl Visit {
         self.portal.seal.form_token(&self.guest)
     }
 
+    /// Shorthand for [`Lang::t`] in the language of the request.
+    pub(crate) fn t<T>(&self, zh: T, en: T) -> T {
+        self.lang.t(zh, en)
+    }
+
     /// The `{id}` of the path.
     pub(crate) fn id(&self) -> &str {
         &self.id
@@ -290,7 +307,11 @@ impl Visit {
     }
 
     pub(crate) fn not_signed_in(&self) -> Refused {
-        let why = if self.is_over { self.w.session_over } else { self.w.not_signed_in };
+        let why = if self.is_over {
+            self.t("登录已过期，请重新登录。", "Your session has expired. Please sign in again.")
+        } else {
+            self.t("请先登录。", "Please sign in.")
+        };
         self.message(StatusCode::UNAUTHORIZED, why, "not_signed_in").into()
     }
 
@@ -383,7 +404,6 @@ impl Visit {
         };
         Page {
             lang: self.lang,
-            w: self.w,
             title: title.to_owned(),
             province: self.province_name(&self.portal.context.province.to_string()),
             is_people: self.area == Area::People,
@@ -413,8 +433,8 @@ impl Visit {
     pub(crate) fn province_name(&self, code: &str) -> String {
         let province = code.parse::<mpss_domain::ProvinceId>().ok();
         match province {
-            Some(province) if province.is_national() => self.w.national.to_owned(),
-            Some(province) => self.lang.pick(province.name_zh(), province.name_en()).to_owned(),
+            Some(province) if province.is_national() => self.t("全国平台", "National platform").to_owned(),
+            Some(province) => self.t(province.name_zh(), province.name_en()).to_owned(),
             None => code.to_owned(),
         }
     }
@@ -447,14 +467,17 @@ impl Visit {
 
     /// A page that says one thing.
     pub(crate) fn message(&self, status: StatusCode, text: &str, code: &str) -> Response {
-        let p = self.page(self.w.refused, if self.area == Area::People { "/people/sign-in" } else { "/" });
+        let p = self.page(
+            self.t("操作未完成", "Request not completed"),
+            if self.area == Area::People { "/people/sign-in" } else { "/" },
+        );
         let next = match (p.who.is_some(), self.area) {
             (true, _) => p.first(),
             (false, Area::People) => "/people/sign-in",
             (false, Area::Subscribers) if code == "not_signed_in" => "/sign-in",
             (false, Area::Subscribers) => "/",
         };
-        let next_name = if next.ends_with("sign-in") { self.w.sign_in } else { self.w.back };
+        let next_name = if next.ends_with("sign-in") { self.t("登录", "Sign in") } else { self.t("返回", "Back") };
         let message = Message { text: text.to_owned(), code: code.to_owned(), next, next_name };
         self.shows(status, &Plain { p, message })
     }
@@ -462,7 +485,7 @@ impl Visit {
     /// A page that says why something is not done.
     pub(crate) fn refused(&self, why: &ApiProblem) -> Response {
         let status = StatusCode::from_u16(why.status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY);
-        self.message(status, self.lang.pick(&why.detail_zh, &why.detail), &why.code)
+        self.message(status, self.t(&why.detail_zh, &why.detail), &why.code)
     }
 
     /// What the API has answered, or the page that says why not.
@@ -472,7 +495,7 @@ impl Visit {
 
     /// There is no such page, or it is somebody else's.
     pub(crate) fn nowhere(&self) -> Response {
-        self.message(StatusCode::NOT_FOUND, self.w.not_found, "not_found")
+        self.message(StatusCode::NOT_FOUND, self.t("页面不存在。", "Page not found."), "not_found")
     }
 }
 

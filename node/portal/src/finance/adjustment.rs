@@ -11,7 +11,7 @@ use serde_json::json;
 use super::desk::Desk;
 use super::names::Named;
 use super::{ADJUSTMENTS, DIFFERENCES, approvals};
-use crate::sheet::{Cell, Field, Form, Table, say};
+use crate::sheet::{Cell, Field, Form, Table};
 use crate::visit::{Shown, Visit};
 
 #[derive(Deserialize)]
@@ -23,7 +23,7 @@ struct Reversal {
 fn title(desk: &Desk<'_>, row: &Adjustment) -> String {
     let ways: BTreeSet<_> = row.decisions.iter().map(|(decision, _)| decision.way).collect();
     let ways = ways.into_iter().map(|way| way.called(desk.lang)).collect::<Vec<_>>().join(desk.t("、", ", "));
-    if row.reverses.is_some() { say!(desk.lang, "冲销：{ways}", "Reversal of: {ways}") } else { ways }
+    if row.reverses.is_some() { desk.t(format!("冲销：{ways}"), format!("Reversal of: {ways}")) } else { ways }
 }
 
 fn maker(desk: &Desk<'_>, row: &Adjustment) -> Cell {

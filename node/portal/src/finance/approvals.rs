@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::desk::{Desk, picked, problem};
 use super::{APPROVALS, adjustment, statement};
-use crate::sheet::{Cell, Form, ROWS, Sheet, Table, say};
+use crate::sheet::{Cell, Form, ROWS, Sheet, Table};
 use crate::view::Anything;
 use crate::visit::{Shown, Visit};
 
@@ -47,7 +47,7 @@ pub(super) fn offer(desk: &Desk<'_>, sheet: &mut Sheet<'_>, form: Form, by: &str
             .note(desk.t("这是您本人提交的，须由另一人复核。", "You submitted this. Somebody else has to approve it."));
         sheet.form(form.rejecting(desk.t("撤回", "Withdraw")));
     } else {
-        sheet.form(form.approving(desk.visit.w.approve).rejecting(desk.visit.w.reject));
+        sheet.form(form.approving(desk.t("通过", "Approve")).rejecting(desk.t("驳回", "Reject")));
     }
 }
 
@@ -58,7 +58,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     let (mut sheet, waiting) = (desk.main_sheet(APPROVALS), Waiting::of(&desk.state));
     if waiting.makers().is_empty() {
-        sheet.nothing(desk.visit.w.no_waiting_acts);
+        sheet.nothing(desk.t("暂无待复核事项。", "Nothing is awaiting approval."));
     }
     let is_mine_to_check = |act, by: &str| desk.visit.may(act) && !desk.is_maker(by);
 
@@ -98,11 +98,11 @@ fn show_list(
     let (count, sum) = (rows.len(), Cell::money(rows.iter().map(|(_, amount)| *amount).sum()).words());
     sheet.heading(heading);
     if all > count {
-        sheet.hint(&say!(desk.lang, "共 {all} 项，以下为最早的 {count} 项。", "The oldest {count} of {all}."));
+        sheet.hint(&desk.t(format!("共 {all} 项，以下为最早的 {count} 项。"), format!("The oldest {count} of {all}.")));
     }
     let label = match count {
-        1 => say!(desk.lang, "通过：{sum}", "Approve: {sum}"),
-        _ => say!(desk.lang, "全部通过：{count} 项，合计 {sum}", "Approve all {count}: {sum}"),
+        1 => desk.t(format!("通过：{sum}"), format!("Approve: {sum}")),
+        _ => desk.t(format!("全部通过：{count} 项，合计 {sum}"), format!("Approve all {count}: {sum}")),
     };
     sheet.form(form.hidden("id", rows.into_iter().map(|(id, _)| id)).approving(&label));
 }
@@ -139,7 +139,9 @@ fn show_change(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &AskedAct) {
     let Some((title, _)) = subject(desk, row) else { return };
     let (case, maker, until) = (row.case(&desk.state), row.maker.to_string(), Cell::time(row.lapses_at).words());
     sheet.heading(&title);
-    sheet.hint(&say!(desk.lang, "经办人 {maker}，{until} 前有效。", "Submitted by {maker}; lapses at {until}."));
+    sheet.hint(
+        &desk.t(format!("经办人 {maker}，{until} 前有效。"), format!("Submitted by {maker}; lapses at {until}.")),
+    );
     let mut table =
         Table::new([desk.t("条款", "Term"), desk.t("现行", "Now"), desk.t("变更为", "Proposed")]).side_by_side();
     for ActChange { field, before, after } in ActChange::between([&case.before, &case.after]) {

@@ -8,7 +8,7 @@ use mpss_domain::staff::Act;
 use super::desk::Desk;
 use super::names::Named;
 use super::{CDR_FILES, DIFFERENCES};
-use crate::sheet::{Cell, Form, Table, Tone, say};
+use crate::sheet::{Cell, Form, Table, Tone};
 use crate::view::Anything;
 use crate::visit::{Shown, Visit};
 
@@ -75,7 +75,7 @@ fn receipt(desk: &Desk<'_>, row: &CdrFileRow) -> Cell {
         None if due <= desk.now() => Cell::badge(desk.t("回执逾期", "Overdue"), Tone::Bad),
         None => Cell::badge(desk.t("待回执", "Awaited"), Tone::Plain),
         Some(0) => Cell::badge(desk.t("全部接收", "All accepted"), Tone::Good),
-        Some(count) => Cell::badge(&say!(desk.lang, "{count} 条被拒", "{count} rejected"), Tone::Warn)
+        Some(count) => Cell::badge(&desk.t(format!("{count} 条被拒"), format!("{count} rejected")), Tone::Warn)
             .to(format!("{DIFFERENCES}?class=billing_rejected&status=all&day={}", row.file.day)),
     }
 }

@@ -7,7 +7,7 @@ use mpss_domain::staff::Act;
 use super::CUSTODY;
 use super::desk::Desk;
 use super::names::Named;
-use crate::sheet::{Cell, Plot, Table, say};
+use crate::sheet::{Cell, Plot, Table};
 use crate::visit::{Shown, Visit};
 
 /// Days on the page.
@@ -42,11 +42,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
             custody.with_due.badge(lang),
         ]
     };
-    sheet.hint(&say!(
-        lang,
-        "{day} 日终。客户备付金是代用户、商户和他省保管的资金，须由存管账户余额和未到期应收足额覆盖。",
-        "At the end of {day}. Client money is what we hold for subscribers, merchants and other provinces. The custody balance, with receivables that are not yet due, has to cover it."
-    ));
+    sheet.hint(&lang.t(format!("{day} 日终。客户备付金是代用户、商户和他省保管的资金，须由存管账户余额和未到期应收足额覆盖。"), format!("At the end of {day}. Client money is what we hold for subscribers, merchants and other provinces. The custody balance, with receivables that are not yet due, has to cover it.")));
     sheet.figures(names.into_iter().zip(cells(newest)).collect());
 
     let series =

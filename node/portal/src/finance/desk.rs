@@ -38,9 +38,9 @@ impl<'a> Desk<'a> {
         Ok(Self { visit, lang: visit.lang, name, state })
     }
 
-    /// One of two texts.
-    pub(crate) fn t(&self, zh: &'static str, en: &'static str) -> &'static str {
-        self.lang.pick(zh, en)
+    /// Shorthand for [`Lang::t`] in the language of the request.
+    pub(crate) fn t<T>(&self, zh: T, en: T) -> T {
+        self.lang.t(zh, en)
     }
 
     pub(crate) fn sheet(&self, title: &str, path: &str) -> Sheet<'a> {

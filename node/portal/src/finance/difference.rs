@@ -11,7 +11,7 @@ use mpss_domain::{Money, Msisdn};
 use super::desk::Desk;
 use super::names::{Named, consequence};
 use super::{DIFFERENCES, ORDERS, RUNS, adjustment, differences, suspense};
-use crate::sheet::{Cell, Field, Form, Sheet, Table, say};
+use crate::sheet::{Cell, Field, Form, Sheet, Table};
 use crate::visit::{Refused, Shown, Visit};
 
 pub(super) async fn show(visit: Visit) -> Shown {
@@ -86,7 +86,7 @@ pub(super) fn side_status(desk: &Desk<'_>, side: &Side) -> String {
         "superseded" => ("已放弃", "Given up"),
         other => (other, other),
     };
-    desk.lang.pick(zh, en).to_owned()
+    desk.t(zh, en).to_owned()
 }
 
 /// Field by field; what both sides say, and not alike, is marked.
@@ -165,7 +165,9 @@ fn show_ways(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Difference, here: &st
     }
     let from = Cell::money(desk.state.terms_on(&row.counterparty, desk.today()).approval_from).words();
     sheet.heading(desk.t("处理", "Decide"));
-    sheet.hint(&say!(desk.lang, "金额达到 {from} 须由另一人复核。", "From {from} on a second person has to approve."));
+    sheet.hint(
+        &desk.t(format!("金额达到 {from} 须由另一人复核。"), format!("From {from} on a second person has to approve.")),
+    );
     let note = Field::text("note", desk.t("说明", "Note")).filled(sent.get("note")).required();
     sheet.form(form.field(note).button(desk.t("提交", "Submit")));
 }

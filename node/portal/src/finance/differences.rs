@@ -15,7 +15,7 @@ use serde_json::json;
 use super::desk::{Desk, picked};
 use super::names::Named;
 use super::{ADJUSTMENTS, DIFFERENCES, difference, upload};
-use crate::sheet::{Cell, Field, Form, Table, Tone, say};
+use crate::sheet::{Cell, Field, Form, Table, Tone};
 use crate::visit::{Shown, Visit};
 
 /// The fields of the filter, as the API names them too.
@@ -83,10 +83,9 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     let asked = FILTER.iter().filter_map(|name| Some(format!("{name}={}", encoded(query.said(name)?))));
     let asked = asked.collect::<Vec<_>>().join("&");
     if count > 0 {
-        sheet.hint(&say!(
-            desk.lang,
-            "共 {count} 笔，差额绝对值合计 {sum}。差额为对方减我方。",
-            "Found: {count}, differing by {sum} in all. A difference is theirs less ours."
+        sheet.hint(&desk.t(
+            format!("共 {count} 笔，差额绝对值合计 {sum}。差额为对方减我方。"),
+            format!("Found: {count}, differing by {sum} in all. A difference is theirs less ours."),
         ));
     }
     if ways.is_empty() {
@@ -102,7 +101,7 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     }
     sheet.pages(paged);
     sheet.links(vec![
-        Cell::text(desk.visit.w.as_file).to(format!("{DIFFERENCES}.csv?{asked}")),
+        Cell::text(desk.t("导出为 CSV 文件", "Export as CSV")).to(format!("{DIFFERENCES}.csv?{asked}")),
         Cell::text(desk.t("调账记录", "Adjustments")).to(ADJUSTMENTS),
     ]);
 
@@ -121,7 +120,7 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
 }
 
 fn filter_form(desk: &Desk<'_>) -> Form {
-    let (lang, query, all) = (desk.lang, &desk.visit.query, desk.visit.w.all);
+    let (lang, query, all) = (desk.lang, &desk.visit.query, desk.t("全部", "All"));
     let parties: BTreeSet<_> = desk.state.differences_after(None).map(|row| &row.counterparty).collect();
     let parties = parties.into_iter().map(|party| (party.to_string(), desk.party(party)));
     let classes = Class::ALL.iter().filter(|class| !matches!(class, Class::Matched | Class::Waiting));
@@ -146,7 +145,7 @@ fn filter_form(desk: &Desk<'_>) -> Form {
     ];
     let form = Form::get(DIFFERENCES).hidden("run_id", query.said("run_id"));
     let filled = choices.into_iter().zip(&FILTER[1..]).map(|(field, name)| field.filled(query.get(name)));
-    filled.fold(form, Form::field).button(desk.visit.w.show)
+    filled.fold(form, Form::field).button(desk.t("查询", "Show"))
 }
 
 /// The ways in which a difference can be decided now.
@@ -181,7 +180,7 @@ pub(crate) fn cells(desk: &Desk<'_>, row: &Difference) -> [Cell; 5] {
         }
     };
     let claim = row.claim_due.filter(|_| !row.status.is_over());
-    let claim = claim.map(|due| say!(desk.lang, "追讨中，期限 {due}", "claimed, due {due}"));
+    let claim = claim.map(|due| desk.t(format!("追讨中，期限 {due}"), format!("claimed, due {due}")));
     [
         Cell::text(row.class.called(desk.lang)),
         side(row.ours.as_deref()),

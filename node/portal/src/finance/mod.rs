@@ -63,7 +63,7 @@ const WAYS: [(&str, Act, &str, &str); 10] = [
 /// The pages that whoever has signed in may read, with their names.
 pub(crate) fn ways(visit: &Visit) -> Vec<(&'static str, &'static str)> {
     let open = WAYS.into_iter().filter(|(_, act, ..)| visit.area == crate::visit::Area::People && visit.may(*act));
-    open.map(|(path, _, zh, en)| (path, visit.lang.pick(zh, en))).collect()
+    open.map(|(path, _, zh, en)| (path, visit.t(zh, en))).collect()
 }
 
 pub(crate) fn pages() -> Pages {

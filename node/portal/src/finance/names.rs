@@ -20,7 +20,7 @@ pub(crate) trait Named: Copy {
 
     fn called(self, lang: Lang) -> &'static str {
         let (zh, en, _) = self.names();
-        lang.pick(zh, en)
+        lang.t(zh, en)
     }
 
     fn badge(self, lang: Lang) -> Cell {
@@ -168,7 +168,7 @@ named! {
 }
 
 /// What a way does, for whoever chooses one.
-pub(super) const fn consequence(way: Way, lang: Lang) -> &'static str {
+pub(super) fn consequence(way: Way, lang: Lang) -> &'static str {
     let (zh, en) = match way {
         Way::TheirWord => ("按对方文件的结果入账。", "Posts the transaction as their file says it ended."),
         Way::GiveBack => {
@@ -186,7 +186,7 @@ pub(super) const fn consequence(way: Way, lang: Lang) -> &'static str {
         Way::WriteOff => ("从挂账转入核销科目。", "Moves the amount from suspense to written off."),
         Way::Explain => ("不涉及资金，仅记录说明。", "No money moves. The note is kept."),
     };
-    lang.pick(zh, en)
+    lang.t(zh, en)
 }
 
 /// The name of an account of the books, by the part before its colon.
@@ -213,5 +213,5 @@ pub(super) fn account(word: &str, lang: Lang) -> &str {
         "written_off" => ("核销", "Written off"),
         other => (other, other),
     };
-    lang.pick(zh, en)
+    lang.t(zh, en)
 }

@@ -15,23 +15,25 @@ pub(super) async fn show(visit: Visit) -> Shown {
         return Err(visit.nowhere().into());
     }
     let order: Order = visit.told(visit.api().get(&["orders", visit.id()], &[]).await)?;
-    let (w, p) = (visit.w, visit.page("", ""));
-    let mut sheet =
-        desk.sheet(&format!("{} · {}", w.order, order.product.title), &format!("{ORDERS}/{}", order.order_id));
+    let p = visit.page("", "");
+    let mut sheet = desk.sheet(
+        &format!("{} · {}", desk.t("订单", "Order"), order.product.title),
+        &format!("{ORDERS}/{}", order.order_id),
+    );
     let buyer = order.msisdn.parse().map_or_else(|_| order.msisdn.clone(), Msisdn::masked);
     sheet.facts(vec![
-        (w.status, Cell::text(p.named(&order.status))),
-        (w.amount, Cell::money(fen(&order.amount))),
-        (w.refunded, Cell::money_if_any(fen(&order.refunded))),
+        (desk.t("状态", "Status"), Cell::text(p.named(&order.status))),
+        (desk.t("金额", "Amount"), Cell::money(fen(&order.amount))),
+        (desk.t("已退款", "Refunded"), Cell::money_if_any(fen(&order.refunded))),
         (desk.t("商户", "Merchant"), Cell::text(&order.product.sp_name)),
-        (w.buyer, Cell::text(buyer)),
+        (desk.t("买家", "Buyer"), Cell::text(buyer)),
         (desk.t("付款账户", "Paid from"), Cell::maybe(order.account_kind.as_deref().map(|kind| p.named(kind)))),
-        (w.order_number, Cell::text(&order.order_id)),
+        (desk.t("订单号", "Order number"), Cell::text(&order.order_id)),
     ]);
-    let mut timeline = Table::new([desk.t("事件", "Event"), w.time]);
+    let mut timeline = Table::new([desk.t("事件", "Event"), desk.t("时间", "Time")]);
     for happened in &order.timeline {
         timeline.row([Cell::text(p.named(&happened.event)), Cell::text(p.when(&happened.at))]);
     }
-    sheet.section(w.history, timeline);
+    sheet.section(desk.t("订单进度", "Timeline"), timeline);
     Ok(sheet.shown(None))
 }

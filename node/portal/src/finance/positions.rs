@@ -6,7 +6,7 @@ use mpss_domain::accounting::days::{Day, Position};
 use mpss_domain::{Money, ProvinceId};
 
 use super::desk::Desk;
-use crate::sheet::{Cell, ROWS, Sheet, Table, say};
+use crate::sheet::{Cell, ROWS, Sheet, Table};
 
 /// What the others owe `province`, less what it owes them.
 pub(super) fn net(pairs: &[Position], province: ProvinceId) -> Money {
@@ -20,7 +20,7 @@ pub(super) fn show(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
     let pairs = netting.map_or(&row.positions, |netting| &netting.pairs);
     let provinces: BTreeSet<_> = pairs.iter().flat_map(|pair| [pair.one, pair.other]).collect();
 
-    let owed = provinces.iter().map(name).map(|name| say!(desk.lang, "应付{name}", "Owes {name}"));
+    let owed = provinces.iter().map(name).map(|name| desk.t(format!("应付{name}"), format!("Owes {name}")));
     let heads = [desk.t("省", "Province").to_owned()].into_iter().chain(owed);
     let mut table = Table::new(heads.chain([desk.t("应收净额", "Net receivable").to_owned()]));
     for &province in &provinces {
@@ -45,15 +45,16 @@ pub(super) fn show(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
     let later: Vec<_> = netting.map_or(&row.deferred, |netting| &netting.absent).iter().map(name).collect();
     if !later.is_empty() {
         let later = later.join(desk.t("、", ", "));
-        sheet.note(&say!(desk.lang, "顺延至以后日期清算：{later}。", "To be netted with a later day: {later}."));
+        sheet.note(
+            &desk.t(format!("顺延至以后日期清算：{later}。"), format!("To be netted with a later day: {later}.")),
+        );
     }
     for (one, other) in
         netting.iter().flat_map(|netting| &netting.differing).map(|(one, other)| (name(one), name(other)))
     {
-        sheet.warning(&say!(
-            desk.lang,
-            "{one}与{other}的流水不一致，暂缓清算。",
-            "{one} and {other} disagree, and are held back."
+        sheet.warning(&desk.t(
+            format!("{one}与{other}的流水不一致，暂缓清算。"),
+            format!("{one} and {other} disagree, and are held back."),
         ));
     }
     let mut disagreements =
@@ -62,5 +63,5 @@ pub(super) fn show(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
         disagreements.row([Cell::text(name(peer)), Cell::text(what)]);
     }
     let all = row.disagreements.len();
-    sheet.section(&say!(desk.lang, "省际差异（共 {all} 笔）", "Disagreements ({all} in all)"), disagreements);
+    sheet.section(&desk.t(format!("省际差异（共 {all} 笔）"), format!("Disagreements ({all} in all)")), disagreements);
 }

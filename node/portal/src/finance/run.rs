@@ -17,7 +17,7 @@ use serde::Deserialize;
 use super::desk::Desk;
 use super::names::Named;
 use super::{DIFFERENCES, RUNS, TERMS};
-use crate::sheet::{Cell, Sheet, Table, Tone, say};
+use crate::sheet::{Cell, Sheet, Table, Tone};
 use crate::visit::{Shown, Visit};
 
 /// Bytes of a file that are read at a time.
@@ -49,7 +49,8 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let desk = Desk::open(&visit, Act::AccountingRead).await?;
     let (state, run) = (&desk.state, desk.named(|state, id| state.run(id))?);
     let (party, day, here) = (desk.party(&run.counterparty), run.day, format!("{RUNS}/{}", run.id));
-    let mut sheet = desk.sheet(&say!(desk.lang, "{party} · {day} 对账", "{party} · reconciliation of {day}"), &here);
+    let mut sheet =
+        desk.sheet(&desk.t(format!("{party} · {day} 对账"), format!("{party} · reconciliation of {day}")), &here);
     if visit.query.said("repeated").is_some() {
         sheet.note(desk.t("该文件此前已上传，未作任何更改。", "This file was uploaded before. Nothing has changed."));
     }
@@ -68,8 +69,9 @@ pub(super) async fn show(visit: Visit) -> Shown {
         ));
     }
     let terms = state.agreement_on(&run.counterparty, day);
-    let version =
-        terms.map(|terms| terms.version).map(|version| say!(desk.lang, "第 {version} 版", "Version {version}"));
+    let version = terms
+        .map(|terms| terms.version)
+        .map(|version| desk.t(format!("第 {version} 版"), format!("Version {version}")));
     sheet.facts(vec![
         (desk.t("状态", "Status"), status(&desk, run)),
         (desk.t("批次号", "Run"), Cell::text(run.id)),
@@ -100,7 +102,10 @@ async fn show_progress(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
     let done_of = progress.map(|progress| (progress.done, progress.of));
     let part = done_of.map_or_else(String::new, |(done, of)| format!(" {}%", done.min(of).saturating_mul(100) / of));
     sheet.progress(
-        say!(desk.lang, "{phase}{part}，本页会自动刷新。", "{phase}{part}. This page refreshes automatically."),
+        desk.t(
+            format!("{phase}{part}，本页会自动刷新。"),
+            format!("{phase}{part}. This page refreshes automatically."),
+        ),
         done_of,
     );
 }

@@ -84,7 +84,7 @@ pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     sheet.heading(desk.t("商户与渠道", "Merchants and channels"));
     if paged.pages > 1 || desk.visit.query.said("q").is_some() {
         let words = Field::text("q", desk.t("名称或编号", "Name or reference")).filled(desk.visit.query.get("q"));
-        sheet.form(Form::get(SETTLEMENTS).field(words).button(desk.visit.w.search));
+        sheet.form(Form::get(SETTLEMENTS).field(words).button(desk.t("搜索", "Search")));
     }
     sheet.table_or(table, desk.t("暂无可结算的对方。", "Nobody to settle with."));
     sheet.pages(paged);

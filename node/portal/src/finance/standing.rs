@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::desk::Desk;
 use super::{SETTLEMENTS, STANDING, TERMS, settlements, statement};
-use crate::sheet::{Cell, Field, Form, Sheet, Table, say};
+use crate::sheet::{Cell, Field, Form, Sheet, Table};
 use crate::visit::{Shown, Visit};
 
 #[derive(Deserialize)]
@@ -45,8 +45,8 @@ pub(crate) fn show_figures(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counte
         next => (desk.t("下期结算金额", "Next payout"), next.as_ref().map_or(Money::ZERO, |next| next.payout)),
     };
     let when = next.map(|next| (next.upto_day, next.due_on)).map(|(upto, due)| match upto < desk.today() {
-        true => say!(desk.lang, "付款日 {due}", "due on {due}"),
-        false => say!(desk.lang, "截至目前；付款日 {due}", "so far; due on {due}"),
+        true => desk.t(format!("付款日 {due}"), format!("due on {due}")),
+        false => desk.t(format!("截至目前；付款日 {due}"), format!("so far; due on {due}")),
     });
     let is_unpaid = |row: &&Settlement| {
         matches!(row.status, SettlementStatus::Approved | SettlementStatus::Instructed | SettlementStatus::Returned)
@@ -57,7 +57,7 @@ pub(crate) fn show_figures(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counte
         (desk.t("已结算，待到账", "Settled, not yet paid"), Cell::money(unpaid)),
     ];
     if let Some(party) = party.filter(|_| matches!(with, Counterparty::Sp(_))) {
-        let since = party.debt_since.map(|day| say!(desk.lang, "自 {day} 起", "since {day}"));
+        let since = party.debt_since.map(|day| desk.t(format!("自 {day} 起"), format!("since {day}")));
         figures.extend([
             (desk.t("待交付订单", "Pending delivery"), Cell::money(party.pending)),
             (desk.t("风险准备金", "Reserve"), Cell::money(party.reserve())),
@@ -67,7 +67,7 @@ pub(crate) fn show_figures(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counte
                 .push((desk.t("欠款", "Debt"), Cell::money(debt(party)).marked(true).over(since.unwrap_or_default())));
         }
         if party.pool != Money::ZERO {
-            figures.push((desk.visit.w.prize_pool, Cell::money(party.pool)));
+            figures.push((desk.t("奖池余额", "Prize pool balance"), Cell::money(party.pool)));
         }
     }
     sheet.figures(figures);
@@ -119,7 +119,7 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Shown {
     })?;
     let id = encoded(&with.to_string());
     let here = format!("{STANDING}/{id}");
-    let mut sheet = desk.sheet(&format!("{} · {}", desk.visit.w.settlement, desk.party(&with)), &here);
+    let mut sheet = desk.sheet(&format!("{} · {}", desk.t("结算", "Settlement"), desk.party(&with)), &here);
     show_figures(desk, &mut sheet, &with);
     sheet.links(vec![
         Cell::text(desk.t("协议、费率与收款账户", "Agreement, fees and payout account")).to(format!("{TERMS}/{id}")),

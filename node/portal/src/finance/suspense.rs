@@ -10,7 +10,7 @@ use mpss_domain::{BusinessDay, Money};
 
 use super::desk::Desk;
 use super::{DIFFERENCES, SUSPENSE};
-use crate::sheet::{Cell, Plot, Table, say};
+use crate::sheet::{Cell, Plot, Table};
 use crate::visit::{Shown, Visit};
 
 /// Days in the plot.
@@ -98,14 +98,15 @@ fn ageing(desk: &Desk<'_>) -> Table {
         bands.map(|(count, sum)| match count {
             0 => Cell::count(""),
             1 => Cell::money(sum).over(desk.t("1 笔", "1 item")),
-            _ => Cell::money(sum).over(say!(desk.lang, "{count} 笔", "{count} items")),
+            _ => Cell::money(sum).over(desk.t(format!("{count} 笔"), format!("{count} items"))),
         })
     };
 
     let firsts = [0].into_iter().chain(AGE_BANDS.map(|last| last + 1));
-    let bands = firsts.zip(AGE_BANDS).map(|(first, last)| say!(desk.lang, "{first}–{last} 天", "{first}–{last} days"));
+    let bands =
+        firsts.zip(AGE_BANDS).map(|(first, last)| desk.t(format!("{first}–{last} 天"), format!("{first}–{last} days")));
     let oldest = AGE_BANDS[AGE_BANDS.len() - 1];
-    let older = say!(desk.lang, "{oldest} 天以上", "Over {oldest} days");
+    let older = desk.t(format!("{oldest} 天以上"), format!("Over {oldest} days"));
     let mut table = Table::new([desk.t("对方", "Counterparty").to_owned()].into_iter().chain(bands).chain([older]));
     for (party, bands) in by_party {
         let name =

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::TERMS;
 use super::desk::Desk;
 use super::names::Named;
-use crate::sheet::{Cell, Sheet, Table, say};
+use crate::sheet::{Cell, Sheet, Table};
 use crate::visit::{Shown, Visit};
 
 /// The fields of terms as the API names them, in the order in which they are shown.
@@ -72,7 +72,7 @@ pub(super) fn name(desk: &Desk<'_>, field: &str) -> Cell {
         return Cell::text(format!("{}{}", desk.t("自动处理：", "Automatic: "), class.called(desk.lang)));
     }
     let known =
-        |field: &str| FIELDS.iter().find(|(known, ..)| *known == field).map(|(_, zh, en)| desk.t(zh, en).to_owned());
+        |field: &str| FIELDS.iter().find(|(known, ..)| *known == field).map(|(_, zh, en)| desk.t(*zh, *en).to_owned());
     // Such as `rules.0.ppm`.
     let part = |part: &str| match part.parse::<u32>() {
         Ok(place) => format!("{} ·", u64::from(place) + 1),
@@ -156,9 +156,9 @@ pub(super) async fn list(visit: Visit) -> Shown {
         let cells = terms.map_or_else(none, |terms| {
             let days = terms.settle.delay_days;
             let period = match terms.settle.period {
-                Period::Daily => say!(desk.lang, "按日，T+{days}", "Daily, T+{days}"),
-                Period::Weekly(_) => say!(desk.lang, "按周，T+{days}", "Weekly, T+{days}"),
-                Period::Monthly(_) => say!(desk.lang, "按月，T+{days}", "Monthly, T+{days}"),
+                Period::Daily => desk.t(format!("按日，T+{days}"), format!("Daily, T+{days}")),
+                Period::Weekly(_) => desk.t(format!("按周，T+{days}"), format!("Weekly, T+{days}")),
+                Period::Monthly(_) => desk.t(format!("按月，T+{days}"), format!("Monthly, T+{days}")),
             };
             let class = if terms.counterparty == with { "" } else { desk.t("通用协议", "standard terms") };
             [
@@ -196,7 +196,10 @@ pub(super) async fn show(visit: Visit) -> Shown {
     sheet.table_or(now.unwrap_or_default(), desk.t("未签协议。", "There is no agreement."));
     for terms in state.agreement_versions(&with).iter().filter(|terms| terms.valid_from > today) {
         let from = terms.valid_from;
-        sheet.section(&say!(desk.lang, "自 {from} 起的协议", "Agreement from {from}"), fields(&desk, &terms.to_json()));
+        sheet.section(
+            &desk.t(format!("自 {from} 起的协议"), format!("Agreement from {from}")),
+            fields(&desk, &terms.to_json()),
+        );
     }
     Ok(sheet.shown(None))
 }
@@ -211,7 +214,7 @@ pub(crate) fn show_plans(desk: &Desk<'_>, sheet: &mut Sheet<'_>, sp: SpId) {
     let coming = desk.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > desk.today());
     // Of two plans from the same day, one has replaced the other.
     for from in coming.collect::<std::collections::BTreeSet<_>>() {
-        sheet.heading(&say!(desk.lang, "自 {from} 起的费率", "Fees from {from}"));
+        sheet.heading(&desk.t(format!("自 {from} 起的费率"), format!("Fees from {from}")));
         desk.state.fee_plan_on(sp, from).into_iter().for_each(|plan| show_plan(desk, sheet, plan));
     }
 }
@@ -244,14 +247,14 @@ fn show_plan(desk: &Desk<'_>, sheet: &mut Sheet<'_>, plan: &FeePlan) {
     if !plan.shares.is_empty() {
         let shares = plan.shares.iter().map(|(sp, ppm)| format!("{} {}", desk.sp_name(*sp), per_cent((*ppm).into())));
         let shares = shares.collect::<Vec<_>>().join(" · ");
-        sheet.hint(&say!(desk.lang, "扣除手续费后分成：{shares}", "Revenue shares after fees: {shares}"));
+        sheet.hint(&desk.t(format!("扣除手续费后分成：{shares}"), format!("Revenue shares after fees: {shares}")));
     }
 }
 
 fn rate(desk: &Desk<'_>, rule: &FeeRule) -> String {
     let tier = |upto: Option<Money>, rate: String| match upto.map(|upto| Cell::money(upto).words()) {
-        Some(upto) => say!(desk.lang, "当月 {upto} 以内 {rate}", "{rate} up to {upto} a month"),
-        None => say!(desk.lang, "超出部分 {rate}", "{rate} beyond"),
+        Some(upto) => desk.t(format!("当月 {upto} 以内 {rate}"), format!("{rate} up to {upto} a month")),
+        None => desk.t(format!("超出部分 {rate}"), format!("{rate} beyond")),
     };
     let tiers: Vec<_> = rule.tiers.iter().map(|one| tier(one.upto, per_cent(one.ppm.into()))).collect();
     if tiers.is_empty() { per_cent(rule.ppm.into()) } else { tiers.join(desk.t("；", "; ")) }

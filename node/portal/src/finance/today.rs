@@ -15,7 +15,7 @@ use super::desk::Desk;
 use super::names::Named;
 use super::{APPROVALS, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, RUNS, SETTLEMENTS, SUSPENSE, TODAY};
 use super::{days, payouts, run, settlements, upload};
-use crate::sheet::{Cell, Sheet, Table, Tone, say};
+use crate::sheet::{Cell, Sheet, Table, Tone};
 use crate::visit::{Shown, Visit};
 
 /// Days in the grid, the open one among them.
@@ -27,7 +27,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> axum::response::Response {
     let (state, today) = (&desk.state, desk.today());
-    let mut sheet = desk.sheet(&say!(desk.lang, "今日 · {today}", "Today · {today}"), TODAY);
+    let mut sheet = desk.sheet(&desk.t(format!("今日 · {today}"), format!("Today · {today}")), TODAY);
     upload::explain(desk, &mut sheet, why);
     let waiting = Waiting::of(state);
     let payable = payouts::payable(state).map(|row| row.payout).sum();
@@ -77,7 +77,7 @@ fn show_alarms(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
 fn about(desk: &Desk<'_>, alarm: &Alarm) -> String {
     let text = &alarm.about;
     if alarm.code == AlarmCode::CdrReceiptMissing {
-        return say!(desk.lang, "第 {text} 号文件", "File {text}");
+        return desk.t(format!("第 {text} 号文件"), format!("File {text}"));
     }
     // Who owes the missing money is on the page that the alarm leads to.
     let text = text.split_once(';').filter(|_| alarm.code == AlarmCode::CustodyShort).map_or(&**text, |(sum, _)| sum);
@@ -189,8 +189,8 @@ fn cell(desk: &Desk<'_>, party: &Counterparty, day: BusinessDay) -> Cell {
     let below = match (run.file().map(|file| file.lines), open) {
         (None, _) => String::new(),
         (Some(1), 0) => desk.t("1 笔", "1 line").to_owned(),
-        (Some(lines), 0) => say!(desk.lang, "{lines} 笔", "{lines} lines"),
-        (Some(_), open) => say!(desk.lang, "{open} 笔未了结", "{open} unresolved"),
+        (Some(lines), 0) => desk.t(format!("{lines} 笔"), format!("{lines} lines")),
+        (Some(_), open) => desk.t(format!("{open} 笔未了结"), format!("{open} unresolved")),
     };
     run::status(desk, run).to(format!("{RUNS}/{}", run.id)).over(below)
 }

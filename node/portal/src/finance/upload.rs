@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use super::desk::Desk;
 use super::{RUNS, TODAY, today};
-use crate::sheet::{Cell, Field, Form, Sheet, Table, say};
+use crate::sheet::{Cell, Field, Form, Sheet, Table};
 use crate::table::Lang;
 use crate::upload::Upload;
 use crate::visit::{Shown, Visit};
@@ -104,10 +104,9 @@ pub(super) async fn take(mut visit: Visit) -> Shown {
 
 fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable, refusal }: Checked) -> axum::response::Response {
     let mut sheet = desk.sheet(desk.t("文件校验结果", "File check"), TODAY);
-    sheet.note(&say!(
-        desk.lang,
-        "共读取 {lines} 笔。仅作校验，文件未入库。",
-        "Lines read: {lines}. This was a check only: nothing was kept."
+    sheet.note(&desk.t(
+        format!("共读取 {lines} 笔。仅作校验，文件未入库。"),
+        format!("Lines read: {lines}. This was a check only: nothing was kept."),
     ));
     if let Some(code) = refusal {
         sheet.warning(&desk.visit.page("", "").because(&code));

@@ -26,7 +26,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
     let (_, sp) = visit.must_be_of_sp()?;
     let Keys { keys } = visit.told(visit.api().get(&["sps", &sp.to_string(), "keys"], &[]).await)?;
-    let (p, status) = visit.page_with(visit.w.keys, "/sp/keys", why);
+    let (p, status) = visit.page_with(visit.t("密钥", "Keys"), "/sp/keys", why);
     let filled = |name: &str| visit.form.get(name).to_owned();
     let (key_id, algorithm, public_key) = (filled("key_id"), filled("algorithm"), filled("public_key"));
     Ok(visit.shows(status, &OwnKeys { p, keys, key_id, algorithm, public_key }))

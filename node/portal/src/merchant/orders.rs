@@ -78,7 +78,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
         Ok(found) => (found, None),
         Err(why) => ((Vec::new(), None), Some(why)),
     };
-    let (p, status) = visit.page_with(visit.w.orders, "/sp/orders", trouble.as_ref());
+    let (p, status) = visit.page_with(visit.t("订单", "Orders"), "/sp/orders", trouble.as_ref());
     let field = |name: &str| visit.query.get(name).to_owned();
     let asked = visit.query.without("page").filter(|(name, _)| !matches!(*name, "lang" | "before"));
     let asked: Vec<_> = asked.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
@@ -198,7 +198,7 @@ pub(super) async fn show_one(visit: Visit) -> Shown {
 }
 
 fn page(visit: &Visit, order: Order, why: Option<&ApiProblem>) -> Response {
-    let (mut p, status) = visit.page_with(visit.w.order, &format!("/sp/orders/{}", order.order_id), why);
+    let (mut p, status) = visit.page_with(visit.t("订单", "Order"), &format!("/sp/orders/{}", order.order_id), why);
     p.refresh = order.is_open() && why.is_none();
     let refundable = order.refundable();
     let filled = |name: &str, usual: &str| visit.form.said(name).unwrap_or(usual).to_owned();

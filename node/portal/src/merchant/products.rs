@@ -38,7 +38,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let all = rows(&visit.told(visit.portal.api.look(State::clone).await)?);
     let own = all.into_iter().filter(|row| row.sp == sp && visit.is_wanted(&[&row.title, &row.product_id]));
     let products = visit.paged("/sp", own.collect(), ROWS);
-    let p = visit.page(visit.w.own_goods, "/sp");
+    let p = visit.page(visit.t("我的商品", "My products"), "/sp");
     Ok(visit.shows(StatusCode::OK, &Products { p, q: visit.query.get("q").to_owned(), products }))
 }
 
@@ -49,8 +49,8 @@ pub(super) async fn form(visit: Visit) -> Shown {
 
 fn page(visit: &Visit, product: Option<Product>, form: Form, why: Option<&ApiProblem>) -> Response {
     let (title, back) = match &product {
-        Some(product) => (visit.w.change, format!("/sp/goods/{}", product.product_id)),
-        None => (visit.w.upload, "/sp/upload".to_owned()),
+        Some(product) => (visit.t("修改", "Edit"), format!("/sp/goods/{}", product.product_id)),
+        None => (visit.t("上传商品", "Upload product"), "/sp/upload".to_owned()),
     };
     let (p, status) = visit.page_with(title, &back, why);
     visit.shows(status, &OneProduct { p, product, form })

@@ -30,7 +30,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 }
 
 fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {
-    let (with, mut sheet) = (Counterparty::Sp(sp), desk.sheet(desk.visit.w.settlement, SETTLEMENT));
+    let (with, mut sheet) = (Counterparty::Sp(sp), desk.sheet(desk.t("结算", "Settlement"), SETTLEMENT));
     upload::explain(desk, &mut sheet, why);
     if desk.visit.query.said("repeated").is_some() {
         sheet.note(desk.t("该文件此前已上传，未作任何更改。", "This file was uploaded before. Nothing has changed."));
@@ -54,8 +54,8 @@ fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {
 fn show_sales(visit: &Visit, sheet: &mut Sheet<'_>, state: &State, sp: SpId) {
     let first = BusinessDay(mpss_domain::LogTime(visit.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
     let sums = (first.0..first.0 + DAYS).map(|day| Some(state.sales_on(BusinessDay(day), Some(sp)).sold));
-    sheet.heading(visit.w.sold_by_day);
-    let name = visit.lang.pick("销售额（已扣退款）", "Sales less refunds");
+    sheet.heading(visit.t("近14天销售额", "Sales of the last 14 days"));
+    let name = visit.t("销售额（已扣退款）", "Sales less refunds");
     sheet.plot(Plot::by_day(visit.lang, first, &[(name, sums.collect())]));
 }
 

@@ -43,26 +43,48 @@ fn page(visit: &Visit, (name, invitation): (Name, &str), totp: &str, trouble: Op
     let status = if trouble.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
     let other_language =
         format!("/operator/enrol?name={name}&invitation={invitation}&lang={}", visit.lang.other().word());
-    let p = Page { trouble, other_language, ..visit.page(visit.w.enrol, "/operator/enrol") };
+    let p = Page {
+        trouble,
+        other_language,
+        ..visit.page(visit.t("设置登录方式", "Set up your sign-in"), "/operator/enrol")
+    };
     let uri = format!("otpauth://totp/MPSS-{0}:{name}?secret={totp}&issuer=MPSS-{0}", visit.portal.context.province);
     visit.shows(status, &Enrol { p, person: name, invitation, totp, uri })
 }
 
 pub(super) async fn take(visit: Visit) -> Shown {
-    let (form, w) = (&visit.form, visit.w);
+    let form = &visit.form;
     let ((name, invitation), password, totp) = (invited(&visit, form).await?, form.get("password"), form.get("totp"));
     let trouble = if !visit.portal.api.staff().is_approver_code(invitation, form.get("approver_code")) {
-        Trouble::new("approver_code", w.wrong_approver_code, "wrong_code")
+        Trouble::new("approver_code", visit.t("激活码错误。", "Wrong activation code."), "wrong_code")
     } else if password.chars().count() < CHARS_MIN || password.len() > BYTES_MAX {
-        Trouble::new("password", w.password_too_short, "weak_password")
+        Trouble::new(
+            "password",
+            visit.t(
+                "密码须至少12个字符，且不超过256字节。",
+                "A password has at least 12 characters, and at most 256 bytes.",
+            ),
+            "weak_password",
+        )
     } else if password != form.get("password_again") {
-        Trouble::new("password_again", w.not_the_same, "not_the_same")
+        Trouble::new(
+            "password_again",
+            visit.t("两次输入的新密码不一致。", "The two new passwords are not the same."),
+            "not_the_same",
+        )
     } else if totp_step(totp, form.get("code"), visit.portal.real_ms()).is_none() {
-        Trouble::new("code", w.wrong_one_time_code, "wrong_code")
+        Trouble::new(
+            "code",
+            visit.t("动态码错误，请检查手机时间后重试。", "Wrong code. Check your phone's clock and try again."),
+            "wrong_code",
+        )
     } else {
         let codes =
             visit.told(visit.portal.api.staff().enrol(name, invitation, password, totp).await.map_err(Into::into))?;
-        return Ok(visit.shows(StatusCode::OK, &Enrolled { p: visit.page(w.recovery_codes, super::SIGN_IN), codes }));
+        return Ok(visit.shows(
+            StatusCode::OK,
+            &Enrolled { p: visit.page(visit.t("恢复码", "Recovery codes"), super::SIGN_IN), codes },
+        ));
     };
     Ok(page(&visit, (name, invitation), totp, Some(trouble)))
 }

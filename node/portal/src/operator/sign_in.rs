@@ -28,7 +28,7 @@ pub(super) async fn show(visit: Visit) -> Response {
 }
 
 pub(super) fn page(visit: &Visit, why: Option<&ApiProblem>) -> Response {
-    let (mut p, status) = visit.page_with(visit.w.sign_in, SIGN_IN, why);
+    let (mut p, status) = visit.page_with(visit.t("登录", "Sign in"), SIGN_IN, why);
     // Without the provider's code.
     p.other_language = format!("{SIGN_IN}?lang={}", visit.lang.other().word());
     let has_company = !visit.portal.context.settings.operator.oidc.issuer.is_empty();

@@ -21,7 +21,7 @@ struct Waiting {
 
 impl Waiting {
     fn title<'a>(&self, act: &'a str) -> &'a str {
-        Act::named(act).map_or(act, |act| self.p.lang.pick(act.rule().zh, act.rule().en))
+        Act::named(act).map_or(act, |act| self.p.t(act.rule().zh, act.rule().en))
     }
 
     /// The last act of a full page.
@@ -42,7 +42,7 @@ async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
         Some(id) => visit.told(visit.api().get(&["acts", id], &[]).await)?,
         None => None,
     };
-    let (p, status) = visit.page_with(visit.w.waiting_acts, WAITING, why);
+    let (p, status) = visit.page_with(visit.t("待复核", "Awaiting approval"), WAITING, why);
     Ok(visit.shows(status, &Waiting { p, acts, decided }))
 }
 

@@ -26,7 +26,7 @@ async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
     visit.must_be_reviewer()?;
     let asked = [("status", "in_review"), ("limit", ROWS)];
     let Applications { applications } = visit.told(visit.api().get(&["sp-applications"], &asked).await)?;
-    let (p, status) = visit.page_with(visit.w.applications, "/desk/applications", why);
+    let (p, status) = visit.page_with(visit.t("商户申请", "Merchant applications"), "/desk/applications", why);
     Ok(visit.shows(status, &AllApplications { p, applications }))
 }
 

@@ -55,7 +55,7 @@ async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
     });
     let wanted = all.filter(|merchant| visit.is_wanted(&[&merchant.name, &merchant.sp_id])).collect();
     let merchants = visit.paged("/desk/sps", wanted, ROWS);
-    let (p, status) = visit.page_with(visit.w.sps, "/desk/sps", why);
+    let (p, status) = visit.page_with(visit.t("商户", "Merchants"), "/desk/sps", why);
     Ok(visit.shows(status, &Merchants { p, q: visit.query.get("q").to_owned(), merchants }))
 }
 

@@ -45,7 +45,7 @@ async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
         row.status == list && visit.is_wanted(&[&row.title, &row.merchant, &row.product_id, &row.uploaded_by])
     };
     let products = visit.paged("/desk", all.into_iter().filter(is_wanted).collect(), ROWS);
-    let (p, status) = visit.page_with(visit.w.desk, "/desk", why);
+    let (p, status) = visit.page_with(visit.t("商品审核", "Product review"), "/desk", why);
     Ok(visit.shows(status, &Products { p, lists, list, q: visit.query.get("q").to_owned(), products }))
 }
 

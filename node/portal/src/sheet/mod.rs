@@ -1,8 +1,5 @@
 //! Pages of figures, put together from blocks: tables, facts, plots and forms. One template draws them all, so that each fits
 //! every screen from 240 pixels up and none can forget a form's token.
-//!
-//! Most of what such a page says is a heading of one column or a sentence with a figure in it, and stands where it is used, in
-//! both languages.
 
 use askama::Template;
 use axum::response::Response;
@@ -20,18 +17,6 @@ pub(crate) use cell::{Cell, Table, Tone};
 use form::Input;
 pub(crate) use form::{Field, Form};
 pub(crate) use plot::Plot;
-
-/// A sentence with values in it, in the language `$lang`.
-macro_rules! say {
-    ($lang:expr, $zh:literal, $en:literal) => {
-        match $lang {
-            $crate::table::Lang::Chinese => format!($zh),
-            $crate::table::Lang::English => format!($en),
-        }
-    };
-}
-
-pub(crate) use say;
 
 /// Rows of a list on one page; a form can name each of them.
 pub(crate) const ROWS: usize = 50;

@@ -76,7 +76,7 @@ impl Axis {
             Lang::Chinese => [(10_000_000_000, "亿元"), (1_000_000, "万元")],
             Lang::English => [(100_000_000, "million yuan"), (100_000, "thousand yuan")],
         };
-        units.into_iter().find(|(fen, _)| self.step >= *fen).unwrap_or((100, lang.pick("元", "yuan")))
+        units.into_iter().find(|(fen, _)| self.step >= *fen).unwrap_or((100, lang.t("元", "yuan")))
     }
 }
 
@@ -94,7 +94,7 @@ impl Plot {
         };
         let amount = |of: usize, place: usize| series.get(of).and_then(|(_, all)| *all.get(place)?);
 
-        let mut table = Table::new([lang.pick("日期", "Day")].into_iter().chain(names.iter().copied()));
+        let mut table = Table::new([lang.t("日期", "Day")].into_iter().chain(names.iter().copied()));
         let (mut columns, mut newest) = (Vec::new(), None);
         for (place, day) in (first.0..).map(BusinessDay).take(days).enumerate() {
             let cells: Vec<_> =
@@ -125,10 +125,9 @@ impl Plot {
         let (what, newest) = (names.join(" / "), newest.unwrap_or_else(|| "—".to_owned()));
         let ticks = (axis.low / axis.step..=axis.high / axis.step).map(|steps| steps * axis.step);
         Self {
-            summary: super::say!(
-                lang,
-                "{what}，近 {days} 天。最新：{newest}",
-                "{what} over {days} days. Latest: {newest}"
+            summary: lang.t(
+                format!("{what}，近 {days} 天。最新：{newest}"),
+                format!("{what} over {days} days. Latest: {newest}"),
             ),
             unit,
             names,
@@ -136,7 +135,7 @@ impl Plot {
             zero: axis.y(0),
             columns,
             width: at(8),
-            table_name: lang.pick("数据表", "Figures"),
+            table_name: lang.t("数据表", "Figures"),
             table,
         }
     }

@@ -58,7 +58,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 async fn page(visit: &Visit, msisdn: Msisdn, why: Option<(&ApiProblem, Change)>) -> Shown {
     let accounts = visit.told(visit.accounts_of(msisdn).await)?;
-    let (p, status) = visit.page_with(visit.w.accounts, "/accounts", why.map(|(why, _)| why));
+    let (p, status) = visit.page_with(visit.t("账户", "Accounts"), "/accounts", why.map(|(why, _)| why));
     let form = why.map_or("", |(_, change)| change.form());
     Ok(visit.shows(status, &Accounts { p, accounts, about: visit.id().to_owned(), form }))
 }

@@ -35,8 +35,8 @@ pub(super) async fn show(visit: Visit) -> Shown {
 }
 
 fn page(visit: &Visit, why: Option<&ApiProblem>) -> Response {
-    let (p, status) = visit.page_with(visit.w.bind_card, "/bind", why);
-    let banks = BANKS.iter().map(|(code, zh, en)| (*code, visit.lang.pick(zh, en))).collect();
+    let (p, status) = visit.page_with(visit.t("绑定银行卡", "Link a bank card"), "/bind", why);
+    let banks = BANKS.iter().map(|(code, zh, en)| (*code, visit.t(*zh, *en))).collect();
     visit.shows(status, &Asked { p, banks, bank: visit.form.get("bank").to_owned() })
 }
 
@@ -61,19 +61,24 @@ pub(super) async fn result(visit: Visit) -> Shown {
         Err(why) if why.status != 404 && why.status != 400 => return Ok(visit.refused(&why)),
         _ => return Ok(visit.nowhere()),
     };
-    let p = visit.page(visit.w.bind_card, &format!("/bindings/{}", asked.wish_id));
+    let p = visit.page(visit.t("绑定银行卡", "Link a bank card"), &format!("/bindings/{}", asked.wish_id));
     let result = match asked.status.as_str() {
-        "bound" => CameOut { mark: "ask", why: None, ..CameOut::open(visit.w) }.titled(visit.w.bank_agrees),
-        "refused" | "lapsed" => {
-            CameOut::bad(visit.w.bank_refuses, asked.refused_because.as_deref().map(|why| p.named(why).to_owned()))
-        }
-        _ => CameOut::open(visit.w).titled(visit.w.bank_is_asked),
+        "bound" => CameOut { mark: "ask", why: None, ..CameOut::open(visit.lang) }
+            .titled(visit.t("银行已确认", "Confirmed by your bank")),
+        "refused" | "lapsed" => CameOut::bad(
+            visit.t("绑定未成功", "Card not linked"),
+            asked.refused_because.as_deref().map(|why| p.named(why).to_owned()),
+        ),
+        _ => CameOut::open(visit.lang).titled(visit.t("等待银行确认", "Waiting for your bank")),
     };
     let bank = BANKS.iter().find(|(code, ..)| *code == asked.bank);
-    let bank = bank.map_or(asked.bank.as_str(), |(_, zh, en)| visit.lang.pick(zh, en)).to_owned();
-    let facts = vec![(visit.w.bank, bank), (visit.w.card_number, format!("**** {}", asked.card_last_four))];
+    let bank = bank.map_or(asked.bank.as_str(), |(_, zh, en)| visit.t(*zh, *en)).to_owned();
+    let facts = vec![
+        (visit.t("银行", "Bank"), bank),
+        (visit.t("卡号", "Card number"), format!("**** {}", asked.card_last_four)),
+    ];
     let asks_code = asked.status == "bound";
-    let (next, next_name) = ("/accounts", visit.w.back);
+    let (next, next_name) = ("/accounts", visit.t("返回", "Back"));
     let came = Came { p, result, status: asked.status, amount: None, facts, next, next_name, asks_code };
     Ok(came.shown(&visit, StatusCode::OK))
 }
@@ -89,9 +94,10 @@ pub(super) async fn confirm(visit: Visit) -> Shown {
     match done.await {
         Ok(Anything {}) => Ok(visit.goes_to("/accounts")),
         Err(why) => {
-            let (p, status) = visit.page_with(visit.w.bind_card, "/accounts", Some(&why));
-            let result = CameOut { mark: "ask", why: None, ..CameOut::open(visit.w) }.titled(visit.w.bank_agrees);
-            let (next, next_name) = ("/accounts", visit.w.back);
+            let (p, status) = visit.page_with(visit.t("绑定银行卡", "Link a bank card"), "/accounts", Some(&why));
+            let result = CameOut { mark: "ask", why: None, ..CameOut::open(visit.lang) }
+                .titled(visit.t("银行已确认", "Confirmed by your bank"));
+            let (next, next_name) = ("/accounts", visit.t("返回", "Back"));
             let status_name = "bound".to_owned();
             let came = Came {
                 p,

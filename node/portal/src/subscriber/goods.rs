@@ -84,7 +84,7 @@ pub(super) async fn page(visit: &Visit, number: &str, filled: Filled, why: Optio
     let whose = |trouble: Option<Trouble>| {
         let action = format!("/goods/{}", visit.id());
         let status = if trouble.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
-        let p = Page { trouble, ..visit.page(visit.w.catalogue, &action) };
+        let p = Page { trouble, ..visit.page(visit.t("商品", "Shop"), &action) };
         visit.shows(status, &Whose { p, action, number: number.to_owned() })
     };
     if guest && number.is_empty() {
@@ -100,7 +100,7 @@ pub(super) async fn page(visit: &Visit, number: &str, filled: Filled, why: Optio
     let Some(goods) = found.products.into_iter().find(|goods| goods.product_id == visit.id()) else {
         return match found.hidden.iter().find(|hidden| hidden.product_id == visit.id()) {
             Some(hidden) => {
-                let why = visit.lang.pick(visit.w.not_yours, &hidden.reason);
+                let why = visit.t("您目前不能在此地购买该商品。", hidden.reason.as_str());
                 visit.message(StatusCode::NOT_FOUND, why, &hidden.because)
             }
             None => visit.nowhere(),
@@ -155,10 +155,16 @@ async fn due(visit: &Visit, number: &str, price_max: &str) -> Result<Bill, Troub
     let bill = found.map_err(|why| Trouble { field: "bill".to_owned(), ..Trouble::of(&why, visit.lang) })?;
     let (text, code) = match bill.status.as_str() {
         "due" if fen(&bill.amount) <= fen(price_max) => return Ok(bill),
-        "due" => (visit.w.bill_too_large, "amount_out_of_range"),
-        "paid" => (visit.w.bill_is_paid, "bill_paid"),
-        "being_paid" => (visit.w.bill_being_paid, "bill_being_paid"),
-        _ => (visit.w.bill_unknown, "bill_not_found"),
+        "due" => (
+            visit.t(
+                "账单金额超过此处单笔可缴的上限，请通过其他方式缴费。",
+                "This bill is more than can be paid here at once. Please pay it another way.",
+            ),
+            "amount_out_of_range",
+        ),
+        "paid" => (visit.t("该账单已缴清。", "This bill has already been paid."), "bill_paid"),
+        "being_paid" => (visit.t("该账单正在支付中。", "This bill is being paid right now."), "bill_being_paid"),
+        _ => (visit.t("未查到该账单，请核对账单号。", "No such bill. Please check the number."), "bill_not_found"),
     };
     Err(Trouble::new("bill", text, code))
 }

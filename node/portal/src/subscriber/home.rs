@@ -66,7 +66,7 @@ pub(super) async fn show(visit: Visit) -> Response {
         Ok(wallet) => (wallet, why),
         Err(of_wallet) => (None, why.or(Some(of_wallet))),
     };
-    let title = if guest { visit.w.catalogue } else { visit.w.home };
+    let title = if guest { visit.t("商品", "Shop") } else { visit.t("首页", "Home") };
     let (p, status) = visit.page_with(title, "/", why.as_ref());
     let here = visit.portal.context.province.to_string();
     let home = catalogue.as_ref().map(|catalogue| &catalogue.home_province).filter(|home| **home != here);

@@ -36,7 +36,7 @@ async fn page(visit: &Visit, msisdn: Option<Msisdn>, why: Option<&ApiProblem>) -
     };
     let has = |kind: &str| accounts.iter().any(|account| account.kind == kind && account.status != "closed");
     let kinds = KINDS.into_iter().filter(|kind| !has(kind)).collect();
-    let (p, status) = visit.page_with(visit.w.open, "/open", why);
+    let (p, status) = visit.page_with(visit.t("开通账户", "Open an account"), "/open", why);
     let service = visit.portal.context.settings.smpp.source.clone();
     Ok(visit.shows(status, &Open { p, guest: msisdn.is_none(), service, kinds }))
 }

@@ -46,7 +46,7 @@ impl Visit {
         }
         let Some(asker) = buyer.map(|(msisdn, _)| msisdn).or(signed_in) else {
             // Whether there is such an order is nobody's business; its buyer has to sign in.
-            return Err(self.message(StatusCode::NOT_FOUND, self.w.not_signed_in, "not_signed_in"));
+            return Err(self.message(StatusCode::NOT_FOUND, self.t("请先登录。", "Please sign in."), "not_signed_in"));
         };
         let order: Order =
             self.api_of_buyer(asker).get(&["orders", id], &[]).await.map_err(|why| self.unless_found(&why))?;
@@ -75,7 +75,7 @@ pub(super) async fn show(visit: Visit) -> Response {
 /// The page of an order; with why what was asked of it was not done.
 pub(super) async fn page(visit: &Visit, own: Own, why: Option<&ApiProblem>) -> Response {
     let Own { order, msisdn, proved } = own;
-    let (mut p, status) = visit.page_with(visit.w.order, &format!("/orders/{}", order.order_id), why);
+    let (mut p, status) = visit.page_with(visit.t("订单", "Order"), &format!("/orders/{}", order.order_id), why);
     let asks = order.status == "awaiting_confirmation";
     // Somebody who fills in the code must not lose it.
     p.refresh = order.is_open() && !asks && why.is_none();
@@ -106,22 +106,22 @@ pub(super) async fn page(visit: &Visit, own: Own, why: Option<&ApiProblem>) -> R
 
 /// How the purchase came out, in the words of its application.
 fn came_out(p: &Page, order: &Order) -> CameOut {
-    let w = p.w;
     match order.status.as_str() {
         "delivered" => CameOut::good(match order.product.application.as_str() {
-            "bill_payment" => w.bill_paid,
-            "lottery" => w.bet_placed,
-            _ => w.was_paid,
+            "bill_payment" => p.t("缴费成功", "Bill paid"),
+            "lottery" => p.t("投注成功", "Bet placed"),
+            _ => p.t("支付成功", "Paid"),
         }),
-        "awaiting_confirmation" => CameOut { mark: "ask", why: None, ..CameOut::open(w) }.titled(w.asks_you),
+        "awaiting_confirmation" => CameOut { mark: "ask", why: None, ..CameOut::open(p.lang) }
+            .titled(p.t("等待您确认", "Waiting for your confirmation")),
         "declined" | "expired" => {
             let why = order.declined_because().map(|code| p.because(code));
             CameOut::bad(p.named(&order.status), why)
         }
-        "reversed" => CameOut::returned(w.not_completed, None),
+        "reversed" => CameOut::returned(p.t("交易未成功，款项已退回", "Not completed, money returned"), None),
         "refunded" | "partly_refunded" => CameOut::returned(p.named(&order.status), None),
-        "reversing" => CameOut::open(w).titled(p.named(&order.status)),
-        _ => CameOut::open(w),
+        "reversing" => CameOut::open(p.lang).titled(p.named(&order.status)),
+        _ => CameOut::open(p.lang),
     }
 }
 

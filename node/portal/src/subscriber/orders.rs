@@ -48,7 +48,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let mut found = visit.orders_named(ids.iter().copied().collect()).await;
     let orders = ids.iter().filter_map(|id| found.remove(*id)).collect();
     let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at)));
-    Ok(visit.shows(StatusCode::OK, &Orders { p: visit.page(visit.w.orders, "/orders"), orders, earlier }))
+    Ok(visit.shows(StatusCode::OK, &Orders { p: visit.page(visit.t("订单", "Orders"), "/orders"), orders, earlier }))
 }
 
 /// The newest purchases from all accounts before a time, and the time to go on before.

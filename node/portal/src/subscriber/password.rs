@@ -24,8 +24,11 @@ pub(super) async fn show(visit: Visit) -> Shown {
 }
 
 fn page(visit: &Visit, status: StatusCode, trouble: Option<Trouble>) -> Response {
-    let p = Page { trouble, ..visit.page(visit.w.change_password, "/password") };
-    let fields = [("new_payment_password", visit.w.new_password), ("again", visit.w.new_password_again)];
+    let p = Page { trouble, ..visit.page(visit.t("修改支付密码", "Change payment password"), "/password") };
+    let fields = [
+        ("new_payment_password", visit.t("新支付密码（6位数字）", "New payment password (6 digits)")),
+        ("again", visit.t("再次输入新支付密码", "New payment password again")),
+    ];
     visit.shows(status, &Password { p, fields })
 }
 
@@ -33,7 +36,11 @@ pub(super) async fn change(mut visit: Visit) -> Shown {
     let msisdn = visit.must_be_subscriber()?;
     let (old, new) = (visit.form.get("payment_password"), visit.form.get("new_payment_password"));
     if new != visit.form.get("again") {
-        let trouble = Trouble::new("again", visit.w.not_the_same, "passwords_differ");
+        let trouble = Trouble::new(
+            "again",
+            visit.t("两次输入的新密码不一致。", "The two new passwords are not the same."),
+            "passwords_differ",
+        );
         return Ok(page(&visit, StatusCode::UNPROCESSABLE_ENTITY, Some(trouble)));
     }
     let done = async {

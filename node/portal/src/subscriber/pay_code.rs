@@ -27,7 +27,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 async fn page(visit: &Visit, code: Option<PaymentCode>, why: Option<&ApiProblem>) -> Shown {
     let has_wallet = code.is_some() || visit.told(visit.wallet().await)?.is_some();
-    let (p, status) = visit.page_with(visit.w.pay_code, "/pay-code", why);
+    let (p, status) = visit.page_with(visit.t("付款码", "Payment code"), "/pay-code", why);
     let amount = visit.form.said("amount").unwrap_or(USUAL).to_owned();
     Ok(visit.shows(status, &PayCode { p, has_wallet, amount, code }))
 }

@@ -25,7 +25,7 @@ pub(super) async fn show(visit: Visit) -> Response {
 }
 
 fn page(visit: &Visit, status: StatusCode, why: Option<Trouble>) -> Response {
-    let mut p = visit.page(visit.w.sign_in, "/sign-in");
+    let mut p = visit.page(visit.t("登录", "Sign in"), "/sign-in");
     p.trouble = why;
     visit.shows(status, &Shown { p, msisdn: visit.form.get("msisdn").to_owned() })
 }
@@ -73,9 +73,9 @@ fn trouble(visit: &Visit, why: &ApiProblem) -> Trouble {
     };
     match why.code.as_str() {
         // Who is a subscriber is nobody's business.
-        "wrong_password" | "account_not_found" => blame("payment_password", visit.w.wrong_sign_in, "wrong_password"),
-        "not_home" => blame("msisdn", visit.w.at_home, "not_home"),
-        "too_many_requests" => blame("", visit.w.locked, "too_many_requests"),
+        "wrong_password" | "account_not_found" => blame("payment_password", visit.t("手机号码或支付密码错误。", "Wrong phone number or payment password."), "wrong_password"),
+        "not_home" => blame("msisdn", visit.t("该号码不属于本省。请在归属省门户查看账户和交易明细；无需登录即可在此购买商品。", "This number belongs to another province. See your accounts and statement at the portal of your home province; you can buy here without signing in."), "not_home"),
+        "too_many_requests" => blame("", visit.t("尝试次数过多，请稍后再试。", "Too many attempts. Please try again later."), "too_many_requests"),
         _ => Trouble::of(why, visit.lang),
     }
 }

@@ -30,7 +30,7 @@ async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
     let msisdn = visit.must_be_subscriber()?;
     let accounts = visit.told(visit.accounts_of(msisdn).await)?;
     let has = |kind: &str| accounts.iter().any(|account| account.kind == kind && account.status != "closed");
-    let (p, status) = visit.page_with(visit.w.top_up, "/top-up", why);
+    let (p, status) = visit.page_with(visit.t("充值", "Top up"), "/top-up", why);
     let amount = visit.form.said("amount").unwrap_or(USUAL).to_owned();
     Ok(visit.shows(status, &Asked { p, has_wallet: has("virtual"), has_card: has("bank"), amount }))
 }
@@ -63,18 +63,19 @@ pub(super) async fn result(visit: Visit) -> Shown {
         Err(why) if why.status != 404 && why.status != 400 => return Ok(visit.refused(&why)),
         _ => return Ok(visit.nowhere()),
     };
-    let p = visit.page(visit.w.top_up, &format!("/top-ups/{}", top_up.top_up_id));
+    let p = visit.page(visit.t("充值", "Top up"), &format!("/top-ups/{}", top_up.top_up_id));
     let result = match top_up.status.as_str() {
-        "credited" => CameOut::good(visit.w.was_topped_up),
-        "refused" => {
-            CameOut::bad(visit.w.top_up_refused, top_up.refused_because.as_deref().map(|code| p.because(code)))
-        }
-        _ => CameOut::open(visit.w),
+        "credited" => CameOut::good(visit.t("充值成功", "Topped up")),
+        "refused" => CameOut::bad(
+            visit.t("充值未成功", "Top-up failed"),
+            top_up.refused_because.as_deref().map(|code| p.because(code)),
+        ),
+        _ => CameOut::open(visit.lang),
     };
     let facts = vec![
-        (visit.w.kind, p.named(&top_up.method).to_owned()),
-        (visit.w.time, p.when(&top_up.at)),
-        (visit.w.reference, top_up.top_up_id),
+        (visit.t("类型", "Type"), p.named(&top_up.method).to_owned()),
+        (visit.t("时间", "Time"), p.when(&top_up.at)),
+        (visit.t("编号", "Reference"), top_up.top_up_id),
     ];
     let came = Came {
         p,
@@ -83,7 +84,7 @@ pub(super) async fn result(visit: Visit) -> Shown {
         amount: top_up.amount,
         facts,
         next: "/",
-        next_name: visit.w.back,
+        next_name: visit.t("返回", "Back"),
         asks_code: false,
     };
     Ok(came.shown(&visit, StatusCode::OK))

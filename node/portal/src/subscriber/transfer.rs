@@ -32,7 +32,7 @@ struct Payee {
 pub(super) async fn show(visit: Visit) -> Shown {
     visit.must_be_subscriber()?;
     if visit.query.said("payee_msisdn").is_none() {
-        let p = visit.page(visit.w.transfer, "/transfer");
+        let p = visit.page(visit.t("转账", "Transfer"), "/transfer");
         let asked = Asked { p, number: String::new(), amount: String::new(), payee: None };
         return Ok(visit.shows(StatusCode::OK, &asked));
     }
@@ -42,7 +42,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 /// Asks whether it is to be done; or says what is wrong with number or amount.
 async fn question(visit: &Visit, number: String, amount: String, why: Option<&ApiProblem>) -> Response {
-    let (mut p, mut status) = visit.page_with(visit.w.transfer, "/transfer", why);
+    let (mut p, mut status) = visit.page_with(visit.t("转账", "Transfer"), "/transfer", why);
     let payee = match payee(visit, &number, &amount).await {
         Ok(payee) => Some(payee),
         Err(trouble) => {
@@ -58,7 +58,11 @@ async fn payee(visit: &Visit, number: &str, amount: &str) -> Result<Payee, Troub
     let of = |field: &str, why: ApiProblem| Trouble { field: field.to_owned(), ..Trouble::of(&why, visit.lang) };
     let msisdn = field::msisdn("payee_msisdn", number).map_err(|problem| of("payee_msisdn", problem.into()))?;
     if !parse_amount(amount).is_ok_and(|money| money.is_positive()) {
-        return Err(Trouble::new("amount", visit.w.wrong_amount, "invalid_amount"));
+        return Err(Trouble::new(
+            "amount",
+            visit.t("请输入正确的金额，如 20.00。", "Enter an amount such as 20.00."),
+            "invalid_amount",
+        ));
     }
     let found = visit.api().get::<Belonging>(&["number-plan", &msisdn.to_string()], &[]).await;
     let belonging = found.map_err(|why| of("payee_msisdn", why))?;
@@ -89,19 +93,19 @@ pub(super) async fn result(visit: Visit) -> Shown {
         Err(why) if why.status != 404 && why.status != 400 => return Ok(visit.refused(&why)),
         _ => return Ok(visit.nowhere()),
     };
-    let p = visit.page(visit.w.transfer, &format!("/transfers/{}", transfer.transfer_id));
+    let p = visit.page(visit.t("转账", "Transfer"), &format!("/transfers/{}", transfer.transfer_id));
     let result = match transfer.status.as_str() {
-        "completed" => CameOut::good(visit.w.was_transferred),
+        "completed" => CameOut::good(visit.t("转账成功", "Transferred")),
         "returned" => {
             let why = transfer.returned_because.as_deref().map(|code| p.because(code));
-            CameOut::returned(visit.w.transfer_returned, why)
+            CameOut::returned(visit.t("转账未成功，款项已退回", "Not transferred, money returned"), why)
         }
-        _ => CameOut::open(visit.w),
+        _ => CameOut::open(visit.lang),
     };
     let facts = vec![
-        (visit.w.payee, transfer.payee_msisdn),
-        (visit.w.time, p.when(&transfer.at)),
-        (visit.w.reference, transfer.transfer_id),
+        (visit.t("收款人手机号码", "Recipient's phone number"), transfer.payee_msisdn),
+        (visit.t("时间", "Time"), p.when(&transfer.at)),
+        (visit.t("编号", "Reference"), transfer.transfer_id),
     ];
     let came = Came {
         p,
@@ -110,7 +114,7 @@ pub(super) async fn result(visit: Visit) -> Shown {
         amount: Some(transfer.amount),
         facts,
         next: "/",
-        next_name: visit.w.back,
+        next_name: visit.t("返回", "Back"),
         asks_code: false,
     };
     Ok(came.shown(&visit, StatusCode::OK))
