@@ -36,6 +36,7 @@ mod form;
 mod lockout;
 mod merchant;
 mod operator;
+mod orders;
 mod page;
 mod paging;
 mod people;

@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 
 use super::Site;
 use super::table::Lang;
-use super::words::{error, named};
+use super::words::{Tone, error, named};
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
@@ -126,15 +126,7 @@ impl Page {
     /// Colour of a status.
     #[expect(clippy::unused_self, reason = "templates ask the page")]
     pub(crate) fn tone(&self, status: &str) -> &'static str {
-        match status {
-            "active" | "delivered" | "published" | "approved" | "valid" | "good" | "sent" | "credited" | "received" => {
-                "good"
-            }
-            "declined" | "rejected" | "suspended" | "failed" | "ended" | "refused" => "bad",
-            "frozen" | "reversed" | "refunded" | "partly_refunded" | "withdrawn" | "expired" | "in_review"
-            | "checked" | "over" => "warn",
-            _ => "",
-        }
+        Tone::of(status).class()
     }
 
     /// The error that concerns a field.
@@ -149,12 +141,6 @@ impl Page {
         }
         let known = Refusal::LIST.iter().find(|known| known.code == code);
         known.map_or_else(|| code.to_owned(), |known| sentence(self.t(known.zh, known.en)))
-    }
-
-    /// A time limit in seconds, as `30 s` or `1.5 s`.
-    pub(crate) fn seconds(&self, ms: &u32) -> String {
-        let text = format!("{}.{:03}", ms / 1_000, ms % 1_000);
-        format!("{} {}", text.trim_end_matches('0').trim_end_matches('.'), self.t("秒", "s"))
     }
 
     /// An amount of the interface, such as `12345.60`, as people read it: `¥12,345.60`.

@@ -4,6 +4,9 @@ use mpss_core::amount::Yuan;
 use mpss_domain::products::{Product, ProductStatus};
 use mpss_domain::{SpId, State};
 
+use crate::sheet::{Cell, Form, Tone};
+use crate::table::Lang;
+
 /// A product on a desk.
 pub(crate) struct ProductRow {
     pub(crate) product_id: String,
@@ -45,6 +48,25 @@ impl ProductRow {
             uploaded_at: product.uploaded_at.to_string(),
         }
     }
+
+    /// Returns the status badge, with the reason of a rejection below it.
+    pub(crate) fn status_cell(&self, lang: Lang) -> Cell {
+        let badge = if self.is_suspended {
+            Cell::badge(lang.t("商户已停用", "Merchant suspended"), Tone::Bad)
+        } else {
+            Cell::status(lang, self.status)
+        };
+        badge.over(self.rejected_because.as_deref().unwrap_or_default())
+    }
+}
+
+/// Returns the form that takes a product off sale by posting to `action`.
+pub(crate) fn withdraw_form(lang: Lang, action: String) -> Form {
+    let consequence = lang.t(
+        "下架后用户将无法购买该商品，已有订单不受影响。",
+        "Customers can no longer buy it. Existing orders are not affected.",
+    );
+    Form::post(action).asking(lang.t("下架", "Withdraw"), consequence)
 }
 
 /// All products of a province but the deleted ones, the newest first.

@@ -74,6 +74,8 @@ pub(crate) struct Visit {
     pub(crate) portal: Portal,
     pub(crate) lang: Lang,
     pub(crate) area: Area,
+    /// Path of the request, percent-encoded.
+    pub(crate) path: String,
     pub(crate) query: Fields,
     pub(crate) form: Fields,
     /// The file of the form, when it has one.
@@ -165,6 +167,7 @@ impl Visit {
             portal: portal.clone(),
             lang,
             area: if people { Area::People } else { Area::Subscribers },
+            path: path.to_owned(),
             query,
             form: Fields::default(),
             upload: None,

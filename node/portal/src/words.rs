@@ -2,6 +2,35 @@
 
 use super::table::Lang;
 
+/// Colour of a status badge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tone {
+    Plain,
+    Good,
+    Warn,
+    Bad,
+}
+
+impl Tone {
+    /// Returns the colour of a status as the API spells it.
+    pub(crate) fn of(status: &str) -> Self {
+        match status {
+            "active" | "delivered" | "published" | "approved" | "valid" | "good" | "sent" | "credited" | "received" => {
+                Self::Good
+            }
+            "declined" | "rejected" | "suspended" | "failed" | "ended" | "refused" => Self::Bad,
+            "frozen" | "reversed" | "refunded" | "partly_refunded" | "withdrawn" | "expired" | "in_review"
+            | "checked" | "over" => Self::Warn,
+            _ => Self::Plain,
+        }
+    }
+
+    /// Returns the CSS class.
+    pub(crate) const fn class(self) -> &'static str {
+        ["", "good", "warn", "bad"][self as usize]
+    }
+}
+
 /// What a word of the interface is called; the word itself when it has no name here.
 pub(crate) fn named(lang: Lang, word: &str) -> &str {
     let found = NAMES.iter().find(|(known, _, _)| *known == word);

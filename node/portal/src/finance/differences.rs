@@ -230,14 +230,11 @@ pub(super) async fn take_file(mut visit: Visit) -> Shown {
         (desk.t("被拒绝", "Refused"), Cell::count(refused)),
         (desk.t("未填写", "Skipped"), Cell::count(passed_over)),
     ]);
-    let (mut table, p) = (
-        Table::new([desk.t("行", "Line"), desk.t("差错编号", "Difference"), desk.t("结果", "Result")]),
-        visit.page("", ""),
-    );
+    let mut table = Table::new([desk.t("行", "Line"), desk.t("差错编号", "Difference"), desk.t("结果", "Result")]);
     for line in lines {
         let status = line.status.as_deref().and_then(mpss_domain::accounting::balancing::AdjustmentStatus::named);
         let result = match (line.refused, line.adjustment_id.zip(status)) {
-            (Some(code), _) => Cell::badge(desk.t("被拒绝", "Refused"), Tone::Bad).over(p.because(&code)),
+            (Some(code), _) => Cell::badge(desk.t("被拒绝", "Refused"), Tone::Bad).over(sheet.page.because(&code)),
             (None, Some((id, status))) => status.badge(desk.lang).to(format!("{ADJUSTMENTS}/{id}")),
             (None, None) => continue,
         };

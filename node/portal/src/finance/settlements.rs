@@ -9,7 +9,7 @@ use mpss_domain::staff::Act;
 
 use super::desk::Desk;
 use super::{SETTLEMENTS, STANDING, payouts, standing, statement};
-use crate::sheet::{Cell, Field, Form, Table, Tone};
+use crate::sheet::{Cell, Form, Table, Tone};
 use crate::visit::{Shown, Visit};
 
 /// Settlements under the list of counterparties; each of those has all of its own.
@@ -83,8 +83,7 @@ pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     }
     sheet.heading(desk.t("商户与渠道", "Merchants and channels"));
     if paged.pages > 1 || desk.visit.query.said("q").is_some() {
-        let words = Field::text("q", desk.t("名称或编号", "Name or reference")).filled(desk.visit.query.get("q"));
-        sheet.form(Form::get(SETTLEMENTS).field(words).button(desk.t("搜索", "Search")));
+        sheet.form(Form::search(desk.visit, SETTLEMENTS, desk.t("名称或编号", "Name or ID")));
     }
     sheet.table_or(table, desk.t("暂无可结算的对方。", "Nobody to settle with."));
     sheet.pages(paged);

@@ -109,7 +109,7 @@ fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable, refusal }: Checked
         format!("Lines read: {lines}. This was a check only: nothing was kept."),
     ));
     if let Some(code) = refusal {
-        sheet.warning(&desk.visit.page("", "").because(&code));
+        sheet.warning(&sheet.page.because(&code));
     }
     let mut faults = Table::new([desk.t("行", "Line"), desk.t("列", "Column"), desk.t("原因", "Reason")]);
     for Fault { line, column, reason } in unreadable {

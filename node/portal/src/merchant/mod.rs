@@ -9,7 +9,6 @@ mod keys;
 mod orders;
 mod products;
 mod settlement;
-mod terms;
 
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 

@@ -1,6 +1,5 @@
 //! A merchant's orders: by day and status, one of them with its refund, and all of them as a file.
 
-use askama::Template;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -14,46 +13,16 @@ use mpss_domain::{LogTime, OrderId, SpId, State};
 use mpss_formats::csv::{Cell, Writer};
 use serde_json::json;
 
-use crate::page::Page;
-use crate::paging::Paged;
-use crate::view::{Anything, Order};
+use crate::page::moment;
+use crate::sheet::{Cell, Field, Form, Sheet, Table};
+use crate::view::{Anything, Order, fen};
 use crate::visit::{Refused, Shown, Visit};
+use crate::words::named;
 
-/// Orders on one page.
-const ROWS: usize = 50;
 /// Orders in one file, about.
 const FILE_ROWS_MAX: usize = 500_000;
 /// Milliseconds of a day.
 const DAY_MS: u64 = 86_400_000;
-
-#[derive(Template)]
-#[template(path = "portal/merchant/orders.html")]
-struct Orders {
-    p: Page,
-    orders: Paged<Row>,
-    day: String,
-    status: String,
-    statuses: &'static [&'static str],
-    q: String,
-    /// Address of the same orders as a file.
-    file: String,
-    /// Address of the orders before these, when they are not all.
-    earlier: Option<String>,
-}
-
-#[derive(Template)]
-#[template(path = "portal/merchant/order.html")]
-struct OneOrder {
-    p: Page,
-    order: Order,
-    /// The buyer's number, masked.
-    buyer: String,
-    /// What can still be refunded, in yuan; none when nothing can.
-    refundable: Option<String>,
-    /// As it was filled in.
-    amount: String,
-    reason: String,
-}
 
 /// An order as its merchant sees it.
 struct Row {
@@ -78,22 +47,49 @@ pub(super) async fn show(visit: Visit) -> Shown {
         Ok(found) => (found, None),
         Err(why) => ((Vec::new(), None), Some(why)),
     };
-    let (p, status) = visit.page_with(visit.t("订单", "Orders"), "/sp/orders", trouble.as_ref());
-    let field = |name: &str| visit.query.get(name).to_owned();
-    let asked = visit.query.without("page").filter(|(name, _)| !matches!(*name, "lang" | "before"));
-    let asked: Vec<_> = asked.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-    let shown = Orders {
-        p,
-        orders: visit.paged("/sp/orders", found, ROWS),
-        day: field("day"),
-        status: field("status"),
-        statuses: STATUSES,
-        q: field("q"),
-        file: format!("/sp/orders.csv?{}", asked.join("&")),
-        earlier: more_before
-            .map(|before| format!("/sp/orders?{}&before={}", asked.join("&"), encoded(&before.to_string()))),
-    };
-    Ok(visit.shows(status, &shown))
+    let mut sheet = Sheet::new(&visit, visit.t("订单", "Orders"), "/sp/orders");
+    let (query, status) = (&visit.query, visit.t("状态", "Status"));
+    let statuses = STATUSES.iter().map(|status| (*status, named(visit.lang, status)));
+    let statuses = [("", visit.t("全部", "All"))].into_iter().chain(statuses);
+    sheet.form(
+        Form::search(&visit, "/sp/orders", visit.t("商品、订单号或买家", "Product, order number or buyer"))
+            .field(Field::day("day", visit.t("日期", "Date")).filled(query.get("day")))
+            .field(Field::choice("status", status, statuses).filled(query.get("status"))),
+    );
+
+    let (rows, paged) = sheet.part_of(found);
+    let mut table = Table::new([
+        visit.t("商品", "Product"),
+        visit.t("下单时间", "Placed at"),
+        visit.t("买家", "Buyer"),
+        visit.t("数量", "Quantity"),
+        visit.t("金额", "Amount"),
+        visit.t("已退款", "Refunded"),
+        status,
+    ]);
+    for row in &rows {
+        table.row([
+            Cell::text(&row.title).to(format!("/sp/orders/{}", row.order_id)).over(&row.order_id),
+            Cell::timestamp(&row.at),
+            Cell::text(&row.buyer),
+            Cell::count(row.quantity),
+            Cell::yuan(&row.amount),
+            Cell::money_if_any(fen(&row.refunded)),
+            Cell::status(visit.lang, row.status),
+        ]);
+    }
+    sheet.table_or(table, visit.t("没有符合条件的订单。", "No matching orders."));
+    sheet.pages(paged);
+
+    let filter = query.without("page").filter(|(name, _)| !matches!(*name, "lang" | "before"));
+    let filter = filter.map(|(name, value)| format!("{name}={}", encoded(value))).collect::<Vec<_>>().join("&");
+    let export = Cell::text(visit.t("导出 CSV", "Export as CSV")).to(format!("/sp/orders.csv?{filter}"));
+    let earlier = more_before.map(|before| {
+        let link = format!("/sp/orders?{filter}&before={}", encoded(&before.to_string()));
+        Cell::text(visit.t("查询更早的订单", "Search earlier orders")).to(link)
+    });
+    sheet.links((!rows.is_empty()).then_some(export).into_iter().chain(earlier).collect());
+    Ok(sheet.shown(trouble.as_ref()))
 }
 
 /// The orders that the address asks for, the newest first, and the time before which there may be more. The search goes on
@@ -158,17 +154,16 @@ pub(super) async fn file(visit: Visit) -> Shown {
         return visit.told(Err(Problem::field(EdgeCode::InvalidChoice, "day", why).into()));
     }
     let mut writer = Writer::new(&["order_id", "at", "title", "quantity", "amount", "refunded", "status", "buyer"]);
-    let page = visit.page("", "");
     for row in rows {
         writer.row(&[
-            Cell::Plain(&row.order_id),
-            Cell::Plain(&page.when(&row.at)),
-            Cell::Named(&row.title),
-            Cell::Count(row.quantity.into()),
-            Cell::Plain(&row.amount),
-            Cell::Plain(&row.refunded),
-            Cell::Plain(row.status),
-            Cell::Plain(&row.buyer),
+            csv::Cell::Plain(&row.order_id),
+            csv::Cell::Plain(&moment(&row.at, 19)),
+            csv::Cell::Named(&row.title),
+            csv::Cell::Count(row.quantity.into()),
+            csv::Cell::Plain(&row.amount),
+            csv::Cell::Plain(&row.refunded),
+            csv::Cell::Plain(row.status),
+            csv::Cell::Plain(&row.buyer),
         ]);
     }
     // Spreadsheets take a file for UTF-8 when it begins with this mark.
@@ -194,18 +189,25 @@ async fn own_order(visit: &Visit, sp: SpId) -> Result<Order, Refused> {
 pub(super) async fn show_one(visit: Visit) -> Shown {
     let (_, sp) = visit.must_be_of_sp()?;
     let order = own_order(&visit, sp).await?;
-    Ok(page(&visit, order, None))
+    Ok(page(&visit, &order, None))
 }
 
-fn page(visit: &Visit, order: Order, why: Option<&ApiProblem>) -> Response {
-    let (mut p, status) = visit.page_with(visit.t("订单", "Order"), &format!("/sp/orders/{}", order.order_id), why);
-    p.refresh = order.is_open() && why.is_none();
-    let refundable = order.refundable();
-    let filled = |name: &str, usual: &str| visit.form.said(name).unwrap_or(usual).to_owned();
-    let amount = filled("amount", refundable.as_deref().unwrap_or_default());
-    let buyer =
-        order.msisdn.parse::<mpss_domain::Msisdn>().map_or_else(|_| order.msisdn.clone(), |buyer| buyer.masked());
-    visit.shows(status, &OneOrder { p, order, buyer, refundable, amount, reason: filled("reason", "") })
+fn page(visit: &Visit, order: &Order, why: Option<&ApiProblem>) -> Response {
+    let mut sheet = crate::orders::details(visit, "/sp/orders", order, Vec::new());
+    sheet.page.refresh = order.is_open();
+    if let Some(refundable) = order.refundable() {
+        let amount = Field::amount("amount", visit.t("退款金额（元）", "Refund amount (yuan)"));
+        let reason = Field::text("reason", visit.t("退款原因", "Reason"));
+        let consequence = visit.t(
+            "款项将退回买家的付款账户，退款后无法撤销。",
+            "The money goes back to the account it was paid from. A refund can't be undone.",
+        );
+        let form = Form::post(format!("/sp/orders/{}/refund", order.order_id))
+            .field(amount.filled(visit.form.said("amount").unwrap_or(&refundable)))
+            .field(reason.filled(visit.form.get("reason")).required());
+        sheet.form(form.asking(visit.t("退款", "Refund"), consequence));
+    }
+    sheet.shown(why)
 }
 
 pub(super) async fn refund(visit: Visit) -> Shown {
@@ -218,6 +220,6 @@ pub(super) async fn refund(visit: Visit) -> Shown {
     };
     match done.await {
         Ok(Anything {}) => Ok(visit.goes_to(&format!("/sp/orders/{}", order.order_id))),
-        Err(why) => Ok(page(&visit, order, Some(&why))),
+        Err(why) => Ok(page(&visit, &order, Some(&why))),
     }
 }

@@ -1,32 +1,16 @@
 //! The page of an invitation: a password, an authenticator, ten recovery codes.
 
-use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
+use mpss_core::staff::NEEDS_APPROVER;
 use mpss_domain::staff::Name;
 use mpss_secrets::long_password::{BYTES_MAX, CHARS_MIN};
 use mpss_secrets::staff_keys::{draw, totp_step};
 
 use crate::form::Fields;
-use crate::page::{Page, Trouble};
+use crate::page::Trouble;
+use crate::sheet::{Field, Form, Sheet};
 use crate::visit::{Refused, Shown, Visit};
-
-#[derive(Template)]
-#[template(path = "portal/operator/enrol.html")]
-struct Enrol<'a> {
-    p: Page,
-    person: Name,
-    invitation: &'a str,
-    totp: &'a str,
-    uri: String,
-}
-
-#[derive(Template)]
-#[template(path = "portal/operator/enrolled.html")]
-struct Enrolled {
-    p: Page,
-    codes: Vec<String>,
-}
 
 async fn invited<'a>(visit: &Visit, fields: &'a Fields) -> Result<(Name, &'a str), Refused> {
     let (name, invitation) = (fields.get("name").parse().map_err(|_| visit.nowhere())?, fields.get("invitation"));
@@ -41,15 +25,42 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 fn page(visit: &Visit, (name, invitation): (Name, &str), totp: &str, trouble: Option<Trouble>) -> Response {
     let status = if trouble.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
-    let other_language =
+    let mut sheet = Sheet::new(visit, visit.t("激活账号", "Activate your account"), "/operator/enrol");
+    sheet.page.other_language =
         format!("/operator/enrol?name={name}&invitation={invitation}&lang={}", visit.lang.other().word());
-    let p = Page {
-        trouble,
-        other_language,
-        ..visit.page(visit.t("设置登录方式", "Set up your sign-in"), "/operator/enrol")
-    };
+    let user = Field::input("name", visit.t("用户名", "User name"), "autocomplete=username readonly");
+    let mut form = Form::post("/operator/enrol").hidden("invitation", [invitation]).field(user.filled(name));
+    if invitation.starts_with(NEEDS_APPROVER) {
+        let label = visit.t("激活码（由复核人告知）", "Activation code (from your approver)");
+        form = form.field(Field::input("approver_code", label, "autocomplete=off").required());
+    }
+
+    let password =
+        |name, label| Field::input(name, label, "type=password minlength=12 autocomplete=new-password").required();
     let uri = format!("otpauth://totp/MPSS-{0}:{name}?secret={totp}&issuer=MPSS-{0}", visit.portal.context.province);
-    visit.shows(status, &Enrol { p, person: name, invitation, totp, uri })
+    let scan = visit.t(
+        "请用身份验证器扫描二维码，或手动输入密钥。",
+        "Scan this with an authenticator app, or enter the key manually.",
+    );
+    let code = visit.t("动态码（6位数字）", "One-time code (6 digits)");
+    let form = form
+        .field(password("password", visit.t("密码（至少12个字符）", "Password (at least 12 characters)")))
+        .field(password("password_again", visit.t("确认密码", "Confirm password")))
+        .field(Field::qr_code("totp", scan, uri).filled(totp))
+        .field(Field::input("code", code, "inputmode=numeric autocomplete=one-time-code").required());
+    sheet.form(form.vertical().button(visit.t("下一步", "Next")));
+    sheet.shown_with(status, trouble)
+}
+
+fn recovery_codes(visit: &Visit, codes: Vec<String>) -> Response {
+    let mut sheet = Sheet::new(visit, visit.t("恢复码", "Recovery codes"), super::SIGN_IN);
+    sheet.note(visit.t(
+        "无法使用身份验证器时，可用恢复码登录，每个限用一次。恢复码仅显示这一次，请妥善保存。",
+        "Each code signs you in once without your authenticator. Save them now: they won't be shown again.",
+    ));
+    sheet.codes(codes);
+    sheet.button(visit.t("登录", "Sign in"), super::SIGN_IN);
+    sheet.shown(None)
 }
 
 pub(super) async fn take(visit: Visit) -> Shown {
@@ -81,10 +92,7 @@ pub(super) async fn take(visit: Visit) -> Shown {
     } else {
         let codes =
             visit.told(visit.portal.api.staff().enrol(name, invitation, password, totp).await.map_err(Into::into))?;
-        return Ok(visit.shows(
-            StatusCode::OK,
-            &Enrolled { p: visit.page(visit.t("恢复码", "Recovery codes"), super::SIGN_IN), codes },
-        ));
+        return Ok(recovery_codes(&visit, codes));
     };
     Ok(page(&visit, (name, invitation), totp, Some(trouble)))
 }

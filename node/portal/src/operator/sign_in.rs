@@ -1,6 +1,5 @@
 //! Sign-in by password and one-time code; signing out at every node.
 
-use askama::Template;
 use axum::Extension;
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
@@ -10,29 +9,32 @@ use mpss_domain::{Refusal, Reply};
 use mpss_runtime::real::handshake::Client;
 
 use super::SIGN_IN;
-use crate::page::Page;
 use crate::session::Who;
+use crate::sheet::{Cell, Field, Form, Sheet};
 use crate::view::Anything;
 use crate::visit::{Shown, Visit};
-
-#[derive(Template)]
-#[template(path = "portal/operator/sign_in.html")]
-struct SignIn<'a> {
-    p: Page,
-    person: &'a str,
-    has_company: bool,
-}
 
 pub(super) async fn show(visit: Visit) -> Response {
     page(&visit, None)
 }
 
 pub(super) fn page(visit: &Visit, why: Option<&ApiProblem>) -> Response {
-    let (mut p, status) = visit.page_with(visit.t("登录", "Sign in"), SIGN_IN, why);
+    let mut sheet = Sheet::new(visit, visit.t("登录", "Sign in"), SIGN_IN);
     // Without the provider's code.
-    p.other_language = format!("{SIGN_IN}?lang={}", visit.lang.other().word());
-    let has_company = !visit.portal.context.settings.operator.oidc.issuer.is_empty();
-    visit.shows(status, &SignIn { p, person: visit.form.get("name"), has_company })
+    sheet.page.other_language = format!("{SIGN_IN}?lang={}", visit.lang.other().word());
+    let name = Field::input("name", visit.t("用户名", "User name"), "autocomplete=username");
+    let password = Field::input("password", visit.t("密码", "Password"), "type=password autocomplete=current-password");
+    let code = visit.t("动态码或恢复码", "One-time code or recovery code");
+    let form = Form::post(SIGN_IN)
+        .field(name.filled(visit.form.get("name")).required())
+        .field(password.required())
+        .field(Field::input("one_time_code", code, "autocomplete=one-time-code"));
+    sheet.form(form.vertical().button(visit.t("登录", "Sign in")));
+    if !visit.portal.context.settings.operator.oidc.issuer.is_empty() {
+        let label = visit.t("使用企业账号登录", "Sign in with your company account");
+        sheet.links(vec![Cell::text(label).to("/operator/company")]);
+    }
+    sheet.shown(why)
 }
 
 pub(super) async fn judge(client: Option<Extension<Client>>, visit: Visit) -> Response {

@@ -2,37 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use askama::Template;
 use mpss_channels::http::ApiProblem;
 use mpss_domain::State;
 use mpss_domain::products::ProductStatus;
-use mpss_domain::sps::admission::RiskGrade;
 
 use super::act;
-use crate::page::Page;
-use crate::paging::Paged;
+use crate::sheet::{Cell, Form, Sheet, Table};
 use crate::visit::{Shown, Visit};
-
-/// Merchants on one page.
-const ROWS: usize = 50;
-
-#[derive(Template)]
-#[template(path = "portal/reviewer/merchants.html")]
-struct Merchants {
-    p: Page,
-    q: String,
-    merchants: Paged<Merchant>,
-}
-
-struct Merchant {
-    sp_id: String,
-    name: String,
-    is_suspended: bool,
-    risk_grade: Option<&'static str>,
-    /// Products that are on sale, or would be were the merchant not suspended.
-    products: usize,
-    admitted_at: String,
-}
 
 pub(super) async fn show(visit: Visit) -> Shown {
     page(&visit, None).await
@@ -45,18 +21,44 @@ async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
     for product in state.products().filter(|product| product.status == ProductStatus::Published) {
         *on_sale.entry(product.terms().sp).or_default() += 1;
     }
-    let all = state.sps().map(|sp| Merchant {
-        sp_id: sp.id.to_string(),
-        name: sp.name.clone(),
-        is_suspended: sp.suspended,
-        risk_grade: state.grade_of(sp.id).map(RiskGrade::name),
-        products: on_sale.get(&sp.id).copied().unwrap_or_default(),
-        admitted_at: sp.admitted_at.to_string(),
-    });
-    let wanted = all.filter(|merchant| visit.is_wanted(&[&merchant.name, &merchant.sp_id])).collect();
-    let merchants = visit.paged("/desk/sps", wanted, ROWS);
-    let (p, status) = visit.page_with(visit.t("商户", "Merchants"), "/desk/sps", why);
-    Ok(visit.shows(status, &Merchants { p, q: visit.query.get("q").to_owned(), merchants }))
+    let mut sheet = Sheet::new(visit, visit.t("商户", "Merchants"), "/desk/sps");
+    sheet.form(Form::search(visit, "/desk/sps", visit.t("商户名称或编号", "Merchant name or ID")));
+
+    let found = state.sps().filter(|sp| visit.is_wanted(&[&sp.name, &sp.id.to_string()]));
+    let (merchants, paged) = sheet.part_of(found.collect());
+    let mut table = Table::new([
+        visit.t("商户", "Merchant"),
+        visit.t("在售商品", "Products on sale"),
+        visit.t("风险等级", "Risk grade"),
+        visit.t("入驻时间", "Onboarded"),
+        visit.t("状态", "Status"),
+        visit.t("操作", "Actions"),
+    ]);
+    for sp in merchants {
+        let (status, form) = if sp.suspended {
+            ("suspended", Form::post(format!("/desk/sps/{}/resume", sp.id)).button(visit.t("恢复", "Reactivate")))
+        } else {
+            let consequence = visit.t(
+                "停用后，该商户的所有商品立即停止销售。已有订单不受影响，可随时恢复。",
+                "All its products go off sale immediately. Existing orders are not affected, and you can reactivate it at any time.",
+            );
+            (
+                "active",
+                Form::post(format!("/desk/sps/{}/suspend", sp.id)).asking(visit.t("停用", "Suspend"), consequence),
+            )
+        };
+        table.row([
+            Cell::text(&sp.name).over(sp.id),
+            Cell::count(on_sale.get(&sp.id).unwrap_or(&0)),
+            Cell::maybe(state.grade_of(sp.id).map(|grade| grade.name().to_uppercase())),
+            Cell::time(sp.admitted_at),
+            Cell::status(visit.lang, status),
+            sheet.actions(&[form]),
+        ]);
+    }
+    sheet.table_or(table, visit.t("暂无商户。", "No merchants yet."));
+    sheet.pages(paged);
+    Ok(sheet.shown(why))
 }
 
 pub(super) async fn suspend(visit: Visit) -> Shown {

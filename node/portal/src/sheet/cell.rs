@@ -6,21 +6,8 @@ use mpss_core::amount::YuanSum;
 use mpss_domain::{BusinessDay, LogTime, Money};
 
 use crate::page::{moment, yuan};
-
-/// Colour of a status.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Tone {
-    Plain,
-    Good,
-    Warn,
-    Bad,
-}
-
-impl Tone {
-    const fn class(self) -> &'static str {
-        ["", "good", "warn", "bad"][self as usize]
-    }
-}
+use crate::table::Lang;
+use crate::words::{Tone, named};
 
 /// One value as a page shows it.
 #[derive(Debug, Clone, Default, Template)]
@@ -38,6 +25,8 @@ pub(crate) struct Cell {
     is_marked: bool,
     /// The id for which it has a box to tick.
     pick: Option<String>,
+    /// HTML of the forms that apply to this row.
+    forms: String,
 }
 
 impl HtmlSafe for Cell {}
@@ -76,11 +65,31 @@ impl Cell {
 
     /// A moment in China's time, to the second.
     pub(crate) fn time(time: LogTime) -> Self {
-        Self::text(moment(&time.to_string(), 19))
+        Self::timestamp(&time.to_string())
     }
 
     pub(crate) fn badge(text: &str, tone: Tone) -> Self {
         Self { badge: Some(tone), ..Self::text(text) }
+    }
+
+    /// A badge for a status as the API spells it.
+    pub(crate) fn status(lang: Lang, status: &str) -> Self {
+        Self::badge(named(lang, status), Tone::of(status))
+    }
+
+    /// An amount in yuan as the API spells it.
+    pub(crate) fn yuan(amount: &str) -> Self {
+        Self::count(yuan(amount))
+    }
+
+    /// An RFC 3339 timestamp, shown in China Standard Time.
+    pub(crate) fn timestamp(time: &str) -> Self {
+        Self::text(moment(time, 19))
+    }
+
+    /// Rendered forms; `html` is written without escaping.
+    pub(super) fn forms(html: String) -> Self {
+        Self { forms: html, ..Self::default() }
     }
 
     pub(crate) fn to(self, link: impl Into<String>) -> Self {
@@ -107,7 +116,7 @@ impl Cell {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.text.is_empty() && self.below.is_empty()
+        self.text.is_empty() && self.below.is_empty() && self.forms.is_empty()
     }
 }
 

@@ -1,11 +1,19 @@
 //! Forms of a sheet.
 
+use askama::Template;
+use askama::filters::HtmlSafe;
+
 use super::Table;
+use crate::page::Page;
+use crate::table::Lang;
+use crate::visit::Visit;
 
 /// How a field is filled in.
-pub(super) enum Input {
-    Text,
-    Day,
+enum Input {
+    /// An `<input>` with these attributes.
+    Text(&'static str),
+    /// A QR code with this content. The field's value is printed below it and submitted as a hidden field.
+    QrCode(String),
     File,
     Tick,
     /// Value and label of each option.
@@ -16,11 +24,11 @@ pub(super) enum Input {
 
 /// A field with its label.
 pub(crate) struct Field {
-    pub(super) name: &'static str,
-    pub(super) label: &'static str,
-    pub(super) value: String,
-    pub(super) input: Input,
-    pub(super) is_required: bool,
+    name: &'static str,
+    label: &'static str,
+    value: String,
+    input: Input,
+    is_required: bool,
 }
 
 impl Field {
@@ -29,11 +37,26 @@ impl Field {
     }
 
     pub(crate) fn text(name: &'static str, label: &'static str) -> Self {
-        Self::new(name, label, Input::Text)
+        Self::input(name, label, "maxlength=200")
+    }
+
+    /// An `<input>` with the given attributes, which are written without escaping.
+    pub(crate) fn input(name: &'static str, label: &'static str, attributes: &'static str) -> Self {
+        Self::new(name, label, Input::Text(attributes))
+    }
+
+    /// A required amount in yuan.
+    pub(crate) fn amount(name: &'static str, label: &'static str) -> Self {
+        Self::input(name, label, "class=sum inputmode=decimal autocomplete=off").required()
+    }
+
+    /// A QR code of `content`. The field's value is printed below it and submitted as a hidden field.
+    pub(crate) fn qr_code(name: &'static str, label: &'static str, content: String) -> Self {
+        Self::new(name, label, Input::QrCode(content))
     }
 
     pub(crate) fn day(name: &'static str, label: &'static str) -> Self {
-        Self::new(name, label, Input::Day)
+        Self::input(name, label, "type=date")
     }
 
     pub(crate) fn tick(name: &'static str, label: &'static str) -> Self {
@@ -70,31 +93,33 @@ impl Field {
         Self { is_required: true, ..self }
     }
 
-    pub(super) fn has(&self, value: &str) -> bool {
+    fn has(&self, value: &str) -> bool {
         self.value == value
     }
 }
 
 /// A button; one with a decision sends it in the field `decision`.
-pub(super) struct Button {
-    pub(super) label: String,
-    pub(super) class: &'static str,
-    pub(super) decision: &'static str,
+struct Button {
+    label: String,
+    class: &'static str,
+    decision: &'static str,
 }
 
 /// A form.
 #[derive(Default)]
 pub(crate) struct Form {
-    pub(super) action: String,
+    action: String,
     /// False for one that only asks.
-    pub(super) changes: bool,
+    changes: bool,
     /// Rows that it is about, above its fields.
-    pub(super) table: Option<Table>,
-    pub(super) hidden: Vec<(&'static str, String)>,
-    pub(super) fields: Vec<Field>,
-    pub(super) buttons: Vec<Button>,
+    table: Option<Table>,
+    hidden: Vec<(&'static str, String)>,
+    fields: Vec<Field>,
+    buttons: Vec<Button>,
     /// For what can not be undone: the words that open the form, and what it will do.
-    pub(super) question: Option<(&'static str, String)>,
+    question: Option<(&'static str, String)>,
+    /// Fields are stacked, not side by side.
+    is_vertical: bool,
 }
 
 impl Form {
@@ -106,6 +131,26 @@ impl Form {
     /// A form that asks for a page or a file.
     pub(crate) fn get(action: impl Into<String>) -> Self {
         Self { action: action.into(), ..Self::default() }
+    }
+
+    /// A search form, filled with the current query `q`.
+    pub(crate) fn search(visit: &Visit, action: &str, label: &'static str) -> Self {
+        let query = Field::input("q", label, "type=search maxlength=64").filled(visit.query.get("q"));
+        Self::get(action).field(query).button(visit.t("搜索", "Search"))
+    }
+
+    /// A collapsed form that submits `decision=reject` with a required `reason`.
+    pub(crate) fn rejection(lang: Lang, action: &str) -> Self {
+        let (label, reason) =
+            (lang.t("驳回", "Reject"), Field::text("reason", lang.t("驳回原因", "Reason")).required());
+        Self { question: Some((label, String::new())), ..Self::post(action) }
+            .field(reason)
+            .with(label, "danger", "reject")
+    }
+
+    /// Stacks the fields.
+    pub(crate) fn vertical(self) -> Self {
+        Self { is_vertical: true, ..self }
     }
 
     pub(crate) fn about(self, table: Table) -> Self {
@@ -145,7 +190,30 @@ impl Form {
         self
     }
 
-    pub(super) fn has_file(&self) -> bool {
+    fn has_file(&self) -> bool {
         self.fields.iter().any(|field| matches!(field.input, Input::File))
+    }
+
+    fn is_search(&self) -> bool {
+        self.fields.iter().any(|field| field.name == "q")
+    }
+}
+
+/// Renders a form with the CSRF token and request id of its page.
+#[derive(Template)]
+#[template(path = "portal/sheet/form.html")]
+pub(super) struct FormHtml<'a> {
+    pub(super) p: &'a Page,
+    pub(super) form: &'a Form,
+    /// Path of the request being handled.
+    pub(super) request_path: &'a str,
+}
+
+impl HtmlSafe for FormHtml<'_> {}
+
+impl FormHtml<'_> {
+    /// Returns true if the page's error results from submitting this form.
+    fn has_error(&self) -> bool {
+        self.p.trouble.is_some() && self.form.action.split('?').next() == Some(self.request_path)
     }
 }

@@ -1,11 +1,14 @@
-//! Pages of figures, put together from blocks: tables, facts, plots and forms. One template draws them all, so that each fits
-//! every screen from 240 pixels up and none can forget a form's token.
+//! Page builder for all staff pages: tables, key figures, charts and forms.
+//!
+//! One template renders every block, so each page fits screens from 240 pixels up, escapes its values, and carries the CSRF token
+//! in each POST form.
 
 use askama::Template;
+use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
 
-use crate::page::Page;
+use crate::page::{Page, Trouble, status_of};
 use crate::paging::Paged;
 use crate::visit::Visit;
 
@@ -13,8 +16,9 @@ mod cell;
 mod form;
 mod plot;
 
-pub(crate) use cell::{Cell, Table, Tone};
-use form::Input;
+pub(crate) use crate::words::Tone;
+pub(crate) use cell::{Cell, Table};
+use form::FormHtml;
 pub(crate) use form::{Field, Form};
 pub(crate) use plot::Plot;
 
@@ -37,28 +41,89 @@ enum Block {
     /// Its label, and how much of how much is done when that is known.
     Progress(String, Option<(u64, u64)>),
     Pages(Paged<()>),
+    Tabs(Vec<Tab>),
+    /// Label and target of a link that looks like a button.
+    Button(&'static str, &'static str),
+    Codes(Vec<String>),
+    Status(String),
+    /// An error code.
+    Refusal(String),
+    /// Starts a card with this element id.
+    CardStart(String),
+    CardEnd,
+}
+
+/// A link to one of several lists on the same page.
+pub(crate) struct Tab {
+    pub(crate) label: &'static str,
+    /// Number of rows in the list.
+    pub(crate) count: usize,
+    pub(crate) link: String,
+    pub(crate) is_current: bool,
 }
 
 #[derive(Template)]
 #[template(path = "portal/sheet/sheet.html")]
-struct Drawn {
+struct Drawn<'a> {
     p: Page,
     blocks: Vec<Block>,
+    request_path: &'a str,
+}
+
+impl Drawn<'_> {
+    fn form_html<'a>(&'a self, form: &'a Form) -> FormHtml<'a> {
+        FormHtml { p: &self.p, form, request_path: self.request_path }
+    }
 }
 
 /// A page being put together.
 pub(crate) struct Sheet<'a> {
     visit: &'a Visit,
-    title: String,
-    path: String,
+    pub(crate) page: Page,
     blocks: Vec<Block>,
-    refresh: bool,
 }
 
 impl<'a> Sheet<'a> {
     /// An empty page that can be asked for again at `path`.
     pub(crate) fn new(visit: &'a Visit, title: &str, path: &str) -> Self {
-        Self { visit, title: title.to_owned(), path: path.to_owned(), blocks: Vec::new(), refresh: false }
+        Self { visit, page: visit.page(title, path), blocks: Vec::new() }
+    }
+
+    /// Adds a card with the element id `id` around the blocks that `content` adds.
+    pub(crate) fn card(&mut self, id: &str, content: impl FnOnce(&mut Self)) {
+        self.blocks.push(Block::CardStart(id.to_owned()));
+        content(self);
+        self.blocks.push(Block::CardEnd);
+    }
+
+    pub(crate) fn tabs(&mut self, tabs: Vec<Tab>) {
+        self.blocks.push(Block::Tabs(tabs));
+    }
+
+    /// Adds a link that looks like a button.
+    pub(crate) fn button(&mut self, label: &'static str, link: &'static str) {
+        self.blocks.push(Block::Button(label, link));
+    }
+
+    /// Adds a numbered list of codes in a monospace font.
+    pub(crate) fn codes(&mut self, codes: Vec<String>) {
+        self.blocks.push(Block::Codes(codes));
+    }
+
+    /// Adds the result of the user's last action, which screen readers announce.
+    pub(crate) fn status(&mut self, text: String) {
+        self.blocks.push(Block::Status(text));
+    }
+
+    /// Adds the message for an error code.
+    pub(crate) fn refusal(&mut self, code: &str) {
+        self.blocks.push(Block::Refusal(code.to_owned()));
+    }
+
+    /// Returns a table cell that holds the forms for one row.
+    pub(crate) fn actions(&self, forms: &[Form]) -> Cell {
+        let html = |form| FormHtml { p: &self.page, form, request_path: &self.visit.path }.to_string();
+        Cell::forms(forms.iter().map(html).collect())
     }
 
     pub(crate) fn heading(&mut self, text: &str) {
@@ -131,13 +196,13 @@ impl<'a> Sheet<'a> {
 
     /// A bar for work under way; the page is looked at again by itself.
     pub(crate) fn progress(&mut self, label: String, done_of: Option<(u64, u64)>) {
-        self.refresh = true;
+        self.page.refresh = true;
         self.blocks.push(Block::Progress(label, done_of));
     }
 
     /// The part of `items` that the address asks for, and what [`Sheet::pages`] needs.
     pub(crate) fn part_of<T>(&self, items: Vec<T>) -> (Vec<T>, Paged<()>) {
-        let Paged { items, page, pages, before, after } = self.visit.paged(&self.path, items, ROWS);
+        let Paged { items, page, pages, before, after } = self.visit.paged(&self.page.here, items, ROWS);
         (items, Paged { items: Vec::new(), page, pages, before, after })
     }
 
@@ -148,8 +213,13 @@ impl<'a> Sheet<'a> {
 
     /// The page as the answer, with what was refused above it.
     pub(crate) fn shown(self, why: Option<&ApiProblem>) -> Response {
-        let (mut p, status) = self.visit.page_with(&self.title, &self.path, why);
-        p.refresh = self.refresh && why.is_none();
-        self.visit.shows(status, &Drawn { p, blocks: self.blocks })
+        let trouble = why.map(|why| Trouble::of(why, self.visit.lang));
+        self.shown_with(status_of(why), trouble)
+    }
+
+    /// Renders the page with `status`, and with `trouble` above it and beside its field.
+    pub(crate) fn shown_with(self, status: StatusCode, trouble: Option<Trouble>) -> Response {
+        let p = Page { refresh: self.page.refresh && trouble.is_none(), trouble, ..self.page };
+        self.visit.shows(status, &Drawn { p, blocks: self.blocks, request_path: &self.visit.path })
     }
 }

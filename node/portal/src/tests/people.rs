@@ -138,14 +138,14 @@ async fn the_desk_finds_products_by_words_and_says_what_is_wrong_where_it_is_ask
 #[tokio::test(start_paused = true)]
 async fn long_lists_have_pages() {
     let (site, sp) = site().await;
-    for number in 0..30 {
+    for number in 0..56 {
         site.upload(sp, &format!("thing {number:02}"), "lucy").await;
     }
     let mut browser = site.browser();
     signs_in(&mut browser, "rita", PASSWORD).await;
     let (first, second) = (browser.get("/desk?q=thing").await.text, browser.get("/desk?q=thing&page=2").await.text);
-    assert!(first.contains("/desk?q=thing&#38;page=2") && first.contains("thing 29") && !first.contains("thing 05"));
-    assert!(second.contains("thing 05") && !second.contains("thing 29"), "{second}");
+    assert!(first.contains("/desk?q=thing&#38;page=2") && first.contains("thing 55") && !first.contains("thing 05"));
+    assert!(second.contains("thing 05") && !second.contains("thing 55"), "{second}");
 }
 
 #[tokio::test(start_paused = true)]
