@@ -339,7 +339,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         maker.fill("form.sheet", note="小额核销")
         maker.shot("finance-difference")
         maker.press("form.sheet button")
-        maker.says("须由另一人复核")
+        maker.says("须由他人复核")
         checker.open(f"{site.portal}/finance/approvals")
         checker.says("¥5.66")
         checker.press("form[action='/finance/approvals/adjustments'] button")

@@ -41,9 +41,10 @@ pub(crate) async fn with_headers(response: Response) -> Response {
 /// A page where nobody knows who asks, in both languages.
 fn bare(status: StatusCode) -> Response {
     let (zh, en) = match status {
-        StatusCode::GATEWAY_TIMEOUT => {
-            ("结果未知，请稍后查询，请勿重复提交。", "The result is not known yet. Please check before you try again.")
-        }
+        StatusCode::GATEWAY_TIMEOUT => (
+            "结果未知，请稍后查询，请勿重复提交。",
+            "The result is not available yet. Please check the status before you try again.",
+        ),
         StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => {
             ("系统繁忙，请稍后再试。", "The system is busy. Please try again in a moment.")
         }

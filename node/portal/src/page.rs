@@ -98,7 +98,7 @@ impl Page {
             ],
         };
         if self.site == Site::Staff && self.who.is_some() {
-            all.push((crate::operator::WAITING, self.t("待复核", "Awaiting approval")));
+            all.push((crate::operator::WAITING, self.t("待复核", "Pending approvals")));
         }
         if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
             all.push((path, self.t("财务", "Finance")));

@@ -235,7 +235,14 @@ impl Visit {
         }
         // Whoever fills in a form was given a cookie with it: trying again would not bring it back.
         if self.without_cookies && !self.form.get(TOKEN).is_empty() {
-            return Err(self.message(StatusCode::FORBIDDEN, self.t("浏览器未送回 Cookie，未作任何更改。请允许本站使用 Cookie，并通过 HTTPS 打开本页。", "Your browser did not send our cookie back. Nothing was changed; please allow cookies for this site, and open it over HTTPS."), "cookies_needed"));
+            return Err(self.message(
+                StatusCode::FORBIDDEN,
+                self.t(
+                    "操作未生效。请允许本站使用 Cookie，并通过 HTTPS 访问。",
+                    "Nothing was changed. Please enable cookies for this site and open it over HTTPS.",
+                ),
+                "cookies_needed",
+            ));
         }
         if !self.portal.seal.is_form_of(self.session(), self.form.get(TOKEN)) {
             return Err(self.csrf_rejection());
@@ -247,8 +254,8 @@ impl Visit {
         self.message(
             StatusCode::FORBIDDEN,
             self.t(
-                "页面已过期，未作任何更改，请重试。",
-                "This page has expired. Nothing was changed; please try again.",
+                "页面已过期，操作未生效，请刷新后重试。",
+                "This page has expired and nothing was changed. Please reload it and try again.",
             ),
             "form_not_ours",
         )

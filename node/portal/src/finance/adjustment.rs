@@ -79,13 +79,16 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Shown {
         (desk.t("经办人", "Maker"), maker(desk, row)),
         (desk.t("复核人", "Checker"), Cell::text(&row.decided_by)),
         (desk.t("时间", "Time"), Cell::time(row.at)),
-        (desk.t("冲销对象", "Reverses"), other(row.reverses)),
-        (desk.t("冲销单", "Its reversal"), other(row.reversal)),
-        (desk.t("调账编号", "Reference"), Cell::text(row.id)),
+        (desk.t("原调账单", "Reverses"), other(row.reverses)),
+        (desk.t("冲销单", "Reversed by"), other(row.reversal)),
+        (desk.t("调账编号", "Adjustment ID"), Cell::text(row.id)),
     ]);
 
-    let mut decisions =
-        Table::new([desk.t("差错", "Difference"), desk.t("处理方式", "Action"), desk.t("转出挂账", "Out of suspense")]);
+    let mut decisions = Table::new([
+        desk.t("差错", "Difference"),
+        desk.t("处理方式", "Resolution"),
+        desk.t("转出挂账", "Released from suspense"),
+    ]);
     for (decision, item) in &row.decisions {
         let known = desk.state.difference(decision.difference);
         let what = known.map_or_else(
@@ -109,8 +112,8 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Shown {
         && desk.visit.may(Act::ReconAdjust)
     {
         let means = desk.t(
-            "经另一人复核后作反向入账，差错重新打开。款项已出的不能冲销。",
-            "Once a second person approves, the opposite is posted and the differences are open again. Not possible after money has left.",
+            "复核通过后作反向分录，差错恢复为待处理。已出款的调账不能冲销。",
+            "After approval, a reversing entry is posted and the differences are reopened. Adjustments that have been paid out can't be reversed.",
         );
         let form =
             Form::post(format!("{here}/reversal")).field(Field::text("note", desk.t("原因", "Reason")).required());

@@ -43,8 +43,7 @@ impl<'a> Waiting<'a> {
 /// The buttons of a checker; the maker `by` can only withdraw.
 pub(super) fn offer(desk: &Desk<'_>, sheet: &mut Sheet<'_>, form: Form, by: &str) {
     if desk.is_maker(by) {
-        sheet
-            .note(desk.t("这是您本人提交的，须由另一人复核。", "You submitted this. Somebody else has to approve it."));
+        sheet.note(desk.t("该事项由您提交，须由他人复核。", "You submitted this, so another user must approve it."));
         sheet.form(form.rejecting(desk.t("撤回", "Withdraw")));
     } else {
         sheet.form(form.approving(desk.t("通过", "Approve")).rejecting(desk.t("驳回", "Reject")));
@@ -78,9 +77,9 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
 
     waiting.terms.iter().take(ROWS).for_each(|row| show_change(desk, &mut sheet, row));
     let others = adjustment::table(desk, other_adjustments.into_iter().take(ROWS));
-    sheet.section(desk.t("等待他人复核的调账", "Adjustments waiting for somebody else"), others);
+    sheet.section(desk.t("等待他人复核的调账", "Adjustments awaiting another approver"), others);
     let others = statement::table(desk, other_settlements.into_iter().take(ROWS));
-    sheet.section(desk.t("等待他人复核的结算单", "Settlements waiting for somebody else"), others);
+    sheet.section(desk.t("等待他人复核的结算单", "Settlements awaiting another approver"), others);
     sheet.shown(why)
 }
 
@@ -98,7 +97,9 @@ fn show_list(
     let (count, sum) = (rows.len(), Cell::money(rows.iter().map(|(_, amount)| *amount).sum()).words());
     sheet.heading(heading);
     if all > count {
-        sheet.hint(&desk.t(format!("共 {all} 项，以下为最早的 {count} 项。"), format!("The oldest {count} of {all}.")));
+        sheet.hint(
+            &desk.t(format!("共 {all} 项，以下为最早的 {count} 项。"), format!("Showing the oldest {count} of {all}.")),
+        );
     }
     let label = match count {
         1 => desk.t(format!("通过：{sum}"), format!("Approve: {sum}")),
@@ -111,24 +112,24 @@ fn show_list(
 fn subject(desk: &Desk<'_>, row: &AskedAct) -> Option<(String, Vec<String>)> {
     let (what, whose, path): (_, _, &[&str]) = match &row.verb() {
         Verb::SetAgreement(new) => (
-            desk.t("协议变更", "Change of agreement"),
+            desk.t("协议变更", "Agreement change"),
             desk.party(&new.counterparty),
             &["agreements", &new.counterparty.to_string()],
         ),
         Verb::SetFeePlan(new) => {
-            (desk.t("费率变更", "New fee plan"), desk.sp_name(new.sp), &["sps", &new.sp.to_string(), "fee-plan"])
+            (desk.t("费率变更", "Fee plan change"), desk.sp_name(new.sp), &["sps", &new.sp.to_string(), "fee-plan"])
         }
         Verb::SetLayout(new) => {
-            (desk.t("文件格式变更", "Change of file layout"), new.name.to_string(), &["layouts", &new.name.to_string()])
+            (desk.t("文件格式变更", "File format change"), new.name.to_string(), &["layouts", &new.name.to_string()])
         }
         Verb::SetPayoutAccount(new) => (
-            desk.t("收款账户变更", "New payout account"),
+            desk.t("收款账户变更", "Payout account change"),
             desk.party(&new.counterparty),
             &["agreements", &new.counterparty.to_string(), "payout-account"],
         ),
         Verb::SetAccountingPolicy(_) => {
             let here = desk.party(&Counterparty::Province(desk.visit.portal.context.province));
-            (desk.t("账务策略变更", "Change of accounting policy"), here, &["accounting-policy"])
+            (desk.t("账务策略变更", "Accounting policy change"), here, &["accounting-policy"])
         }
         _ => return None,
     };
@@ -140,10 +141,10 @@ fn show_change(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &AskedAct) {
     let (case, maker, until) = (row.case(&desk.state), row.maker.to_string(), Cell::time(row.lapses_at).words());
     sheet.heading(&title);
     sheet.hint(
-        &desk.t(format!("经办人 {maker}，{until} 前有效。"), format!("Submitted by {maker}; lapses at {until}.")),
+        &desk.t(format!("经办人 {maker}，{until} 前有效。"), format!("Submitted by {maker}; expires at {until}.")),
     );
     let mut table =
-        Table::new([desk.t("条款", "Term"), desk.t("现行", "Now"), desk.t("变更为", "Proposed")]).side_by_side();
+        Table::new([desk.t("条款", "Term"), desk.t("变更前", "Current"), desk.t("变更后", "Proposed")]).side_by_side();
     for ActChange { field, before, after } in ActChange::between([&case.before, &case.after]) {
         let shown = |value: &str| super::terms::value(desk, &field, value);
         table.row([super::terms::name(desk, &field), shown(&before), shown(&after).marked(!before.is_empty())]);

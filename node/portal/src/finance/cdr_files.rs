@@ -26,12 +26,12 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
         files.iter().filter_map(|row| row.receipt.as_ref()).map(|receipt| receipt.rejected.len()).sum();
     let mut figures = vec![
         (desk.t("话单文件", "Files"), Cell::count(files.len()).to(CDR_FILES)),
-        (desk.t("未收到回执", "Without a receipt"), Cell::count(unanswered).to(format!("{CDR_FILES}?receipt=none"))),
+        (desk.t("未收到回执", "Awaiting receipt"), Cell::count(unanswered).to(format!("{CDR_FILES}?receipt=none"))),
         (
             desk.t("被拒话单", "Rejected records"),
             Cell::count(rejected).to(format!("{DIFFERENCES}?class=billing_rejected&status=all")),
         ),
-        (desk.t("尚未成文件的话单", "Records not yet in a file"), Cell::count(open)),
+        (desk.t("未出文件话单", "Records in the open file"), Cell::count(open)),
     ];
     if !desk.visit.portal.context.settings.accounting.cdr_push_url.is_empty() {
         figures.push((
@@ -60,11 +60,12 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
             receipt(desk, row),
         ]);
     }
-    sheet.table_or(table, desk.t("暂无话单文件。", "No CDR files here."));
+    sheet.table_or(table, desk.t("暂无话单文件。", "No CDR files."));
     sheet.pages(paged);
     if open > 0 && desk.visit.may(Act::CdrClose) {
-        let means = desk.t("当前文件立即截断并交付计费系统。", "The open file ends now, and is handed to billing.");
-        sheet.form(Form::post(CDR_FILES).asking(desk.t("截断当前文件", "Close the open file"), means));
+        let means =
+            desk.t("当前文件立即截断并交付计费系统。", "Closes the current file now and delivers it to billing.");
+        sheet.form(Form::post(CDR_FILES).asking(desk.t("截断当前文件", "Close current file"), means));
     }
     sheet.shown(why)
 }
@@ -73,7 +74,7 @@ fn receipt(desk: &Desk<'_>, row: &CdrFileRow) -> Cell {
     let due = row.closed_at.plus_ms(desk.visit.portal.context.settings.accounting.receipt_due_ms);
     match row.receipt.as_ref().map(|receipt| receipt.rejected.len()) {
         None if due <= desk.now() => Cell::badge(desk.t("回执逾期", "Overdue"), Tone::Bad),
-        None => Cell::badge(desk.t("待回执", "Awaited"), Tone::Plain),
+        None => Cell::badge(desk.t("待回执", "Pending"), Tone::Plain),
         Some(0) => Cell::badge(desk.t("全部接收", "All accepted"), Tone::Good),
         Some(count) => Cell::badge(&desk.t(format!("{count} 条被拒"), format!("{count} rejected")), Tone::Warn)
             .to(format!("{DIFFERENCES}?class=billing_rejected&status=all&day={}", row.file.day)),

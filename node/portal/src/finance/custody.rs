@@ -20,17 +20,17 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let known: Vec<_> = days.iter().rev().filter_map(|(day, custody)| Some((*day, custody.as_ref()?))).collect();
     // The statement of yesterday comes in the course of today.
     let Some(&(day, newest)) = known.iter().find(|(_, custody)| custody.balance.is_some()).or(known.first()) else {
-        sheet.nothing(desk.t("首次日切后显示。", "Figures appear once the first day has been cut."));
+        sheet.nothing(desk.t("首次日切后显示。", "Data is available after the first daily cut-off."));
         return Ok(sheet.shown(None));
     };
 
-    let (client, balance) = (desk.t("客户备付金", "Client money"), desk.t("存管账户余额", "Custody balance"));
+    let (client, balance) = (desk.t("客户备付金", "Client funds"), desk.t("存管账户余额", "Custody account balance"));
     let names = [
         client,
         balance,
-        desk.t("未到期应收", "Receivable, not yet due"),
-        desk.t("严格口径", "By the balance alone"),
-        desk.t("含未到期应收", "With receivables"),
+        desk.t("未到期应收", "Receivables not yet due"),
+        desk.t("覆盖情况（仅余额）", "Coverage (balance only)"),
+        desk.t("覆盖情况（含应收）", "Coverage (with receivables)"),
     ];
     let cells = |custody: &Custody| {
         let balance = custody.balance.map_or_else(|| Cell::count("—"), Cell::money);
@@ -42,19 +42,20 @@ pub(super) async fn show(visit: Visit) -> Shown {
             custody.with_due.badge(lang),
         ]
     };
-    sheet.hint(&lang.t(format!("{day} 日终。客户备付金是代用户、商户和他省保管的资金，须由存管账户余额和未到期应收足额覆盖。"), format!("At the end of {day}. Client money is what we hold for subscribers, merchants and other provinces. The custody balance, with receivables that are not yet due, has to cover it.")));
+    sheet.hint(&lang.t(format!("{day} 日终。客户备付金是代用户、商户和他省保管的资金，须由存管账户余额和未到期应收足额覆盖。"), format!("As of the end of {day}. Client funds are held for subscribers, merchants and other provinces. The custody account balance plus receivables not yet due must cover them.")));
     sheet.figures(names.into_iter().zip(cells(newest)).collect());
 
     let series =
         |of: fn(&Custody) -> Option<_>| days.iter().map(|(_, custody)| custody.as_ref().and_then(of)).collect();
-    sheet.heading(desk.t("近 30 天", "The last 30 days"));
+    sheet.heading(desk.t("近 30 天", "Last 30 days"));
     sheet.plot(Plot::by_day(
         lang,
         first,
         &[(client, series(|day| Some(day.money.client))), (balance, series(|day| day.balance))],
     ));
 
-    let mut owing = Table::new([desk.t("对方", "Counterparty"), desk.t("起始日", "Since"), desk.t("金额", "Amount")]);
+    let mut owing =
+        Table::new([desk.t("往来单位", "Counterparty"), desk.t("起始日", "Since"), desk.t("金额", "Amount")]);
     for row in &newest.money.receivables {
         let overdue = if row.overdue { desk.t("已逾期", "overdue") } else { "" };
         owing.row([
@@ -63,11 +64,11 @@ pub(super) async fn show(visit: Visit) -> Shown {
             Cell::money(row.amount).marked(row.overdue).over(overdue),
         ]);
     }
-    sheet.section(desk.t("已代收、尚未划入的款项", "Collected for us, not paid in yet"), owing);
-    let mut table = Table::new([desk.t("日期", "Day")].into_iter().chain(names));
+    sheet.section(desk.t("已代收、尚未划入的款项", "Collected but not yet remitted"), owing);
+    let mut table = Table::new([desk.t("日期", "Date")].into_iter().chain(names));
     for (day, custody) in known {
         table.row([Cell::day(day)].into_iter().chain(cells(custody)));
     }
-    sheet.section(desk.t("每日核验", "Day by day"), table);
+    sheet.section(desk.t("每日核验", "Daily checks"), table);
     Ok(sheet.shown(None))
 }

@@ -15,14 +15,14 @@ use crate::visit::{Shown, Visit};
 /// What K1 to K9 compare (accounting 6.2).
 const CHECKS: [(&str, &str); 9] = [
     ("借贷发生额相等", "Debits equal credits"),
-    ("虚拟账户变动与话单一致", "Subscribers' balances moved as the CDRs say"),
-    ("渠道待清算与流水一致", "Channel clearing agrees with its lines"),
-    ("应付款与未结算明细一致", "Payables agree with what is not settled"),
-    ("省际往来与未清算流水一致", "Provinces' accounts agree with their lines"),
-    ("挂账、出款在途与明细一致", "Suspense and payouts agree with their items"),
-    ("准备金、奖池、税款与明细一致", "Reserves, prizes and tax agree with their rows"),
-    ("话单连续且均已成文件（条）", "Every CDR is in a file, without gaps (records)"),
-    ("无超时未结的交易（笔）", "Nothing is open past its time limit (items)"),
+    ("钱包余额变动与话单一致", "Wallet movements match CDRs"),
+    ("渠道待清算与流水一致", "Channel clearing matches its entries"),
+    ("应付款与未结算明细一致", "Payables match unsettled entries"),
+    ("省际往来与未清算流水一致", "Inter-province accounts match uncleared entries"),
+    ("挂账、出款在途与明细一致", "Suspense and payouts in transit match their items"),
+    ("准备金、奖池、税款与明细一致", "Reserves, prize pools and tax match their subledgers"),
+    ("话单连续且均已出文件（条）", "All CDRs are filed, without gaps (records)"),
+    ("无超时未结的交易（笔）", "No overdue open transactions (items)"),
 ];
 
 /// Where a day stands; a check that fails is worse than one that is still to come.
@@ -47,18 +47,18 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let mut sheet = desk.main_sheet(DAYS);
     sheet.hint(desk.t(
         "每日零点日切，随后自动完成核对（K1–K9）、省际清算并签发轧账证书。",
-        "Each day is cut at midnight, then checked (K1 to K9), netted between provinces and certified, all by itself.",
+        "The daily cut-off is at midnight. Checks K1 to K9, inter-province netting and the certificate follow automatically.",
     ));
     let mut all: Vec<_> = desk.state.days().map(|row| row.cut.day).chain([desk.today()]).collect();
     all.reverse();
     let (days, paged) = sheet.part_of(all);
     let mut table = Table::new([
-        desk.t("日期", "Day"),
+        desk.t("日期", "Date"),
         desk.t("状态", "Status"),
         desk.t("核对通过", "Checks passed"),
         desk.t("话单条数", "CDRs"),
         desk.t("省际应收净额", "Net due from provinces"),
-        desk.t("挂账余额", "In suspense"),
+        desk.t("挂账余额", "Suspense balance"),
     ]);
     for day in days {
         let figures = desk.state.day(day).map(|row| {
@@ -84,12 +84,12 @@ pub(super) async fn list(visit: Visit) -> Shown {
 pub(super) async fn show(visit: Visit) -> Shown {
     let desk = Desk::open(&visit, Act::DayRead).await?;
     let day = desk.named(|state, day| (day == state.open_day() || state.day(day).is_some()).then_some(day))?;
-    let mut sheet = desk.sheet(&format!("{} · {day}", desk.t("轧账", "Day-end close")), &format!("{DAYS}/{day}"));
+    let mut sheet = desk.sheet(&format!("{} · {day}", desk.t("日终轧账", "Day-end close")), &format!("{DAYS}/{day}"));
     match desk.state.day(day) {
         Some(row) => show_close(&desk, &mut sheet, row),
-        None => sheet.note(
-            desk.t("该日尚未日切，以下为当前账面。", "This day is still open. These are the books as they stand now."),
-        ),
+        None => {
+            sheet.note(desk.t("该日尚未日切，以下为当前账面。", "This day is still open. Current balances are shown."))
+        }
     }
     show_books(&desk, &mut sheet, day);
     Ok(sheet.shown(None))
@@ -105,7 +105,7 @@ fn show_close(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
     });
     sheet.facts(vec![
         (desk.t("状态", "Status"), status(desk, day)),
-        (desk.t("日切时间", "Cut at"), Cell::time(row.cut_at)),
+        (desk.t("日切时间", "Cut-off time"), Cell::time(row.cut_at)),
         (desk.t("日志序号", "Log entries"), range(row.cut.entries)),
         (desk.t("话单序号", "CDR numbers"), range(row.cut.cdrs)),
         (desk.t("话单文件", "CDR files"), range(row.cut.files)),
@@ -114,8 +114,8 @@ fn show_close(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
 
     let mut checks = Table::new([
         desk.t("核对项", "Check"),
-        desk.t("账面", "By the books"),
-        desk.t("核对数", "Compared with"),
+        desk.t("账面数", "Ledger"),
+        desk.t("核对数", "Control total"),
         desk.t("结果", "Result"),
     ]);
     for (Check { number, ok, books, other, detail }, (zh, en)) in
@@ -135,7 +135,7 @@ fn show_close(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
         ]);
     }
     sheet.heading(desk.t("日终核对", "Checks"));
-    sheet.table_or(checks, desk.t("正在核对。", "The day is being checked."));
+    sheet.table_or(checks, desk.t("正在核对。", "Checks are running."));
     positions::show(desk, sheet, row);
 }
 
@@ -144,8 +144,8 @@ pub(super) fn account(desk: &Desk<'_>, name: &str) -> String {
     let Some((kind, whose)) = name.split_once(':') else { return names::account(name, desk.lang).to_owned() };
     let whose = match whose {
         "upp" => "UPP".to_owned(),
-        "bank_real_time" => desk.t("银行实时扣款", "Bank, real time").to_owned(),
-        "bank_pre_freeze" => desk.t("银行预授权", "Bank, pre-authorised").to_owned(),
+        "bank_real_time" => desk.t("银行实时扣款", "Bank (real-time debit)").to_owned(),
+        "bank_pre_freeze" => desk.t("银行预授权", "Bank (pre-authorization)").to_owned(),
         "communication" => desk.party(&Counterparty::Ismp),
         "recharge" => desk.party(&Counterparty::Recharge),
         other => other.parse().map_or_else(|_| desk.visit.province_name(other), |sp| desk.sp_name(sp)),
@@ -158,7 +158,7 @@ fn show_books(desk: &Desk<'_>, sheet: &mut Sheet<'_>, day: BusinessDay) {
     let Some(lines) = desk.state.books_at(day) else {
         return sheet.nothing(desk.t(
             "账面仅保留 40 天，余额见轧账证书。",
-            "The books of a cut are kept for 40 days. The certificate has their balances.",
+            "Trial balances are kept for 40 days. See the certificate for this day's balances.",
         ));
     };
     let sides = |debit: i128, credit: i128| [(debit - credit).max(0), (credit - debit).max(0)];
@@ -177,7 +177,7 @@ fn show_books(desk: &Desk<'_>, sheet: &mut Sheet<'_>, day: BusinessDay) {
         table.row([Cell::text(account(desk, &line.name)).over(&line.name)].into_iter().chain(amounts));
     }
     table.total([Cell::text(desk.t("全部科目合计", "All accounts"))].into_iter().chain(total.map(Cell::fen)));
-    sheet.table_or(table, desk.t("尚无账务。", "Nothing has been posted."));
+    sheet.table_or(table, desk.t("尚无账务。", "No postings yet."));
     sheet.pages(paged);
 }
 

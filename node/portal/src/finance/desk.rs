@@ -152,7 +152,7 @@ pub(super) fn picked(visit: &Visit) -> Result<Vec<&str>, ApiProblem> {
     let none = || ApiProblem {
         status: 400,
         code: "missing_field".to_owned(),
-        detail: "Tick at least one row.".to_owned(),
+        detail: "Select at least one row.".to_owned(),
         detail_zh: "请至少勾选一项。".to_owned(),
         field: Some("id".to_owned()),
     };

@@ -28,14 +28,14 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Result<Response, Refused> 
     let here = format!("{DIFFERENCES}/{}", row.id);
     let mut sheet = desk.sheet(&format!("{} · {}", row.class.called(lang), desk.party(&row.counterparty)), &here);
     sheet.figures(vec![
-        (desk.t("差额（对方减我方）", "Theirs less ours"), Cell::money(row.fen)),
+        (desk.t("差额（对方减我方）", "Difference (theirs − ours)"), Cell::money(row.fen)),
         (desk.t("挂账", "In suspense"), suspense::with_side(desk, row.item)),
         (desk.t("状态", "Status"), row.status.badge(lang)),
     ]);
     if row.status == DifferenceStatus::ToLookAt {
         sheet.note(desk.t(
             "该差错处理后，对方更正了文件，请重新核查。",
-            "They corrected their file after this was decided. Please look at it again.",
+            "The counterparty corrected its file after this difference was resolved. Please recheck it.",
         ));
     }
     sheet.table(sides(desk, row));
@@ -57,14 +57,14 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Result<Response, Refused> 
         (desk.t("用户", "Subscriber"), Cell::maybe(row.msisdn.map(Msisdn::masked))),
         (desk.t("商户", "Merchant"), Cell::maybe(row.sp.map(|sp| desk.sp_name(sp)))),
         (
-            desk.t("对方文件显示", "By their files"),
+            desk.t("对方文件显示", "Counterparty result"),
             Cell::maybe((row.class == Class::InDoubt).then(|| row.verdict.called(lang))),
         ),
-        (desk.t("协议约定", "By the agreement"), Cell::maybe(late)),
+        (desk.t("协议约定", "Agreement"), Cell::maybe(late)),
         (desk.t("追讨期限", "Claim due"), Cell::maybe(row.claim_due)),
-        (desk.t("发现时间", "Found"), Cell::time(row.since)),
+        (desk.t("发现时间", "Detected at"), Cell::time(row.since)),
         (desk.t("对账批次", "Run"), row.run.map(|run| Cell::text(run).to(format!("{RUNS}/{run}"))).unwrap_or_default()),
-        (desk.t("差错编号", "Reference"), Cell::text(row.id)),
+        (desk.t("差错编号", "Difference ID"), Cell::text(row.id)),
     ]);
 
     if desk.visit.may(Act::ReconAdjust) {
@@ -80,10 +80,10 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Result<Response, Refused> 
 /// What a side says of how it ended.
 pub(super) fn side_status(desk: &Desk<'_>, side: &Side) -> String {
     let (zh, en) = match side.status.as_str() {
-        "done" => ("成功", "Done"),
+        "done" => ("成功", "Succeeded"),
         "failed" | "declined" => ("失败", "Failed"),
-        "open" => ("处理中", "Open"),
-        "superseded" => ("已放弃", "Given up"),
+        "open" => ("处理中", "Pending"),
+        "superseded" => ("已放弃", "Abandoned"),
         other => (other, other),
     };
     desk.t(zh, en).to_owned()
@@ -109,11 +109,11 @@ fn sides(desk: &Desk<'_>, row: &Difference) -> Table {
     };
     // Ids, times and numbers of lines are written differently on the two sides of lines that agree.
     let names = [
-        (desk.t("交易类型", "Kind"), true),
+        (desk.t("交易类型", "Type"), true),
         (desk.t("金额", "Amount"), true),
         (desk.t("手续费", "Fee"), true),
         (desk.t("状态", "Status"), true),
-        (desk.t("账务日期", "Day"), true),
+        (desk.t("账务日期", "Business date"), true),
         (desk.t("我方流水号", "Our reference"), false),
         (desk.t("对方流水号", "Their reference"), false),
         (desk.t("时间", "Time"), false),
@@ -122,7 +122,7 @@ fn sides(desk: &Desk<'_>, row: &Difference) -> Table {
     ];
     let of = |side: Option<&Side>| {
         let mut absent: [Cell; 10] = Default::default();
-        absent[0] = Cell::text(desk.t("无此记录", "No such line")).marked(true);
+        absent[0] = Cell::text(desk.t("无此记录", "No record")).marked(true);
         side.map_or(absent, fields)
     };
 
@@ -155,19 +155,20 @@ fn show_ways(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Difference, here: &st
     let sent = &desk.visit.form;
     let ways = ways.into_iter().map(|way| (way.name(), way.called(desk.lang), consequence(way, desk.lang))).collect();
     let mut form =
-        Form::post(here).field(Field::ways("way", desk.t("处理方式", "Action"), ways).filled(sent.get("way")));
+        Form::post(here).field(Field::ways("way", desk.t("处理方式", "Resolution"), ways).filled(sent.get("way")));
     if is_anybodys {
         let sps = desk.state.sps().map(|sp| (sp.id.to_string(), sp.name.clone()));
-        let label = desk.t("商户（计入商户账户时选择）", "Merchant, if posted to one");
+        let label = desk.t("商户（计入商户账户时选择）", "Merchant (when posting to a merchant account)");
         form = form.field(
             Field::choice("sp_id", label, [Default::default()].into_iter().chain(sps)).filled(sent.get("sp_id")),
         );
     }
     let from = Cell::money(desk.state.terms_on(&row.counterparty, desk.today()).approval_from).words();
-    sheet.heading(desk.t("处理", "Decide"));
-    sheet.hint(
-        &desk.t(format!("金额达到 {from} 须由另一人复核。"), format!("From {from} on a second person has to approve.")),
-    );
+    sheet.heading(desk.t("差错处理", "Resolve"));
+    sheet.hint(&desk.t(
+        format!("金额达到 {from} 须由他人复核。"),
+        format!("Amounts of {from} or more require approval by another user."),
+    ));
     let note = Field::text("note", desk.t("说明", "Note")).filled(sent.get("note")).required();
     sheet.form(form.field(note).button(desk.t("提交", "Submit")));
 }

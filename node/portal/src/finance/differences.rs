@@ -85,35 +85,35 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     if count > 0 {
         sheet.hint(&desk.t(
             format!("共 {count} 笔，差额绝对值合计 {sum}。差额为对方减我方。"),
-            format!("Found: {count}, differing by {sum} in all. A difference is theirs less ours."),
+            format!("Results: {count}; absolute differences total {sum}. Difference = theirs − ours."),
         ));
     }
     if ways.is_empty() {
-        sheet.table_or(table, desk.t("没有符合条件的差错。", "No differences match."));
+        sheet.table_or(table, desk.t("没有符合条件的差错。", "No matching differences."));
     } else {
         let ways = [("", "")].into_iter().chain(ways.into_iter().map(|way| (way.name(), way.called(desk.lang))));
         let sent = &desk.visit.form;
         let form = Form::post(format!("{DIFFERENCES}?{asked}"))
             .about(table)
-            .field(Field::choice("way", desk.t("处理方式", "Action"), ways).filled(sent.get("way")).required())
+            .field(Field::choice("way", desk.t("处理方式", "Resolution"), ways).filled(sent.get("way")).required())
             .field(Field::text("note", desk.t("说明", "Note")).filled(sent.get("note")).required());
-        sheet.form(form.button(desk.t("处理所选差错", "Apply to ticked rows")));
+        sheet.form(form.button(desk.t("处理所选差错", "Resolve selected")));
     }
     sheet.pages(paged);
     sheet.links(vec![
-        Cell::text(desk.t("导出为 CSV 文件", "Export as CSV")).to(format!("{DIFFERENCES}.csv?{asked}")),
+        Cell::text(desk.t("导出 CSV", "Export as CSV")).to(format!("{DIFFERENCES}.csv?{asked}")),
         Cell::text(desk.t("调账记录", "Adjustments")).to(ADJUSTMENTS),
     ]);
 
     if may_decide {
-        sheet.heading(desk.t("批量处理", "Decide many at once"));
+        sheet.heading(desk.t("批量处理", "Bulk resolution"));
         sheet.hint(desk.t(
             "导出 CSV，填写 way（处理方式）和 note（说明）两列后上传。way 留空的行不作处理。",
-            "Export the list, fill in the columns “way” and “note”, and upload it. Lines without a way are skipped.",
+            "Export the list, fill in the columns “way” (resolution) and “note”, and upload it. Rows with an empty “way” are skipped.",
         ));
         let words: Vec<_> = Way::ALL.iter().map(|way| format!("{} = {}", way.name(), way.called(desk.lang))).collect();
         sheet.hint(&words.join(" · "));
-        let file = Field::file(desk.t("已填写的 CSV 文件", "Filled-in CSV file"));
+        let file = Field::file(desk.t("已填写的 CSV 文件", "Completed CSV file"));
         sheet.form(Form::post(format!("{DIFFERENCES}/upload")).field(file).button(desk.t("上传", "Upload")));
     }
     sheet.shown(why)
@@ -128,24 +128,24 @@ fn filter_form(desk: &Desk<'_>) -> Form {
     let choices = [
         Field::choice(
             "counterparty",
-            desk.t("对方", "Counterparty"),
+            desk.t("对账方", "Counterparty"),
             [(String::new(), all.to_owned())].into_iter().chain(parties),
         ),
-        Field::day("day", desk.t("账务日期", "Day")),
+        Field::day("day", desk.t("账务日期", "Business date")),
         Field::choice(
             "class",
-            desk.t("类型", "Class"),
+            desk.t("类型", "Type"),
             [("", all)].into_iter().chain(classes.map(|class| (class.name(), class.called(lang)))),
         ),
         Field::choice(
             "status",
             desk.t("状态", "Status"),
-            [("", desk.t("未了结", "Unresolved")), ("all", all)].into_iter().chain(statuses),
+            [("", desk.t("未平账", "Unresolved")), ("all", all)].into_iter().chain(statuses),
         ),
     ];
     let form = Form::get(DIFFERENCES).hidden("run_id", query.said("run_id"));
     let filled = choices.into_iter().zip(&FILTER[1..]).map(|(field, name)| field.filled(query.get(name)));
-    filled.fold(form, Form::field).button(desk.t("查询", "Show"))
+    filled.fold(form, Form::field).button(desk.t("查询", "Search"))
 }
 
 /// The ways in which a difference can be decided now.
@@ -157,11 +157,11 @@ pub(super) fn possible_ways(desk: &Desk<'_>, row: &Difference) -> Vec<Way> {
 /// The heads of a table of [`cells`].
 pub(crate) fn heads(desk: &Desk<'_>) -> [&'static str; 5] {
     let (ours, theirs) = if desk.visit.own_sp().is_some() {
-        (desk.t("平台记录", "Our record"), desk.t("您的文件", "Your file"))
+        (desk.t("平台记录", "Platform record"), desk.t("商户记录", "Your record"))
     } else {
         (desk.t("我方", "Ours"), desk.t("对方", "Theirs"))
     };
-    [desk.t("差错", "Class"), ours, theirs, desk.t("差额", "Difference"), desk.t("状态", "Status")]
+    [desk.t("差错类型", "Type"), ours, theirs, desk.t("差额", "Difference"), desk.t("状态", "Status")]
 }
 
 /// A difference in one row, with its two sides beside each other.
@@ -224,22 +224,22 @@ pub(super) async fn take_file(mut visit: Visit) -> Shown {
             Err(why) => return Ok(page(&desk, Some(&why))),
         };
 
-    let mut sheet = desk.sheet(desk.t("批量处理结果", "Result of the upload"), DIFFERENCES);
+    let mut sheet = desk.sheet(desk.t("批量处理结果", "Bulk resolution result"), DIFFERENCES);
     sheet.figures(vec![
         (desk.t("已受理", "Accepted"), Cell::count(taken)),
-        (desk.t("被拒绝", "Refused"), Cell::count(refused)),
-        (desk.t("未填写", "Skipped"), Cell::count(passed_over)),
+        (desk.t("未受理", "Rejected"), Cell::count(refused)),
+        (desk.t("已跳过", "Skipped"), Cell::count(passed_over)),
     ]);
-    let mut table = Table::new([desk.t("行", "Line"), desk.t("差错编号", "Difference"), desk.t("结果", "Result")]);
+    let mut table = Table::new([desk.t("行", "Line"), desk.t("差错编号", "Difference ID"), desk.t("结果", "Result")]);
     for line in lines {
         let status = line.status.as_deref().and_then(mpss_domain::accounting::balancing::AdjustmentStatus::named);
         let result = match (line.refused, line.adjustment_id.zip(status)) {
-            (Some(code), _) => Cell::badge(desk.t("被拒绝", "Refused"), Tone::Bad).over(sheet.page.because(&code)),
+            (Some(code), _) => Cell::badge(desk.t("未受理", "Rejected"), Tone::Bad).over(sheet.page.because(&code)),
             (None, Some((id, status))) => status.badge(desk.lang).to(format!("{ADJUSTMENTS}/{id}")),
             (None, None) => continue,
         };
         table.row([Cell::text(line.line), Cell::maybe(line.difference_id), result]);
     }
-    sheet.section(desk.t("逐行结果", "Line by line"), table);
+    sheet.section(desk.t("逐行结果", "Results by row"), table);
     Ok(sheet.shown(None))
 }

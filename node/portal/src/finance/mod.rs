@@ -48,15 +48,15 @@ const REPORTS: &str = "/finance/reports";
 
 /// The navigation: path, the act that it takes, and the name in Chinese and English.
 const WAYS: [(&str, Act, &str, &str); 10] = [
-    (TODAY, Act::AccountingRead, "今日", "Today"),
-    (DIFFERENCES, Act::AccountingRead, "差错", "Differences"),
-    (APPROVALS, Act::AccountingRead, "财务复核", "To approve"),
+    (TODAY, Act::AccountingRead, "工作台", "Overview"),
+    (DIFFERENCES, Act::AccountingRead, "差错处理", "Differences"),
+    (APPROVALS, Act::AccountingRead, "财务复核", "Approvals"),
     (SUSPENSE, Act::AccountingRead, "挂账", "Suspense"),
     (SETTLEMENTS, Act::AccountingRead, "结算", "Settlements"),
-    (DAYS, Act::DayRead, "轧账", "Day-end close"),
+    (DAYS, Act::DayRead, "日终轧账", "Day-end close"),
     (CDR_FILES, Act::CdrRead, "话单", "CDR files"),
-    (CUSTODY, Act::DayRead, "备付金", "Custody"),
-    (TERMS, Act::AccountingRead, "协议", "Terms"),
+    (CUSTODY, Act::DayRead, "备付金", "Client funds"),
+    (TERMS, Act::AccountingRead, "协议", "Agreements"),
     (REPORTS, Act::AccountingRead, "报表", "Reports"),
 ];
 

@@ -51,7 +51,7 @@ pub(super) fn show_payable(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
     rows.sort_by_key(|(row, account)| (account.is_none(), row.due_on));
     let can_instruct = desk.visit.may(Act::PayoutRelease) && rows.iter().any(|(_, account)| account.is_some());
 
-    let mut table = heads(desk, desk.t("付款日", "Due on"));
+    let mut table = heads(desk, desk.t("付款日", "Due date"));
     for (row, account) in rows.into_iter().take(ROWS) {
         let link = statement::link(desk, row);
         table.row([
@@ -66,10 +66,10 @@ pub(super) fn show_payable(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
         let formats = [("pain.001", "ISO 20022 pain.001"), ("csv", "CSV")];
         let form =
             Form::post(PAYOUTS).about(table).field(Field::choice("format", desk.t("文件格式", "File format"), formats));
-        sheet.heading(desk.t("待出款", "To pay out"));
-        sheet.form(form.button(desk.t("为所选项生成出款文件", "Make payout file of ticked rows")));
+        sheet.heading(desk.t("待出款", "Pending payouts"));
+        sheet.form(form.button(desk.t("为所选项生成出款文件", "Create payout file for selected")));
     } else {
-        sheet.section(desk.t("待出款", "To pay out"), table);
+        sheet.section(desk.t("待出款", "Pending payouts"), table);
     }
 }
 
@@ -79,7 +79,7 @@ fn sum(state: &State, file: &PayoutFile) -> Money {
 
 pub(super) fn files<'a>(desk: &Desk<'_>, files: impl Iterator<Item = &'a PayoutFile>) -> Table {
     let mut table = Table::new([
-        desk.t("生成时间", "Made"),
+        desk.t("生成时间", "Created at"),
         desk.t("出款人", "Released by"),
         desk.t("笔数", "Payouts"),
         desk.t("金额", "Amount"),
@@ -112,14 +112,14 @@ pub(super) async fn show(visit: Visit) -> Shown {
         (desk.t("金额", "Amount"), Cell::money(sum(state, file))),
         (desk.t("文件格式", "File format"), Cell::text(file.format.name())),
         (desk.t("出款人", "Released by"), Cell::text(&file.by)),
-        (desk.t("生成时间", "Made"), Cell::time(file.at)),
-        (desk.t("编号", "Reference"), Cell::text(file.id)),
+        (desk.t("生成时间", "Created at"), Cell::time(file.at)),
+        (desk.t("编号", "ID"), Cell::text(file.id)),
         ("SHA-256", Cell::maybe(file.sha256.map(|digest| HEXLOWER.encode(&digest)))),
     ]);
     if visit.may(Act::PayoutRelease) {
         sheet.note(desk.t(
             "请将文件提交银行，且只提交一次。文件含完整账号。",
-            "Hand this file to the bank, once only. It contains full account numbers.",
+            "Submit this file to the bank exactly once. It contains full account numbers.",
         ));
         sheet.links(vec![Cell::text(desk.t("下载出款文件", "Download the payout file")).to(format!("{here}/file"))]);
     }

@@ -34,11 +34,11 @@ pub(super) fn show(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
     table.total(
         [Cell::text(desk.t("合计", "Total"))].into_iter().chain(provinces.iter().map(|_| Cell::default())).chain([sum]),
     );
-    sheet.section(desk.t("省际清算", "Positions between provinces"), table);
+    sheet.section(desk.t("省际清算", "Inter-province positions"), table);
     if netting.is_none() && !pairs.is_empty() {
         sheet.hint(desk.t(
             "仅含与本省的往来；全国平台有完整数据。",
-            "Only pairs with this province. The national platform has all of them.",
+            "Only positions with this province are shown. The national platform has the full data.",
         ));
     }
 
@@ -46,7 +46,7 @@ pub(super) fn show(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
     if !later.is_empty() {
         let later = later.join(desk.t("、", ", "));
         sheet.note(
-            &desk.t(format!("顺延至以后日期清算：{later}。"), format!("To be netted with a later day: {later}.")),
+            &desk.t(format!("顺延至以后日期清算：{later}。"), format!("Netting deferred to a later day: {later}.")),
         );
     }
     for (one, other) in
@@ -54,14 +54,17 @@ pub(super) fn show(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
     {
         sheet.warning(&desk.t(
             format!("{one}与{other}的流水不一致，暂缓清算。"),
-            format!("{one} and {other} disagree, and are held back."),
+            format!("The records of {one} and {other} do not match; netting is on hold."),
         ));
     }
     let mut disagreements =
-        Table::new([desk.t("对方省", "Province"), desk.t("交易及处理", "Transaction, and what was done")]);
+        Table::new([desk.t("对方省", "Province"), desk.t("交易及处理", "Transaction and resolution")]);
     for (peer, what) in row.disagreements.iter().take(ROWS) {
         disagreements.row([Cell::text(name(peer)), Cell::text(what)]);
     }
     let all = row.disagreements.len();
-    sheet.section(&desk.t(format!("省际差异（共 {all} 笔）"), format!("Disagreements ({all} in all)")), disagreements);
+    sheet.section(
+        &desk.t(format!("省际差异（共 {all} 笔）"), format!("Inter-province mismatches ({all})")),
+        disagreements,
+    );
 }

@@ -16,7 +16,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let mut sheet = desk.main_sheet(REPORTS);
     sheet.hint(&desk.t(
         format!("CSV 格式，金额单位为分，每次最多 {DAYS_MAX} 天。"),
-        format!("CSV files with amounts in fen, of up to {DAYS_MAX} days each."),
+        format!("Reports are CSV files with amounts in fen, and cover up to {DAYS_MAX} days."),
     ));
     let all = reports::REPORTS.iter().map(|report| (report.name, desk.t(report.zh, report.en), "")).collect();
     let books = desk.state.books_at(desk.today()).unwrap_or_default();

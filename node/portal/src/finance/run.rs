@@ -52,7 +52,9 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let mut sheet =
         desk.sheet(&desk.t(format!("{party} · {day} 对账"), format!("{party} · reconciliation of {day}")), &here);
     if visit.query.said("repeated").is_some() {
-        sheet.note(desk.t("该文件此前已上传，未作任何更改。", "This file was uploaded before. Nothing has changed."));
+        sheet.note(
+            desk.t("该文件已上传过，未重复处理。", "This file was already uploaded and has not been processed again."),
+        );
     }
     if state.run_status(run) == RunStatus::Matching {
         show_progress(&desk, &mut sheet).await;
@@ -60,12 +62,12 @@ pub(super) async fn show(visit: Visit) -> Shown {
     if run.result.as_ref().is_some_and(|result| result.flooded) {
         sheet.warning(desk.t(
             "差错过多，很可能是文件或格式有误。未自动入账，仅列出前 1000 笔。",
-            "So much differs that the file or its layout is probably wrong. Nothing was posted; the first 1,000 are listed.",
+            "Too many differences: the file or its format is probably wrong. Nothing was posted; the first 1,000 are listed.",
         ));
     } else if run.result.as_ref().is_some_and(|result| result.no_agreement) {
         sheet.note(desk.t(
             "未签订对账协议：仅核对，不入账。",
-            "There is no agreement with them: lines are matched, nothing is posted.",
+            "No agreement with this counterparty: records are matched, but nothing is posted.",
         ));
     }
     let terms = state.agreement_on(&run.counterparty, day);
@@ -74,7 +76,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
         .map(|version| desk.t(format!("第 {version} 版"), format!("Version {version}")));
     sheet.facts(vec![
         (desk.t("状态", "Status"), status(&desk, run)),
-        (desk.t("批次号", "Run"), Cell::text(run.id)),
+        (desk.t("批次号", "Run ID"), Cell::text(run.id)),
         (
             desk.t("文件时限", "File due"),
             terms.and_then(|terms| terms.file_due_at(day)).map(Cell::time).unwrap_or_default(),
@@ -95,7 +97,7 @@ async fn show_progress(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
     let working = desk.visit.api().get::<Working>(&["reconciliations", desk.visit.id()], &[]).await;
     let progress = working.ok().and_then(|working| working.progress).filter(|progress| progress.of > 0);
     let phase = match progress.as_ref().map(|progress| progress.phase.as_str()) {
-        Some("reading") => desk.t("正在读取我方流水", "Reading our lines"),
+        Some("reading") => desk.t("正在读取我方流水", "Reading our records"),
         Some("recording") => desk.t("正在记录结果", "Recording the result"),
         _ => desk.t("正在对账", "Matching"),
     };
@@ -113,10 +115,10 @@ async fn show_progress(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
 fn show_classes(desk: &Desk<'_>, sheet: &mut Sheet<'_>, run: &Run) {
     let mut table = Table::new([
         desk.t("结果", "Result"),
-        desk.t("笔数", "Lines"),
+        desk.t("笔数", "Records"),
         desk.t("金额", "Amount"),
         desk.t("已转挂账", "Posted to suspense"),
-        desk.t("未了结笔数", "Unresolved"),
+        desk.t("未平账笔数", "Unresolved"),
     ]);
     let mut counts = desk.state.run_counts(run);
     counts.retain(|(_, count)| count.lines > 0);
@@ -138,7 +140,7 @@ fn show_classes(desk: &Desk<'_>, sheet: &mut Sheet<'_>, run: &Run) {
     if desk.state.differences_of(run.id).next().is_some() {
         table.total([all, Cell::default(), Cell::default(), Cell::money(parked_in_all), Cell::count(open_in_all)]);
     }
-    sheet.section(desk.t("对账结果", "Result by class"), table);
+    sheet.section(desk.t("对账结果", "Results"), table);
     if parked_in_all != Money::ZERO {
         sheet.hint(super::suspense::signs(desk));
     }
@@ -148,13 +150,13 @@ fn show_files(desk: &Desk<'_>, sheet: &mut Sheet<'_>, run: &Run, here: &str) {
     let mut table = Table::new([
         desk.t("版本", "Version"),
         desk.t("接收时间", "Received"),
-        desk.t("格式", "Layout"),
-        desk.t("笔数", "Lines"),
+        desk.t("格式", "Format"),
+        desk.t("笔数", "Records"),
         desk.t("金额", "Amount"),
         "SHA-256",
     ]);
     for (place, (file, at)) in run.files.iter().enumerate().rev() {
-        let in_force = if place + 1 == run.files.len() { desk.t("现行", "in force") } else { "" };
+        let in_force = if place + 1 == run.files.len() { desk.t("当前版本", "current") } else { "" };
         table.row([
             Cell::text(place + 1).over(in_force),
             Cell::time(*at).over(&file.by),
@@ -165,11 +167,11 @@ fn show_files(desk: &Desk<'_>, sheet: &mut Sheet<'_>, run: &Run, here: &str) {
         ]);
     }
     sheet.heading(desk.t("对账文件", "Files"));
-    sheet.table_or(table, desk.t("尚未收到对方文件。", "Their file has not come yet."));
+    sheet.table_or(table, desk.t("尚未收到对方文件。", "The counterparty's file has not been received."));
     let mut links =
-        vec![Cell::text(desk.t("下载我方流水（CSV）", "Download our lines (CSV)")).to(format!("{here}/ours"))];
+        vec![Cell::text(desk.t("下载我方流水（CSV）", "Download our records (CSV)")).to(format!("{here}/ours"))];
     if run.file().is_some() && desk.visit.may(Act::PayoutRelease) {
-        links.push(Cell::text(desk.t("下载对方文件", "Download their file")).to(format!("{here}/theirs")));
+        links.push(Cell::text(desk.t("下载对方文件", "Download counterparty file")).to(format!("{here}/theirs")));
     }
     sheet.links(links);
 }

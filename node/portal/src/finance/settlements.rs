@@ -40,10 +40,10 @@ pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
         Cell::money(parties.iter().map(|party| of(party)).sum())
     };
     sheet.figures(vec![
-        (desk.t("待出款", "To pay out"), Cell::money(payouts::payable(state).map(|row| row.payout).sum())),
-        (desk.t("待收款", "To receive"), sum(|party| party.awaited)),
-        (desk.t("商户风险准备金", "Merchants' reserves"), sum(|party| party.reserve())),
-        (desk.t("商户欠款", "Merchants' debts"), sum(standing::debt)),
+        (desk.t("待出款", "Pending payouts"), Cell::money(payouts::payable(state).map(|row| row.payout).sum())),
+        (desk.t("待收款", "Pending receipts"), sum(|party| party.awaited)),
+        (desk.t("商户风险准备金", "Merchant reserves"), sum(|party| party.reserve())),
+        (desk.t("商户欠款", "Merchant debt"), sum(standing::debt)),
     ]);
     payouts::show_payable(desk, &mut sheet);
 
@@ -51,10 +51,10 @@ pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     parties.sort_by_cached_key(|party| !is_due(desk, &party.counterparty));
     let (parties, paged) = sheet.part_of(parties);
     let mut table = Table::new([
-        desk.t("对方", "Counterparty"),
-        desk.t("下期应付", "We pay next"),
-        desk.t("下期应收", "They pay next"),
-        desk.t("付款日", "Due on"),
+        desk.t("结算对象", "Counterparty"),
+        desk.t("下期应付", "Next payable"),
+        desk.t("下期应收", "Next receivable"),
+        desk.t("付款日", "Due date"),
         desk.t("风险准备金", "Reserve"),
         desk.t("欠款", "Debt"),
         desk.t("状态", "Status"),
@@ -65,9 +65,9 @@ pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
         let status = match state.agreement_on(with, desk.today()) {
             None => Cell::badge(desk.t("未签协议", "No agreement"), Tone::Plain),
             Some(_) if state.payout_account_failed(with) => {
-                Cell::badge(desk.t("账户需更换", "Account refused"), Tone::Bad)
+                Cell::badge(desk.t("账户需更换", "Account rejected by bank"), Tone::Bad)
             }
-            Some(_) if is_drawn(desk, with) => Cell::badge(desk.t("待复核", "To approve"), Tone::Plain),
+            Some(_) if is_drawn(desk, with) => Cell::badge(desk.t("待复核", "Pending approval"), Tone::Plain),
             Some(_) if is_due(desk, with) => Cell::badge(desk.t("可结算", "Ready to settle"), Tone::Warn),
             Some(_) => Cell::default(),
         };
@@ -85,17 +85,17 @@ pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
     if paged.pages > 1 || desk.visit.query.said("q").is_some() {
         sheet.form(Form::search(desk.visit, SETTLEMENTS, desk.t("名称或编号", "Name or ID")));
     }
-    sheet.table_or(table, desk.t("暂无可结算的对方。", "Nobody to settle with."));
+    sheet.table_or(table, desk.t("暂无结算对象。", "No counterparties to settle with."));
     sheet.pages(paged);
 
     let all: Vec<_> = state.settlements().collect();
     sheet.section(
-        desk.t("最近的结算单", "Latest settlements"),
+        desk.t("最近的结算单", "Recent settlements"),
         statement::table(desk, all.into_iter().rev().take(NEWEST)),
     );
     let files: Vec<_> = state.payout_files().collect();
     sheet.section(
-        desk.t("最近的出款文件", "Latest payout files"),
+        desk.t("最近的出款文件", "Recent payout files"),
         payouts::files(desk, files.into_iter().rev().take(NEWEST)),
     );
     sheet.shown(why)

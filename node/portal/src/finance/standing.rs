@@ -41,7 +41,7 @@ pub(super) fn next(desk: &Desk<'_>, with: &Counterparty) -> Option<Settlement> {
 pub(crate) fn show_figures(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterparty) {
     let (next, party) = (next(desk, with), desk.state.party(with));
     let (label, amount) = match &next {
-        Some(next) if next.expected.is_positive() => (desk.t("下期应收", "Next to receive"), next.expected),
+        Some(next) if next.expected.is_positive() => (desk.t("下期应收", "Next receivable"), next.expected),
         next => (desk.t("下期结算金额", "Next payout"), next.as_ref().map_or(Money::ZERO, |next| next.payout)),
     };
     let when = next.map(|next| (next.upto_day, next.due_on)).map(|(upto, due)| match upto < desk.today() {
@@ -54,7 +54,7 @@ pub(crate) fn show_figures(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counte
     let unpaid = desk.state.settlements_of(with).filter(is_unpaid).map(|row| row.payout + row.expected).sum();
     let mut figures = vec![
         (label, Cell::money(amount).over(when.unwrap_or_default())),
-        (desk.t("已结算，待到账", "Settled, not yet paid"), Cell::money(unpaid)),
+        (desk.t("已结算，待到账", "Settled, awaiting payment"), Cell::money(unpaid)),
     ];
     if let Some(party) = party.filter(|_| matches!(with, Counterparty::Sp(_))) {
         let since = party.debt_since.map(|day| desk.t(format!("自 {day} 起"), format!("since {day}")));
@@ -74,7 +74,7 @@ pub(crate) fn show_figures(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counte
     if desk.state.payout_account_failed(with) {
         sheet.warning(desk.t(
             "上一笔出款被银行退回。更换收款账户后才能再次出款。",
-            "The bank returned a payout. Nothing more is paid until the payout account is changed.",
+            "The bank returned the last payout. Payouts are on hold until the payout account is changed.",
         ));
     }
 }
@@ -82,7 +82,7 @@ pub(crate) fn show_figures(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counte
 /// The days that are not settled, the parts of the reserve, and the settlements so far.
 pub(crate) fn show_lists(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterparty) {
     let mut days = Table::new([
-        desk.t("日期", "Day"),
+        desk.t("日期", "Date"),
         desk.t("交易额", "Gross"),
         desk.t("退款与冲正", "Refunds and reversals"),
         desk.t("手续费", "Fees"),
@@ -92,9 +92,9 @@ pub(crate) fn show_lists(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterp
         let amounts = [sums.sales, -sums.back, -sums.fees, sums.sales - sums.back - sums.fees];
         days.row([Cell::day(day)].into_iter().chain(amounts.map(Cell::money)));
     }
-    sheet.section(desk.t("尚未结算", "Not settled yet"), days);
+    sheet.section(desk.t("未结算交易", "Unsettled"), days);
 
-    let mut reserves = Table::new([desk.t("返还日期", "Released on"), desk.t("金额", "Amount")]);
+    let mut reserves = Table::new([desk.t("返还日期", "Release date"), desk.t("金额", "Amount")]);
     for (day, amount) in desk.state.party(with).iter().flat_map(|party| &party.reserves) {
         reserves.row([Cell::day(*day), Cell::money(*amount)]);
     }
@@ -125,13 +125,13 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Shown {
         Cell::text(desk.t("协议、费率与收款账户", "Agreement, fees and payout account")).to(format!("{TERMS}/{id}")),
     ]);
     if state.agreement_on(&with, desk.today()).is_none() {
-        sheet.note(desk.t("未签订协议，不能结算。", "There is no agreement with them, so nothing can be settled."));
+        sheet.note(desk.t("未签订协议，不能结算。", "Settlement requires an agreement with this counterparty."));
     } else if desk.visit.may(Act::SettlementMake) && !settlements::is_drawn(desk, &with) {
         let upto = settles_upto(desk, &with).unwrap_or(desk.today()).min(desk.days_ago(1));
-        let day = Field::day("upto_day", desk.t("结算截至（须已日切）", "Settle up to (a day that is over)"))
+        let day = Field::day("upto_day", desk.t("结算截止日（须已日切）", "Settle through (a past business date)"))
             .filled(upto)
             .required();
-        sheet.form(Form::post(here).field(day).button(desk.t("生成结算单", "Draw up settlement")));
+        sheet.form(Form::post(here).field(day).button(desk.t("生成结算单", "Create settlement")));
     }
     show_lists(desk, &mut sheet, &with);
     Ok(sheet.shown(why))

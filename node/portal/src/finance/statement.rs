@@ -44,14 +44,14 @@ pub(super) fn link(desk: &Desk<'_>, row: &Settlement) -> Cell {
 pub(super) fn table<'a>(desk: &Desk<'_>, rows: impl IntoIterator<Item = &'a Settlement>) -> Table {
     let mut table = Table::new([
         desk.t("结算单", "Settlement"),
-        desk.t("交易净额", "Net trade"),
+        desk.t("交易净额", "Net amount"),
         desk.t("手续费", "Fees"),
         desk.t("结算金额", "Amount"),
-        desk.t("付款日", "Due on"),
+        desk.t("付款日", "Due date"),
         desk.t("状态", "Status"),
     ]);
     for row in rows {
-        let direction = if row.expected.is_positive() { desk.t("应收", "to receive") } else { "" };
+        let direction = if row.expected.is_positive() { desk.t("应收", "receivable") } else { "" };
         table.row([
             link(desk, row),
             Cell::money(row.sums.sales - row.sums.back),
@@ -75,8 +75,8 @@ pub(crate) fn head<'a>(desk: &Desk<'a>, row: &Settlement) -> Sheet<'a> {
     let account = account.map_or(desk.state.payout_account_version(&row.counterparty), |payout| payout.account);
     sheet.facts(vec![
         (desk.t("状态", "Status"), row.status.badge(desk.lang)),
-        (desk.t("对方", "Counterparty"), staff(desk.party_at(STANDING, &row.counterparty))),
-        (desk.t("付款日", "Due on"), Cell::day(row.due_on)),
+        (desk.t("结算对象", "Counterparty"), staff(desk.party_at(STANDING, &row.counterparty))),
+        (desk.t("付款日", "Due date"), Cell::day(row.due_on)),
         (desk.t("到账日", "Paid on"), Cell::maybe(row.paid_on)),
         (
             desk.t("收款账户", "Payout account"),
@@ -88,7 +88,7 @@ pub(crate) fn head<'a>(desk: &Desk<'a>, row: &Settlement) -> Sheet<'a> {
         ),
         (desk.t("经办人", "Maker"), staff(Cell::text(&row.by))),
         (desk.t("复核人", "Checker"), staff(Cell::text(&row.decided_by))),
-        (desk.t("结算单号", "Reference"), Cell::text(row.id)),
+        (desk.t("结算单号", "Settlement ID"), Cell::text(row.id)),
     ]);
     sheet.figures(sum(desk, row));
     sheet
@@ -101,25 +101,25 @@ fn sum(desk: &Desk<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
     let turned = |amount: Money| if collects { -amount } else { amount };
     let fees = if matches!(row.counterparty, Counterparty::Sp(_)) { -row.sums.fees } else { turned(row.sums.fees) };
     let reserve = if row.reserve.is_negative() {
-        desk.t("准备金转出", "From the reserve")
+        desk.t("准备金转出", "Reserve released")
     } else {
-        desk.t("计提准备金", "Kept as reserve")
+        desk.t("计提准备金", "Reserve withheld")
     };
     let carried = if row.carried.is_negative() {
         desk.t("欠款结转下期", "Debt carried forward")
     } else {
-        desk.t("不足起付额，结转下期", "Below the minimum, carried")
+        desk.t("不足起付额，结转下期", "Below minimum payout, carried forward")
     };
     let parts = [
         (desk.t("交易额", "Gross"), row.sums.sales),
         (desk.t("退款与冲正", "Refunds and reversals"), -row.sums.back),
         (desk.t("手续费", "Fees"), fees),
-        (desk.t("上期结转与调账", "Brought forward, adjustments"), turned(row.carried_in)),
+        (desk.t("上期结转与调账", "Brought forward and adjustments"), turned(row.carried_in)),
         (reserve, -row.reserve),
         (carried, turned(-row.carried)),
     ];
     let last = if row.expected.is_positive() {
-        desk.t("＝ 应收金额", "= To receive")
+        desk.t("＝ 应收金额", "= Receivable")
     } else {
         desk.t("＝ 出款金额", "= Payout")
     };
@@ -138,7 +138,7 @@ pub(crate) async fn show_lines(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Set
     let rows = statement.rows(&desk.visit.portal.context, ((paged.page - 1) * ROWS) as u64, ROWS).await;
 
     let mut table = Table::new([
-        desk.t("明细", "Line"),
+        desk.t("交易", "Transaction"),
         desk.t("时间", "Time"),
         desk.t("金额", "Amount"),
         desk.t("手续费", "Fee"),
@@ -157,7 +157,7 @@ pub(crate) async fn show_lines(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Set
         let id = order.map(|id| id.to_string()).or(line.ours.map(|id| id.to_string())).unwrap_or(line.theirs);
         let earlier = earlier.and_then(|id| desk.state.settlement(id));
         let earlier =
-            earlier.map(|row| format!("{} {}", desk.t("原结算周期", "first settled with"), period(desk, row)));
+            earlier.map(|row| format!("{} {}", desk.t("原结算周期", "originally settled in"), period(desk, row)));
         table.row([
             link.into_iter().fold(what, Cell::to).over(id),
             Cell::time(at).over(earlier.unwrap_or_default()),
@@ -169,7 +169,7 @@ pub(crate) async fn show_lines(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Set
             ),
         ]);
     }
-    sheet.section(desk.t("交易明细", "Lines"), table);
+    sheet.section(desk.t("交易明细", "Transactions"), table);
     sheet.pages(paged);
     sheet.links(vec![
         Cell::text(desk.t("下载结算单（CSV）", "Download the statement (CSV)"))
@@ -199,14 +199,14 @@ async fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Shown {
         if row.status == SettlementStatus::Instructed {
             let means = desk.t(
                 "仅在银行已确认、对账单尚未送达时使用。",
-                "Only when the bank has confirmed it ahead of its statement.",
+                "Use only if the bank has confirmed the payout and its statement has not arrived yet.",
             );
             sheet.form(form("paid").asking(desk.t("登记已到账", "Record as paid"), means));
         }
         if matches!(row.status, SettlementStatus::Instructed | SettlementStatus::Paid) {
             let means = desk.t(
                 "款项转回应付；更换收款账户后才能再次出款。",
-                "The amount is payable again, and is not sent before the payout account is changed.",
+                "The amount becomes payable again and is held until the payout account is changed.",
             );
             sheet.form(form("returned").asking(desk.t("登记退票", "Record as returned"), means));
         }

@@ -32,7 +32,7 @@ pub(super) fn balance(desk: &Desk<'_>) -> Cell {
 
 /// What the sign of an amount in suspense means.
 pub(super) fn signs(desk: &Desk<'_>) -> &'static str {
-    desk.t("挂账金额正数为贷方，负数为借方。", "In suspense a positive amount is a credit, a negative one a debit.")
+    desk.t("挂账金额正数为贷方，负数为借方。", "Positive suspense amounts are credits; negative amounts are debits.")
 }
 
 pub(super) async fn show(visit: Visit) -> Shown {
@@ -43,19 +43,19 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let (credit, debit) = (sum(Money::is_positive), sum(Money::is_negative));
     sheet.figures(vec![
         (desk.t("余额", "Balance"), balance(&desk)),
-        (desk.t("贷方合计", "Credit items"), Cell::money(credit)),
-        (desk.t("借方合计", "Debit items"), Cell::money(-debit)),
+        (desk.t("贷方合计", "Total credits"), Cell::money(credit)),
+        (desk.t("借方合计", "Total debits"), Cell::money(-debit)),
         (desk.t("笔数", "Items"), Cell::count(items.len())),
     ]);
 
     let first = desk.days_ago(PLOT_DAYS - 1);
     let at_cuts = (first.0..today.0).map(|day| state.day(BusinessDay(day)).map(|row| row.suspense));
     let balances = at_cuts.chain([Some(credit + debit)]).collect();
-    sheet.heading(desk.t("近 30 天余额", "Balance over 30 days"));
+    sheet.heading(desk.t("近 30 天余额", "Balance, last 30 days"));
     sheet.plot(Plot::by_day(
         desk.lang,
         first,
-        &[(desk.t("日终余额（今日为当前余额）", "Balance at day end (today: now)"), balances)],
+        &[(desk.t("日终余额（今日为当前余额）", "End-of-day balance (current balance for today)"), balances)],
     ));
     sheet.hint(signs(&desk));
     sheet.section(desk.t("账龄", "Ageing"), ageing(&desk));
@@ -63,7 +63,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let (rows, paged) = sheet.part_of(items);
     let mut table = Table::new([
         desk.t("差错", "Difference"),
-        desk.t("对方", "Counterparty"),
+        desk.t("对账方", "Counterparty"),
         desk.t("账龄（天）", "Age (days)"),
         desk.t("金额", "Amount"),
         desk.t("状态", "Status"),
@@ -80,7 +80,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
         ]);
     }
     sheet.heading(desk.t("挂账明细", "Items, oldest first"));
-    sheet.table_or(table, desk.t("没有挂账。", "Nothing is in suspense."));
+    sheet.table_or(table, desk.t("暂无挂账。", "No suspense items."));
     sheet.pages(paged);
     Ok(sheet.shown(None))
 }
@@ -107,7 +107,7 @@ fn ageing(desk: &Desk<'_>) -> Table {
         firsts.zip(AGE_BANDS).map(|(first, last)| desk.t(format!("{first}–{last} 天"), format!("{first}–{last} days")));
     let oldest = AGE_BANDS[AGE_BANDS.len() - 1];
     let older = desk.t(format!("{oldest} 天以上"), format!("Over {oldest} days"));
-    let mut table = Table::new([desk.t("对方", "Counterparty").to_owned()].into_iter().chain(bands).chain([older]));
+    let mut table = Table::new([desk.t("对账方", "Counterparty").to_owned()].into_iter().chain(bands).chain([older]));
     for (party, bands) in by_party {
         let name =
             Cell::text(desk.party(party)).to(format!("{DIFFERENCES}?counterparty={}", encoded(&party.to_string())));

@@ -21,35 +21,35 @@ use crate::visit::{Shown, Visit};
 const FIELDS: &[(&str, &str, &str)] = &[
     ("version", "版本", "Version"),
     ("valid_from", "生效日期", "Valid from"),
-    ("authority", "以谁为准", "Whose books prevail"),
-    ("layout", "文件格式", "File layout"),
-    ("their_cut", "对方日切时间", "Their cut-off time"),
-    ("file_due", "文件时限（次日）", "File due, next day"),
-    ("wait_files", "待对等待文件数", "Further files a line waits for"),
+    ("authority", "对账基准", "System of record"),
+    ("layout", "文件格式", "File format"),
+    ("their_cut", "对方日切时间", "Counterparty cut-off time"),
+    ("file_due", "文件时限（次日）", "File deadline (next day)"),
+    ("wait_files", "未达账等待期（文件数）", "Grace period for unmatched records (files)"),
     ("tolerance_fen", "金额容差", "Tolerance"),
-    ("differences_max_ppm", "差错率上限", "Nothing is posted above"),
-    ("park", "差错自动挂账", "Differences go to suspense"),
-    ("auto_max_fen", "自动处理上限", "Decided automatically up to"),
-    ("approval_from_fen", "复核起点", "Checker needed from"),
-    ("write_off_auto_fen", "自动核销上限", "Written off automatically up to"),
-    ("suspense_days", "挂账期限（天）", "Days allowed in suspense"),
+    ("differences_max_ppm", "差错率上限", "Maximum difference rate"),
+    ("park", "差错自动挂账", "Auto-post differences to suspense"),
+    ("auto_max_fen", "自动处理上限", "Auto-resolution limit"),
+    ("approval_from_fen", "复核起点金额", "Approval threshold"),
+    ("write_off_auto_fen", "自动核销上限", "Auto write-off limit"),
+    ("suspense_days", "挂账期限（天）", "Suspense limit (days)"),
     ("pays_late_acceptance", "逾期受理仍予结算", "Late acceptances are paid"),
-    ("payer", "付款户名", "Their name as payer"),
+    ("payer", "付款户名", "Payer name"),
     ("settle.period", "结算周期", "Settlement period"),
-    ("settle.day", "周期截止日", "Last day of a period"),
-    ("settle.delay_days", "付款延后（工作日）", "Working days until payment"),
+    ("settle.day", "周期截止日", "Period end day"),
+    ("settle.delay_days", "付款账期（工作日）", "Payment terms (working days)"),
     ("settle.reserve_ppm", "准备金比例", "Reserve rate"),
-    ("settle.reserve_days", "准备金留存（天）", "Days a reserve is kept"),
+    ("settle.reserve_days", "准备金留存（天）", "Reserve holding period (days)"),
     ("settle.payout_min_fen", "起付额", "Minimum payout"),
-    ("settle.debt_days", "欠款期限（天）", "Days allowed in debt"),
-    ("refund_fee", "退款手续费", "Fee of a refunded order"),
+    ("settle.debt_days", "欠款期限（天）", "Debt limit (days)"),
+    ("refund_fee", "退款手续费", "Fee on refunds"),
     ("product_id", "商品", "Product"),
-    ("application", "业务类型", "Application"),
+    ("application", "业务类型", "Product type"),
     ("ppm", "比例", "Rate"),
-    ("upto_fen", "当月累计至", "Up to, in a month"),
-    ("fixed_fen", "每笔加收", "Plus, per order"),
-    ("min_fen", "每笔最低", "At least"),
-    ("max_fen", "每笔封顶", "At most"),
+    ("upto_fen", "当月累计至", "Monthly volume up to"),
+    ("fixed_fen", "每笔固定费用", "Fixed fee per order"),
+    ("min_fen", "每笔最低", "Minimum fee"),
+    ("max_fen", "每笔封顶", "Maximum fee"),
     ("sp_id", "商户", "Merchant"),
     ("rules", "规则", "Rule"),
     ("tiers", "档", "Tier"),
@@ -57,13 +57,13 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("name", "户名", "Account holder"),
     ("bank", "开户行", "Bank"),
     ("last_four", "账号末四位", "Last four digits"),
-    ("records_max", "话单文件条数上限", "Records in a CDR file at most"),
-    ("bytes_max", "话单文件字节上限", "Bytes in a CDR file at most"),
-    ("open_ms_max", "话单文件时长上限（毫秒）", "A CDR file stays open for (ms)"),
+    ("records_max", "话单文件条数上限", "Maximum records per CDR file"),
+    ("bytes_max", "话单文件字节上限", "Maximum bytes per CDR file"),
+    ("open_ms_max", "话单文件时长上限（毫秒）", "Maximum CDR file duration (ms)"),
     ("holidays", "节假日", "Bank holidays"),
     ("working_days", "调休工作日", "Weekend working days"),
     ("net_debit_cap_fen", "省际净应付限额", "Net debit cap"),
-    ("positions_due", "省际头寸时限（次日）", "Positions due, next day"),
+    ("positions_due", "省际头寸时限（次日）", "Position deadline (next day)"),
 ];
 
 /// The name of a field; the API's own where it has none.
@@ -109,7 +109,7 @@ fn per_cent(ppm: i128) -> String {
 
 fn refund_fee(desk: &Desk<'_>, fee: RefundFee) -> &'static str {
     if fee == RefundFee::Returned {
-        desk.t("按比例退还", "Returned in proportion")
+        desk.t("按比例退还", "Returned pro rata")
     } else {
         desk.t("不退还", "Not returned")
     }
@@ -135,19 +135,19 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let desk = Desk::open(&visit, Act::AccountingRead).await?;
     let mut sheet = desk.main_sheet(TERMS);
     sheet.hint(desk.t(
-        "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），在“财务复核”中由另一人复核后生效。",
-        "Agreements, fee plans and payout accounts are submitted at the API (such as PUT /v1/agreements/bank), and count once a second person has approved them under “To approve”.",
+        "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），由他人在“财务复核”中复核后生效。",
+        "Agreements, fee plans and payout accounts are submitted through the API (for example PUT /v1/agreements/bank). They take effect once another user approves them under “Approvals”.",
     ));
     let sps = desk.state.sps().map(|sp| Counterparty::Sp(sp.id));
     let agreed = desk.state.agreements().map(|terms| terms.counterparty.clone());
     let (parties, paged) =
         sheet.part_of(agreed.filter(|with| !matches!(with, Counterparty::Sp(_))).chain(sps).collect());
     let mut table = Table::new([
-        desk.t("对方", "Counterparty"),
+        desk.t("签约方", "Counterparty"),
         desk.t("生效日期", "Valid from"),
-        desk.t("以谁为准", "Whose books prevail"),
-        desk.t("结算周期", "Settlement"),
-        desk.t("复核起点", "Checker from"),
+        desk.t("对账基准", "System of record"),
+        desk.t("结算周期", "Settlement period"),
+        desk.t("复核起点金额", "Approval threshold"),
     ]);
     for with in parties {
         let terms = desk.state.agreement_on(&with, desk.today()).or(desk.state.agreement_versions(&with).last());
@@ -160,7 +160,7 @@ pub(super) async fn list(visit: Visit) -> Shown {
                 Period::Weekly(_) => desk.t(format!("按周，T+{days}"), format!("Weekly, T+{days}")),
                 Period::Monthly(_) => desk.t(format!("按月，T+{days}"), format!("Monthly, T+{days}")),
             };
-            let class = if terms.counterparty == with { "" } else { desk.t("通用协议", "standard terms") };
+            let class = if terms.counterparty == with { "" } else { desk.t("通用协议", "default agreement") };
             [
                 Cell::day(terms.valid_from).over(class),
                 Cell::text(terms.authority.called(desk.lang)),
@@ -184,16 +184,16 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let (state, today) = (&desk.state, desk.today());
     let with = desk.named(|state, with: Counterparty| state.check_counterparty(&with).is_ok().then_some(with))?;
     let here = format!("{TERMS}/{}", mpss_channels::http::encoded(visit.id()));
-    let mut sheet = desk.sheet(&format!("{} · {}", desk.t("协议", "Terms"), desk.party(&with)), &here);
+    let mut sheet = desk.sheet(&format!("{} · {}", desk.t("协议", "Agreements"), desk.party(&with)), &here);
     if let Some(account) = account(&desk, &with, state.payout_account_version(&with)) {
         sheet.facts(vec![(desk.t("收款账户", "Payout account"), Cell::text(account))]);
     }
     if let Counterparty::Sp(sp) = with {
         show_plans(&desk, &mut sheet, sp);
     }
-    sheet.heading(desk.t("现行协议", "Agreement in force"));
+    sheet.heading(desk.t("现行协议", "Current agreement"));
     let now = state.agreement_on(&with, today).map(|terms| fields(&desk, &terms.to_json()));
-    sheet.table_or(now.unwrap_or_default(), desk.t("未签协议。", "There is no agreement."));
+    sheet.table_or(now.unwrap_or_default(), desk.t("未签协议。", "No agreement."));
     for terms in state.agreement_versions(&with).iter().filter(|terms| terms.valid_from > today) {
         let from = terms.valid_from;
         sheet.section(
@@ -206,7 +206,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 /// A merchant's fee plan in force, and those to come.
 pub(crate) fn show_plans(desk: &Desk<'_>, sheet: &mut Sheet<'_>, sp: SpId) {
-    sheet.heading(desk.t("现行费率", "Fees in force"));
+    sheet.heading(desk.t("现行费率", "Current fees"));
     match desk.state.fee_plan_on(sp, desk.today()) {
         Some(plan) => show_plan(desk, sheet, plan),
         None => sheet.nothing(desk.t("不收取手续费。", "No fees are charged.")),
@@ -223,10 +223,10 @@ fn show_plan(desk: &Desk<'_>, sheet: &mut Sheet<'_>, plan: &FeePlan) {
     let mut table = Table::new([
         desk.t("适用范围", "Applies to"),
         desk.t("费率", "Rate"),
-        desk.t("每笔加收", "Plus, per order"),
-        desk.t("每笔最低", "At least"),
-        desk.t("每笔封顶", "At most"),
-        desk.t("退款手续费", "On refunds"),
+        desk.t("每笔固定费用", "Fixed fee per order"),
+        desk.t("每笔最低", "Minimum fee"),
+        desk.t("每笔封顶", "Maximum fee"),
+        desk.t("退款手续费", "Fee on refunds"),
     ]);
     for rule in &plan.rules {
         let product = rule

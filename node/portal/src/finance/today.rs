@@ -27,22 +27,22 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> axum::response::Response {
     let (state, today) = (&desk.state, desk.today());
-    let mut sheet = desk.sheet(&desk.t(format!("今日 · {today}"), format!("Today · {today}")), TODAY);
+    let mut sheet = desk.sheet(&desk.t(format!("工作台 · {today}"), format!("Overview · {today}")), TODAY);
     upload::explain(desk, &mut sheet, why);
     let waiting = Waiting::of(state);
     let payable = payouts::payable(state).map(|row| row.payout).sum();
     sheet.figures(vec![
-        (desk.t("未了结差错", "Unresolved differences"), Cell::count(state.open_differences().count()).to(DIFFERENCES)),
-        (desk.t("挂账余额", "In suspense"), super::suspense::balance(desk).to(SUSPENSE)),
-        (desk.t("待复核", "To approve"), Cell::count(waiting.makers().len()).to(APPROVALS)),
-        (desk.t("待出款", "To pay out"), Cell::money(payable).to(SETTLEMENTS)),
+        (desk.t("未平账差错", "Unresolved differences"), Cell::count(state.open_differences().count()).to(DIFFERENCES)),
+        (desk.t("挂账余额", "Suspense balance"), super::suspense::balance(desk).to(SUSPENSE)),
+        (desk.t("待复核", "Pending approval"), Cell::count(waiting.makers().len()).to(APPROVALS)),
+        (desk.t("待出款", "Pending payouts"), Cell::money(payable).to(SETTLEMENTS)),
     ]);
 
     show_alarms(desk, &mut sheet);
     show_work(desk, &mut sheet, &waiting);
     show_grid(desk, &mut sheet);
     if desk.visit.may(Act::ReconUpload) {
-        sheet.heading(desk.t("上传对账文件", "Upload a counterparty's file"));
+        sheet.heading(desk.t("上传对账文件", "Upload a reconciliation file"));
         sheet.form(upload::form(desk));
     }
     sheet.shown(why)
@@ -68,7 +68,7 @@ fn show_alarms(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
         (page.into_iter().fold(what, Cell::to), Cell::badge(&same.len().to_string(), Tone::Bad))
     };
     if !all.is_empty() {
-        sheet.heading(desk.t("告警", "Alarms"));
+        sheet.heading(desk.t("告警", "Alerts"));
         sheet.list(all.chunk_by(|one, next| one.code == next.code).map(line).collect());
     }
 }
@@ -97,23 +97,23 @@ fn show_work(desk: &Desk<'_>, sheet: &mut Sheet<'_>, waiting: &Waiting<'_>) {
     let lines = [
         (
             Some(Act::ReconApprove),
-            desk.t("复核调账、结算单和协议变更", "Approve adjustments, settlements and terms"),
+            desk.t("复核调账、结算单和协议变更", "Approve adjustments, settlements and agreements"),
             APPROVALS,
             makers.len() - own,
         ),
-        (Some(Act::ReconAdjust), desk.t("处理差错", "Decide differences"), DIFFERENCES, undecided.count()),
-        (Some(Act::SettlementMake), desk.t("生成到期的结算单", "Draw up settlements that are due"), SETTLEMENTS, due),
+        (Some(Act::ReconAdjust), desk.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.count()),
+        (Some(Act::SettlementMake), desk.t("生成到期的结算单", "Create due settlements"), SETTLEMENTS, due),
         (
             Some(Act::PayoutRelease),
-            desk.t("向银行发出出款指令", "Instruct the bank to pay out"),
+            desk.t("向银行发出出款指令", "Send payout instructions to the bank"),
             SETTLEMENTS,
             payouts::payable(state).count(),
         ),
-        (None, desk.t("我已提交，等待他人复核", "Submitted by me, waiting for a checker"), APPROVALS, own),
-        (None, desk.t("已追讨，等待对方补款", "Claimed, waiting for the counterparty"), SUSPENSE, claims),
+        (None, desk.t("我已提交，等待他人复核", "Submitted by me, pending approval"), APPROVALS, own),
+        (None, desk.t("已追讨，等待对方补款", "Claimed, awaiting counterparty payment"), SUSPENSE, claims),
         (
             None,
-            desk.t("已发出款指令，等待银行对账单", "Instructed, waiting for the bank's statement"),
+            desk.t("已发出款指令，等待银行对账单", "Payout sent, awaiting bank statement"),
             SETTLEMENTS,
             payouts::under_way(state),
         ),
@@ -129,15 +129,15 @@ fn show_work(desk: &Desk<'_>, sheet: &mut Sheet<'_>, waiting: &Waiting<'_>) {
     }
 
     if desk.visit.may(Act::ReconAdjust) {
-        sheet.heading(desk.t("待我处理", "Needs me"));
+        sheet.heading(desk.t("我的待办", "My tasks"));
         if mine.is_empty() {
-            sheet.nothing(desk.t("暂无待办事项。", "Nothing needs you now."))
+            sheet.nothing(desk.t("暂无待办事项。", "No pending tasks."))
         } else {
             sheet.list(mine)
         }
     }
     if !others.is_empty() {
-        sheet.heading(desk.t("等待他人", "Waiting for others"));
+        sheet.heading(desk.t("待他人处理", "Waiting on others"));
         sheet.list(others);
     }
 }
@@ -166,7 +166,7 @@ fn show_grid(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
 
     let (parties, paged) = sheet.part_of(parties);
     let heads = shown.iter().map(|day| day.to_string().split_off(5));
-    let mut grid = Table::new([desk.t("对方", "Counterparty").to_owned()].into_iter().chain(heads));
+    let mut grid = Table::new([desk.t("对账方", "Counterparty").to_owned()].into_iter().chain(heads));
     let closes = shown.iter().map(|day| days::status(desk, *day).to(format!("{DAYS}/{day}")));
     grid.row([Cell::text(desk.t("日终轧账", "Day-end close"))].into_iter().chain(closes));
     for party in parties {
@@ -177,9 +177,8 @@ fn show_grid(desk: &Desk<'_>, sheet: &mut Sheet<'_>) {
     sheet.pages(paged);
 
     let at = |day: u32| format!("{TODAY}?until={}", BusinessDay(day));
-    let newer =
-        (last < desk.today()).then(|| Cell::text(desk.t("← 较近日期", "← Later days")).to(at(last.0 + GRID_DAYS)));
-    let older = (first > oldest).then(|| Cell::text(desk.t("更早日期 →", "Earlier days →")).to(at(first.0 - 1)));
+    let newer = (last < desk.today()).then(|| Cell::text(desk.t("← 较新", "← Newer")).to(at(last.0 + GRID_DAYS)));
+    let older = (first > oldest).then(|| Cell::text(desk.t("更早 →", "Older →")).to(at(first.0 - 1)));
     sheet.links(newer.into_iter().chain(older).collect());
 }
 
@@ -188,9 +187,9 @@ fn cell(desk: &Desk<'_>, party: &Counterparty, day: BusinessDay) -> Cell {
     let open = desk.state.differences_of(run.id).filter(|row| !row.status.is_over()).count();
     let below = match (run.file().map(|file| file.lines), open) {
         (None, _) => String::new(),
-        (Some(1), 0) => desk.t("1 笔", "1 line").to_owned(),
-        (Some(lines), 0) => desk.t(format!("{lines} 笔"), format!("{lines} lines")),
-        (Some(_), open) => desk.t(format!("{open} 笔未了结"), format!("{open} unresolved")),
+        (Some(1), 0) => desk.t("1 笔", "1 record").to_owned(),
+        (Some(lines), 0) => desk.t(format!("{lines} 笔"), format!("{lines} records")),
+        (Some(_), open) => desk.t(format!("{open} 笔未平账"), format!("{open} unresolved")),
     };
     run::status(desk, run).to(format!("{RUNS}/{}", run.id)).over(below)
 }

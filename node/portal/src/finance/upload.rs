@@ -49,12 +49,14 @@ pub(super) fn form(desk: &Desk<'_>) -> Form {
     let own = state.layouts().map(|name| name.to_string());
     let layouts =
         Layout::BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).chain(own).map(|name| (name.clone(), name));
-    let layouts = [(String::new(), desk.t("按协议", "As agreed").to_owned())].into_iter().chain(layouts);
+    let layouts = [(String::new(), desk.t("按协议", "Per agreement").to_owned())].into_iter().chain(layouts);
     Form::post("/finance/upload")
-        .field(Field::choice("counterparty", desk.t("对方", "Counterparty"), parties).filled(sent.get("counterparty")))
+        .field(
+            Field::choice("counterparty", desk.t("对账方", "Counterparty"), parties).filled(sent.get("counterparty")),
+        )
         .field(day_field(desk))
-        .field(Field::choice("layout", desk.t("文件格式", "Layout"), layouts).filled(sent.get("layout")))
-        .field(Field::tick("check", desk.t("仅校验，不入库", "Check only")).filled(sent.get("check")))
+        .field(Field::choice("layout", desk.t("文件格式", "File format"), layouts).filled(sent.get("layout")))
+        .field(Field::tick("check", desk.t("仅校验，不导入", "Validate only")).filled(sent.get("check")))
         .field(Field::file(desk.t("文件", "File")))
         .button(desk.t("上传", "Upload"))
 }
@@ -62,7 +64,7 @@ pub(super) fn form(desk: &Desk<'_>) -> Form {
 /// The day of a file: yesterday, unless another was filled in.
 pub(crate) fn day_field(desk: &Desk<'_>) -> Field {
     let day = desk.visit.form.said("day").map_or_else(|| desk.days_ago(1).to_string(), str::to_owned);
-    Field::day("day", desk.t("账务日期", "Day of the file")).filled(day).required()
+    Field::day("day", desk.t("账务日期", "Business date")).filled(day).required()
 }
 
 /// Says where a refused file is wrong, which the refusal's Chinese sentence does not.
@@ -103,10 +105,10 @@ pub(super) async fn take(mut visit: Visit) -> Shown {
 }
 
 fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable, refusal }: Checked) -> axum::response::Response {
-    let mut sheet = desk.sheet(desk.t("文件校验结果", "File check"), TODAY);
+    let mut sheet = desk.sheet(desk.t("文件校验结果", "Validation result"), TODAY);
     sheet.note(&desk.t(
-        format!("共读取 {lines} 笔。仅作校验，文件未入库。"),
-        format!("Lines read: {lines}. This was a check only: nothing was kept."),
+        format!("共读取 {lines} 笔。仅作校验，文件未导入。"),
+        format!("Records read: {lines}. The file was validated but not imported."),
     ));
     if let Some(code) = refusal {
         sheet.warning(&sheet.page.because(&code));
@@ -115,7 +117,7 @@ fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable, refusal }: Checked
     for Fault { line, column, reason } in unreadable {
         faults.row([Cell::text(line), Cell::text(column), Cell::text(reason)]);
     }
-    sheet.table_or(faults, desk.t("所有记录均可识别。", "Every line can be read."));
+    sheet.table_or(faults, desk.t("所有记录格式正确。", "All records are well-formed."));
     sheet.form(form(desk));
     sheet.shown(None)
 }

@@ -4,7 +4,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_channels::http::{ApiProblem, encoded};
-use mpss_channels::intake::{EdgeCode, Problem, field};
+use mpss_channels::intake::field;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
@@ -149,9 +149,11 @@ pub(super) async fn file(visit: Visit) -> Shown {
     let (rows, more_before) = visit.told(wanted(&visit, sp, FILE_ROWS_MAX).await)?;
     if more_before.is_some() {
         // A file that ends somewhere would be taken for all.
-        let why =
-            "there are too many orders for one file: choose a day or a status, or download the settlement's statement";
-        return visit.told(Err(Problem::field(EdgeCode::InvalidChoice, "day", why).into()));
+        let text = visit.t(
+            "订单过多，无法一次导出。请按日期或状态筛选，或下载结算单。",
+            "Too many orders to export at once. Filter by date or status, or download the settlement statement.",
+        );
+        return Ok(visit.message(StatusCode::BAD_REQUEST, text, "invalid_choice"));
     }
     let mut writer = Writer::new(&["order_id", "at", "title", "quantity", "amount", "refunded", "status", "buyer"]);
     for row in rows {

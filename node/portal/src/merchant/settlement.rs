@@ -33,7 +33,9 @@ fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {
     let (with, mut sheet) = (Counterparty::Sp(sp), desk.sheet(desk.t("结算", "Settlement"), SETTLEMENT));
     upload::explain(desk, &mut sheet, why);
     if desk.visit.query.said("repeated").is_some() {
-        sheet.note(desk.t("该文件此前已上传，未作任何更改。", "This file was uploaded before. Nothing has changed."));
+        sheet.note(
+            desk.t("该文件已上传过，未重复处理。", "This file was already uploaded and has not been processed again."),
+        );
     }
     if desk.state.runs_of(&with).any(|run| desk.state.run_status(run) == RunStatus::Matching) {
         sheet.progress(
@@ -54,8 +56,8 @@ fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {
 fn show_sales(visit: &Visit, sheet: &mut Sheet<'_>, state: &State, sp: SpId) {
     let first = BusinessDay(mpss_domain::LogTime(visit.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
     let sums = (first.0..first.0 + DAYS).map(|day| Some(state.sales_on(BusinessDay(day), Some(sp)).sold));
-    sheet.heading(visit.t("近14天销售额", "Sales of the last 14 days"));
-    let name = visit.t("销售额（已扣退款）", "Sales less refunds");
+    sheet.heading(visit.t("近14天销售额", "Sales, last 14 days"));
+    let name = visit.t("销售额（已扣退款）", "Sales net of refunds");
     sheet.plot(Plot::by_day(visit.lang, first, &[(name, sums.collect())]));
 }
 
@@ -74,11 +76,11 @@ fn show_reconciliation(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterpar
         let what = row.order.filter(is_own).map(|id| format!("/sp/orders/{id}")).into_iter().fold(what, Cell::to);
         table.row([what.over(format!("{} · {id}", row.day))].into_iter().chain(rest));
     }
-    sheet.section(desk.t("请核查的差错", "Differences to look at"), table);
+    sheet.section(desk.t("待核查差错", "Differences to review"), table);
 
     let mut files = Table::new([
-        desk.t("账务日期", "Day"),
-        desk.t("笔数", "Lines"),
+        desk.t("账务日期", "Business date"),
+        desk.t("笔数", "Records"),
         desk.t("金额", "Amount"),
         desk.t("结果", "Result"),
     ]);
@@ -90,7 +92,7 @@ fn show_reconciliation(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterpar
     sheet.heading(desk.t("对账", "Reconciliation"));
     sheet.hint(desk.t(
         "上传您自己的日交易文件，与平台记录逐笔核对。",
-        "Upload your own file of a day to have it matched against our records, line by line.",
+        "Upload your daily transaction file to match it against the platform's records.",
     ));
     let form = Form::post(format!("{SETTLEMENT}/upload")).field(upload::day_field(desk));
     sheet.form(form.field(Field::file(desk.t("文件", "File"))).button(desk.t("上传", "Upload")));

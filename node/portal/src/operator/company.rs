@@ -54,7 +54,7 @@ pub(super) async fn back(headers: HeaderMap, visit: Visit) -> Shown {
     let judged = visit.portal.api.staff().sign_in_by_company(account.as_deref(), &visit.address).await;
     let judged = judged.map_err(ApiProblem::from).map_err(|why| match why.status {
         422 => ApiProblem {
-            detail: "This company account can't sign in here. Please ask a security officer.".to_owned(),
+            detail: "This company account is not authorized. Please contact a security officer.".to_owned(),
             detail_zh: "该企业账号无法登录，请联系安全管理员。".to_owned(),
             ..why
         },

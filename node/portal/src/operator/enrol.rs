@@ -67,26 +67,26 @@ pub(super) async fn take(visit: Visit) -> Shown {
     let form = &visit.form;
     let ((name, invitation), password, totp) = (invited(&visit, form).await?, form.get("password"), form.get("totp"));
     let trouble = if !visit.portal.api.staff().is_approver_code(invitation, form.get("approver_code")) {
-        Trouble::new("approver_code", visit.t("激活码错误。", "Wrong activation code."), "wrong_code")
+        Trouble::new("approver_code", visit.t("激活码错误。", "Incorrect activation code."), "wrong_code")
     } else if password.chars().count() < CHARS_MIN || password.len() > BYTES_MAX {
         Trouble::new(
             "password",
             visit.t(
                 "密码须至少12个字符，且不超过256字节。",
-                "A password has at least 12 characters, and at most 256 bytes.",
+                "The password must be at least 12 characters and at most 256 bytes long.",
             ),
             "weak_password",
         )
     } else if password != form.get("password_again") {
         Trouble::new(
             "password_again",
-            visit.t("两次输入的新密码不一致。", "The two new passwords are not the same."),
+            visit.t("两次输入的新密码不一致。", "The passwords don't match."),
             "not_the_same",
         )
     } else if totp_step(totp, form.get("code"), visit.portal.real_ms()).is_none() {
         Trouble::new(
             "code",
-            visit.t("动态码错误，请检查手机时间后重试。", "Wrong code. Check your phone's clock and try again."),
+            visit.t("动态码错误，请检查手机时间后重试。", "Incorrect code. Check your phone's clock and try again."),
             "wrong_code",
         )
     } else {

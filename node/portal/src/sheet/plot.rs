@@ -94,7 +94,7 @@ impl Plot {
         };
         let amount = |of: usize, place: usize| series.get(of).and_then(|(_, all)| *all.get(place)?);
 
-        let mut table = Table::new([lang.t("日期", "Day")].into_iter().chain(names.iter().copied()));
+        let mut table = Table::new([lang.t("日期", "Date")].into_iter().chain(names.iter().copied()));
         let (mut columns, mut newest) = (Vec::new(), None);
         for (place, day) in (first.0..).map(BusinessDay).take(days).enumerate() {
             let cells: Vec<_> =
@@ -135,7 +135,7 @@ impl Plot {
             zero: axis.y(0),
             columns,
             width: at(8),
-            table_name: lang.t("数据表", "Figures"),
+            table_name: lang.t("数据表", "Data table"),
             table,
         }
     }

@@ -100,7 +100,7 @@ pub(super) async fn page(visit: &Visit, number: &str, filled: Filled, why: Optio
     let Some(goods) = found.products.into_iter().find(|goods| goods.product_id == visit.id()) else {
         return match found.hidden.iter().find(|hidden| hidden.product_id == visit.id()) {
             Some(hidden) => {
-                let why = visit.t("您目前不能在此地购买该商品。", hidden.reason.as_str());
+                let why = visit.t("该商品暂不支持在您当前所在地区购买。", hidden.reason.as_str());
                 visit.message(StatusCode::NOT_FOUND, why, &hidden.because)
             }
             None => visit.nowhere(),
@@ -157,14 +157,16 @@ async fn due(visit: &Visit, number: &str, price_max: &str) -> Result<Bill, Troub
         "due" if fen(&bill.amount) <= fen(price_max) => return Ok(bill),
         "due" => (
             visit.t(
-                "账单金额超过此处单笔可缴的上限，请通过其他方式缴费。",
-                "This bill is more than can be paid here at once. Please pay it another way.",
+                "账单金额超过单笔缴费上限，请通过其他方式缴费。",
+                "This bill exceeds the per-payment limit. Please use another payment method.",
             ),
             "amount_out_of_range",
         ),
         "paid" => (visit.t("该账单已缴清。", "This bill has already been paid."), "bill_paid"),
-        "being_paid" => (visit.t("该账单正在支付中。", "This bill is being paid right now."), "bill_being_paid"),
-        _ => (visit.t("未查到该账单，请核对账单号。", "No such bill. Please check the number."), "bill_not_found"),
+        "being_paid" => {
+            (visit.t("该账单正在支付中。", "A payment for this bill is already in progress."), "bill_being_paid")
+        }
+        _ => (visit.t("未查到该账单，请核对账单号。", "Bill not found. Please check the number."), "bill_not_found"),
     };
     Err(Trouble::new("bill", text, code))
 }

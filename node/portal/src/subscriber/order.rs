@@ -110,7 +110,7 @@ fn came_out(p: &Page, order: &Order) -> CameOut {
         "delivered" => CameOut::good(match order.product.application.as_str() {
             "bill_payment" => p.t("缴费成功", "Bill paid"),
             "lottery" => p.t("投注成功", "Bet placed"),
-            _ => p.t("支付成功", "Paid"),
+            _ => p.t("支付成功", "Payment successful"),
         }),
         "awaiting_confirmation" => CameOut { mark: "ask", why: None, ..CameOut::open(p.lang) }
             .titled(p.t("等待您确认", "Waiting for your confirmation")),
@@ -118,7 +118,7 @@ fn came_out(p: &Page, order: &Order) -> CameOut {
             let why = order.declined_because().map(|code| p.because(code));
             CameOut::bad(p.named(&order.status), why)
         }
-        "reversed" => CameOut::returned(p.t("交易未成功，款项已退回", "Not completed, money returned"), None),
+        "reversed" => CameOut::returned(p.t("交易未成功，款项已退回", "Order failed; money returned"), None),
         "refunded" | "partly_refunded" => CameOut::returned(p.named(&order.status), None),
         "reversing" => CameOut::open(p.lang).titled(p.named(&order.status)),
         _ => CameOut::open(p.lang),

@@ -27,7 +27,7 @@ fn page(visit: &Visit, status: StatusCode, trouble: Option<Trouble>) -> Response
     let p = Page { trouble, ..visit.page(visit.t("修改支付密码", "Change payment password"), "/password") };
     let fields = [
         ("new_payment_password", visit.t("新支付密码（6位数字）", "New payment password (6 digits)")),
-        ("again", visit.t("再次输入新支付密码", "New payment password again")),
+        ("again", visit.t("再次输入新支付密码", "Confirm new payment password")),
     ];
     visit.shows(status, &Password { p, fields })
 }
@@ -38,7 +38,7 @@ pub(super) async fn change(mut visit: Visit) -> Shown {
     if new != visit.form.get("again") {
         let trouble = Trouble::new(
             "again",
-            visit.t("两次输入的新密码不一致。", "The two new passwords are not the same."),
+            visit.t("两次输入的新密码不一致。", "The passwords don't match."),
             "passwords_differ",
         );
         return Ok(page(&visit, StatusCode::UNPROCESSABLE_ENTITY, Some(trouble)));

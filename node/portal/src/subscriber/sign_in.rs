@@ -73,8 +73,8 @@ fn trouble(visit: &Visit, why: &ApiProblem) -> Trouble {
     };
     match why.code.as_str() {
         // Who is a subscriber is nobody's business.
-        "wrong_password" | "account_not_found" => blame("payment_password", visit.t("手机号码或支付密码错误。", "Wrong phone number or payment password."), "wrong_password"),
-        "not_home" => blame("msisdn", visit.t("该号码不属于本省。请在归属省门户查看账户和交易明细；无需登录即可在此购买商品。", "This number belongs to another province. See your accounts and statement at the portal of your home province; you can buy here without signing in."), "not_home"),
+        "wrong_password" | "account_not_found" => blame("payment_password", visit.t("手机号码或支付密码错误。", "Incorrect phone number or payment password."), "wrong_password"),
+        "not_home" => blame("msisdn", visit.t("该号码为外省号码，无需登录即可购买商品。账户和交易明细请到归属省门户查询。", "This number is registered in another province. You can buy here without signing in; to see your accounts and transactions, use your home province's site."), "not_home"),
         "too_many_requests" => blame("", visit.t("尝试次数过多，请稍后再试。", "Too many attempts. Please try again later."), "too_many_requests"),
         _ => Trouble::of(why, visit.lang),
     }

@@ -45,7 +45,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
         Err(why) => (Statement { entries: Vec::new(), next_cursor: None }, Some(why)),
     };
     let path = format!("/accounts/{}", account.account_id);
-    let (p, status) = visit.page_with(visit.t("交易明细", "Statement"), &path, why.as_ref());
+    let (p, status) = visit.page_with(visit.t("交易明细", "Transactions"), &path, why.as_ref());
     let earlier = statement.next_cursor.as_ref().map(|cursor| {
         let days = [("from", &from), ("until", &until)].map(|(name, day)| format!("{name}={}", encoded(day)));
         format!("{path}?{}&{}&cursor={}", days[0], days[1], encoded(cursor))

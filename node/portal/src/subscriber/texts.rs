@@ -22,6 +22,8 @@ pub(super) async fn show(visit: Visit) -> Shown {
     let mut texts = visit.told(found)?.texts;
     texts.reverse();
     let has_receipts = visit.portal.context.settings.has_text_receipts();
-    Ok(visit
-        .shows(StatusCode::OK, &Sent { p: visit.page(visit.t("短信记录", "Messages"), "/texts"), texts, has_receipts }))
+    Ok(visit.shows(
+        StatusCode::OK,
+        &Sent { p: visit.page(visit.t("短信记录", "SMS history"), "/texts"), texts, has_receipts },
+    ))
 }

@@ -65,7 +65,7 @@ pub(super) async fn result(visit: Visit) -> Shown {
     };
     let p = visit.page(visit.t("充值", "Top up"), &format!("/top-ups/{}", top_up.top_up_id));
     let result = match top_up.status.as_str() {
-        "credited" => CameOut::good(visit.t("充值成功", "Topped up")),
+        "credited" => CameOut::good(visit.t("充值成功", "Top-up successful")),
         "refused" => CameOut::bad(
             visit.t("充值未成功", "Top-up failed"),
             top_up.refused_because.as_deref().map(|code| p.because(code)),
@@ -73,9 +73,9 @@ pub(super) async fn result(visit: Visit) -> Shown {
         _ => CameOut::open(visit.lang),
     };
     let facts = vec![
-        (visit.t("类型", "Type"), p.named(&top_up.method).to_owned()),
+        (visit.t("充值方式", "Method"), p.named(&top_up.method).to_owned()),
         (visit.t("时间", "Time"), p.when(&top_up.at)),
-        (visit.t("编号", "Reference"), top_up.top_up_id),
+        (visit.t("交易单号", "Transaction ID"), top_up.top_up_id),
     ];
     let came = Came {
         p,

@@ -95,17 +95,17 @@ pub(super) async fn result(visit: Visit) -> Shown {
     };
     let p = visit.page(visit.t("转账", "Transfer"), &format!("/transfers/{}", transfer.transfer_id));
     let result = match transfer.status.as_str() {
-        "completed" => CameOut::good(visit.t("转账成功", "Transferred")),
+        "completed" => CameOut::good(visit.t("转账成功", "Transfer successful")),
         "returned" => {
             let why = transfer.returned_because.as_deref().map(|code| p.because(code));
-            CameOut::returned(visit.t("转账未成功，款项已退回", "Not transferred, money returned"), why)
+            CameOut::returned(visit.t("转账未成功，款项已退回", "Transfer failed; money returned"), why)
         }
         _ => CameOut::open(visit.lang),
     };
     let facts = vec![
         (visit.t("收款人手机号码", "Recipient's phone number"), transfer.payee_msisdn),
         (visit.t("时间", "Time"), p.when(&transfer.at)),
-        (visit.t("编号", "Reference"), transfer.transfer_id),
+        (visit.t("交易单号", "Transaction ID"), transfer.transfer_id),
     ];
     let came = Came {
         p,

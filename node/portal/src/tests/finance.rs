@@ -36,7 +36,7 @@ impl Books {
         assert!(
             site.agree(terms)
                 .await
-                .contains("Checker needed from</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00")
+                .contains("Approval threshold</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00")
         );
 
         let product = site.upload(sp, "tea <b>", "sam").await;
@@ -146,9 +146,9 @@ async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
     let books = Box::pin(Books::open()).await;
     let (mut maker, mut checker) = (books.site.person("mei").await, books.site.person("lan").await);
     let (run, differences) = books.differing(&mut maker).await;
-    maker.reads(&run, &["Amount differs", "¥2.20"]).await;
+    maker.reads(&run, &["Amount mismatch", "¥2.20"]).await;
     assert_eq!(maker.reads(&format!("{run}/theirs"), &[]).await, books.file([100, 350, 70]));
-    maker.reads("/finance", &["2 unresolved", "Decide differences"]).await;
+    maker.reads("/finance", &["2 unresolved", "Resolve differences"]).await;
 
     let page = format!("/finance/differences/{}", differences[0]);
     let marked = ["<mark class=\"sum\">¥1.00</mark>", "<mark class=\"sum\">¥3.50</mark>", "value=\"write_off\""];
@@ -196,7 +196,7 @@ async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line(
     // Of the two items, only the debit can be claimed.
     let result = maker.uploads("/finance/differences", "/finance/differences/upload", &[], &filled).await;
     assert!(
-        result.text.contains("badge good\">Posted") && result.text.contains("badge bad\">Refused"),
+        result.text.contains("badge good\">Posted") && result.text.contains("badge bad\">Rejected"),
         "{}",
         result.text
     );
@@ -226,7 +226,7 @@ async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
 
     let checked =
         maker.uploads("/finance", "/finance/upload", &[&fields[..], &[("check", "true")]].concat(), &file).await;
-    assert!(checked.text.contains("Lines read: 3"), "{}", checked.text);
+    assert!(checked.text.contains("Records read: 3"), "{}", checked.text);
     let cut_off = maker.uploads("/finance", "/finance/upload", &fields, &file[..file.len() - 30]).await;
     assert!(cut_off.text.contains("data-code=\"file_incomplete\""), "{}", cut_off.text);
     assert!(books.read(|state| state.runs().all(|run| run.files.is_empty())));
@@ -251,12 +251,12 @@ async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
     let day = books.day.to_string();
     merchant.uploads("/sp/settlement", "/sp/settlement/upload", &[("day", &day)], &books.file([100, 100, 99])).await;
     books.differences().await;
-    merchant.reads("/sp/settlement", &["Differences to look at", "¥0.99"]).await;
+    merchant.reads("/sp/settlement", &["Differences to review", "¥0.99"]).await;
 
     books.site.agree(Agreement::usual(Counterparty::agent("agent"), books.day)).await;
     let others =
         maker.fills(&standing, "/finance/settlements/with/agent%3Aagent", &[("upto_day", &day)]).await.location;
-    maker.reads(&others, &["= To receive", "¥50.00"]).await;
+    maker.reads(&others, &["= Receivable", "¥50.00"]).await;
     for end in ["", "/file"] {
         merchant.get(&(others.replace("/finance/settlements", "/sp/settlement") + end)).await.says(404, "not_found");
     }

@@ -41,7 +41,7 @@ async fn a_form_that_is_sent_twice_buys_once() {
     let other = form.map(|(name, value)| (name, if name == "quantity" { "3" } else { value }));
     let told = browser.post(&path, &other).await;
     told.says(422, "duplicate_request");
-    assert!(told.text.contains("This page was submitted before") && told.field("request_id") != id, "{}", told.text);
+    assert!(told.text.contains("This form was already submitted") && told.field("request_id") != id, "{}", told.text);
     assert_eq!(site.orders(), 1);
     // A page that is loaded again is another form.
     browser.buys(product).await;
