@@ -18,7 +18,7 @@ use axum::extract::Request;
 use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderValue, Method, Uri};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodRouter, get};
+use axum::routing::get;
 use mpss_channels::STYLE;
 use mpss_channels::guard::{Guard, GuardParts};
 use mpss_channels::http::{Door, InProcessClient, Rates, with_browser_headers};
@@ -26,7 +26,7 @@ use mpss_channels::in_flight::InFlight;
 use mpss_channels::pacer::Pacer;
 use mpss_channels::route_metrics::RouteMetrics;
 use mpss_channels::whole_body::BodyBounds;
-use mpss_config::{Callers, PersonSettings, PortalSettings};
+use mpss_config::Callers;
 use mpss_core::context::Context;
 use tower::ServiceExt;
 
@@ -40,9 +40,11 @@ mod orders;
 mod page;
 mod paging;
 mod people;
+mod portal;
 mod products;
 mod qr;
 mod reviewer;
+mod routes;
 mod session;
 mod sheet;
 mod subscriber;
@@ -57,72 +59,12 @@ mod tests;
 
 use answer::with_headers;
 use lockout::Lockout;
+use portal::{Portal, PortalParts, Site};
+use routes::{GET, Pages};
 use session::Seal;
 
 const CSS: HeaderValue = HeaderValue::from_static("text/css; charset=utf-8");
 const FOR_AN_HOUR: HeaderValue = HeaderValue::from_static("public, max-age=3600");
-
-/// Shared state of the portal pages. Cheap to clone.
-#[derive(Clone)]
-pub(crate) struct Portal(Arc<PortalParts>);
-
-pub(crate) struct PortalParts {
-    context: Context,
-    api: InProcessClient,
-    seal: Seal,
-    body: BodyBounds,
-    addresses: Rates,
-    /// Wrong passwords by address, of subscribers and people.
-    from: Lockout,
-    /// Wrong passwords by name.
-    names: Lockout,
-    site: Site,
-}
-
-impl std::ops::Deref for Portal {
-    type Target = PortalParts;
-    fn deref(&self) -> &PortalParts {
-        &self.0
-    }
-}
-
-impl PortalParts {
-    fn settings(&self) -> &PortalSettings {
-        &self.context.settings.portal
-    }
-
-    fn now_ms(&self) -> u64 {
-        self.context.seams.clock.wall_ms()
-    }
-
-    /// The time on visitors' clocks, for sessions and one-time codes.
-    fn real_ms(&self) -> u64 {
-        self.context.seams.clock.real_ms()
-    }
-
-    /// Somebody of the settings, while the settings have them.
-    fn person(&self, name: &str) -> Option<&PersonSettings> {
-        self.context.settings.portal_people.get(name)
-    }
-}
-
-const GET: &[Method] = &[Method::GET];
-const POST: &[Method] = &[Method::POST];
-const BOTH: &[Method] = &[Method::GET, Method::POST];
-
-/// Pages with their methods.
-type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
-
-/// The pages of one listener.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Site {
-    /// Subscribers and the people of `[portal_people]`, where callers are not proved.
-    Everybody,
-    /// Subscribers alone.
-    Subscribers,
-    /// People of the state, at the operator's door.
-    Staff,
-}
 
 fn pages(site: Site) -> Pages {
     let groups = match site {

@@ -9,9 +9,10 @@ use mpss_channels::http::ApiProblem;
 use mpss_domain::Refusal;
 use sha2::{Digest, Sha256};
 
-use super::Site;
+use super::portal::Site;
 use super::table::Lang;
 use super::words::{Tone, error, named};
+use crate::routes::{TODAY, WAITING};
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
@@ -67,8 +68,8 @@ impl Page {
 
     /// The navigation of whoever looks at the page.
     pub(crate) fn ways(&self) -> Vec<Way> {
-        let is_at_finance = !self.finance.is_empty()
-            && (self.here.starts_with(crate::finance::TODAY) || self.keeps_books && !self.is_reviewer);
+        let is_at_finance =
+            !self.finance.is_empty() && (self.here.starts_with(TODAY) || self.keeps_books && !self.is_reviewer);
         let mut all = match (self.is_reviewer, self.is_sp, self.is_people, self.who.is_some()) {
             _ if is_at_finance => self.finance.clone(),
             (true, ..) => vec![
@@ -98,7 +99,7 @@ impl Page {
             ],
         };
         if self.site == Site::Staff && self.who.is_some() {
-            all.push((crate::operator::WAITING, self.t("待复核", "Pending approvals")));
+            all.push((WAITING, self.t("待复核", "Pending approvals")));
         }
         if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
             all.push((path, self.t("财务", "Finance")));

@@ -13,7 +13,7 @@ use super::page::{Page, Trouble};
 use super::session::Who;
 use super::subscriber::sign_in::end;
 use super::visit::{Refused, Visit};
-use super::{BOTH, POST, Pages};
+use crate::routes::{BOTH, POST, Pages, TODAY};
 
 #[derive(Template)]
 #[template(path = "portal/person.html")]
@@ -77,7 +77,7 @@ impl Visit {
     fn begins_at(&self, name: &str) -> &'static str {
         match self.portal.person(name).map(|person| person.role.as_str()) {
             Some("reviewer") => "/desk",
-            Some("finance" | "auditor") => crate::finance::TODAY,
+            Some("finance" | "auditor") => TODAY,
             _ => "/sp",
         }
     }

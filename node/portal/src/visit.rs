@@ -19,10 +19,10 @@ use mpss_core::staff::rights_in_session;
 use mpss_domain::Msisdn;
 use mpss_domain::staff::Rights;
 
-use super::Portal;
-use super::Site;
 use super::form::Fields;
 use super::page::{Message, Page, Plain, Trouble, status_of};
+use super::portal::{Portal, PortalParts, Site};
+use super::routes::WAYS;
 use super::session::{Session, Who as SignedIn, drawn_id};
 use super::table::Lang;
 use super::upload::{self, Upload};
@@ -412,6 +412,7 @@ impl Visit {
             Area::Subscribers => self.subscriber().map(|msisdn| msisdn.to_string()),
             Area::People => self.person_name().map(str::to_owned),
         };
+        let finance = WAYS.into_iter().filter(|(_, act, ..)| self.area == Area::People && self.may(*act));
         Page {
             lang: self.lang,
             title: title.to_owned(),
@@ -420,7 +421,7 @@ impl Visit {
             is_reviewer: self.is_reviewer(),
             is_sp: self.own_sp().is_some(),
             keeps_books: self.keeps_books(),
-            finance: crate::finance::ways(self),
+            finance: finance.map(|(path, _, zh, en)| (path, self.t(zh, en))).collect(),
             site: self.portal.site,
             who,
             form_token: self.portal.seal.form_token(self.session()),
@@ -509,7 +510,7 @@ impl Visit {
     }
 }
 
-impl super::PortalParts {
+impl PortalParts {
     /// The province is in the name: cookies know no ports, and two provinces may be one machine.
     fn cookie_name(&self, cookie: Cookie) -> String {
         let prefix = if self.secure() { "__Host-" } else { "" };

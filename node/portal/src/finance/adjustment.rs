@@ -8,9 +8,10 @@ use mpss_domain::staff::Act;
 use serde::Deserialize;
 use serde_json::json;
 
+use super::approvals;
 use super::desk::Desk;
 use super::names::Named;
-use super::{ADJUSTMENTS, DIFFERENCES, approvals};
+use crate::routes::{ADJUSTMENTS, DIFFERENCES};
 use crate::sheet::{Cell, Field, Form, Table};
 use crate::visit::{Shown, Visit};
 

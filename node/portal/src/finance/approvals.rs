@@ -10,7 +10,8 @@ use mpss_domain::{Money, Refusal, State, Verb};
 use serde_json::json;
 
 use super::desk::{Desk, picked, problem};
-use super::{APPROVALS, adjustment, statement};
+use super::{adjustment, statement};
+use crate::routes::APPROVALS;
 use crate::sheet::{Cell, Form, ROWS, Sheet, Table};
 use crate::view::Anything;
 use crate::visit::{Shown, Visit};

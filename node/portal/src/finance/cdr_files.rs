@@ -7,7 +7,7 @@ use mpss_domain::staff::Act;
 
 use super::desk::Desk;
 use super::names::Named;
-use super::{CDR_FILES, DIFFERENCES};
+use crate::routes::{CDR_FILES, DIFFERENCES};
 use crate::sheet::{Cell, Form, Table, Tone};
 use crate::view::Anything;
 use crate::visit::{Shown, Visit};

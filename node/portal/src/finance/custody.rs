@@ -4,9 +4,9 @@ use mpss_domain::BusinessDay;
 use mpss_domain::accounting::days::custody::Custody;
 use mpss_domain::staff::Act;
 
-use super::CUSTODY;
 use super::desk::Desk;
 use super::names::Named;
+use crate::routes::CUSTODY;
 use crate::sheet::{Cell, Plot, Table};
 use crate::visit::{Shown, Visit};
 

@@ -8,7 +8,8 @@ use mpss_domain::staff::Act;
 
 use super::desk::Desk;
 use super::names::{self, Named};
-use super::{DAYS, positions, suspense};
+use super::{positions, suspense};
+use crate::routes::DAYS;
 use crate::sheet::{Cell, Sheet, Table, Tone};
 use crate::visit::{Shown, Visit};
 

@@ -12,6 +12,7 @@ use mpss_domain::{BusinessDay, LogTime, Refusal, SpId, State};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use crate::routes::WAYS;
 use crate::sheet::{Cell, Sheet};
 use crate::table::Lang;
 use crate::view::Anything;
@@ -49,7 +50,7 @@ impl<'a> Desk<'a> {
 
     /// The page that the navigation has at `path`, under the same name.
     pub(super) fn main_sheet(&self, path: &str) -> Sheet<'a> {
-        let way = super::WAYS.into_iter().find(|(known, ..)| *known == path);
+        let way = WAYS.into_iter().find(|(known, ..)| *known == path);
         self.sheet(way.map_or("", |(.., zh, en)| self.t(zh, en)), path)
     }
 

@@ -10,7 +10,8 @@ use mpss_domain::{Money, Msisdn};
 
 use super::desk::Desk;
 use super::names::{Named, consequence};
-use super::{DIFFERENCES, ORDERS, RUNS, adjustment, differences, suspense};
+use super::{adjustment, differences, suspense};
+use crate::routes::{DIFFERENCES, ORDERS, RUNS};
 use crate::sheet::{Cell, Field, Form, Sheet, Table};
 use crate::visit::{Refused, Shown, Visit};
 

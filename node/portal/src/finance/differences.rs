@@ -14,7 +14,8 @@ use serde_json::json;
 
 use super::desk::{Desk, picked};
 use super::names::Named;
-use super::{ADJUSTMENTS, DIFFERENCES, difference, upload};
+use super::{difference, upload};
+use crate::routes::{ADJUSTMENTS, DIFFERENCES};
 use crate::sheet::{Cell, Field, Form, Table, Tone};
 use crate::visit::{Shown, Visit};
 

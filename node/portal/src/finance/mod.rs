@@ -4,10 +4,11 @@
 //! and checker, rights and the audit log are the same as at the doors. The table of acts says who sees a page, and who a form.
 
 use axum::routing::{get, post};
-use mpss_domain::staff::Act;
 
-use crate::visit::Visit;
-use crate::{BOTH, GET, POST, Pages};
+use crate::routes::{
+    ADJUSTMENTS, APPROVALS, BOTH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, GET, POST, Pages, REPORTS, SETTLEMENTS,
+    SUSPENSE, TERMS, TODAY,
+};
 
 mod adjustment;
 mod approvals;
@@ -17,6 +18,7 @@ mod days;
 pub(crate) mod desk;
 mod difference;
 pub(crate) mod differences;
+mod import;
 pub(crate) mod names;
 mod order;
 mod payouts;
@@ -31,45 +33,10 @@ pub(crate) mod terms;
 mod today;
 pub(crate) mod upload;
 
-pub(crate) const TODAY: &str = "/finance";
-const RUNS: &str = "/finance/runs";
-const DIFFERENCES: &str = "/finance/differences";
-const ADJUSTMENTS: &str = "/finance/differences/adjustments";
-const ORDERS: &str = "/finance/differences/orders";
-const APPROVALS: &str = "/finance/approvals";
-const SUSPENSE: &str = "/finance/suspense";
-const SETTLEMENTS: &str = "/finance/settlements";
-const STANDING: &str = "/finance/settlements/with";
-const DAYS: &str = "/finance/days";
-const CDR_FILES: &str = "/finance/cdr-files";
-const CUSTODY: &str = "/finance/custody";
-const TERMS: &str = "/finance/terms";
-const REPORTS: &str = "/finance/reports";
-
-/// The navigation: path, the act that it takes, and the name in Chinese and English.
-const WAYS: [(&str, Act, &str, &str); 10] = [
-    (TODAY, Act::AccountingRead, "工作台", "Overview"),
-    (DIFFERENCES, Act::AccountingRead, "差错处理", "Differences"),
-    (APPROVALS, Act::AccountingRead, "财务复核", "Approvals"),
-    (SUSPENSE, Act::AccountingRead, "挂账", "Suspense"),
-    (SETTLEMENTS, Act::AccountingRead, "结算", "Settlements"),
-    (DAYS, Act::DayRead, "日终轧账", "Day-end close"),
-    (CDR_FILES, Act::CdrRead, "话单", "CDR files"),
-    (CUSTODY, Act::DayRead, "备付金", "Client funds"),
-    (TERMS, Act::AccountingRead, "协议", "Agreements"),
-    (REPORTS, Act::AccountingRead, "报表", "Reports"),
-];
-
-/// The pages that whoever has signed in may read, with their names.
-pub(crate) fn ways(visit: &Visit) -> Vec<(&'static str, &'static str)> {
-    let open = WAYS.into_iter().filter(|(_, act, ..)| visit.area == crate::visit::Area::People && visit.may(*act));
-    open.map(|(path, _, zh, en)| (path, visit.t(zh, en))).collect()
-}
-
 pub(crate) fn pages() -> Pages {
     vec![
         (TODAY, get(today::show), GET),
-        ("/finance/upload", post(upload::take), POST),
+        ("/finance/upload", post(import::take), POST),
         ("/finance/runs/{id}", get(run::show), GET),
         ("/finance/runs/{id}/ours", get(run::ours), GET),
         ("/finance/runs/{id}/theirs", get(run::theirs), GET),

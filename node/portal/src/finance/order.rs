@@ -2,8 +2,8 @@
 
 use mpss_domain::staff::Act;
 
-use super::ORDERS;
 use super::desk::Desk;
+use crate::routes::ORDERS;
 use crate::sheet::Cell;
 use crate::view::Order;
 use crate::visit::{Shown, Visit};

@@ -3,8 +3,9 @@
 use mpss_core::accounting::reports::{self, DAYS_MAX, Report};
 use mpss_domain::staff::Act;
 
+use super::days;
 use super::desk::Desk;
-use super::{REPORTS, days};
+use crate::routes::REPORTS;
 use crate::sheet::{Field, Form};
 use crate::visit::{Shown, Visit};
 

@@ -16,7 +16,7 @@ use serde::Deserialize;
 
 use super::desk::Desk;
 use super::names::Named;
-use super::{DIFFERENCES, RUNS, TERMS};
+use crate::routes::{DIFFERENCES, RUNS, TERMS};
 use crate::sheet::{Cell, Sheet, Table, Tone};
 use crate::visit::{Shown, Visit};
 

@@ -8,7 +8,8 @@ use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::staff::Act;
 
 use super::desk::Desk;
-use super::{SETTLEMENTS, STANDING, payouts, standing, statement};
+use super::{payouts, standing, statement};
+use crate::routes::{SETTLEMENTS, STANDING};
 use crate::sheet::{Cell, Form, Table, Tone};
 use crate::visit::{Shown, Visit};
 

@@ -10,7 +10,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::desk::Desk;
-use super::{SETTLEMENTS, STANDING, TERMS, settlements, statement};
+use super::{settlements, statement};
+use crate::routes::{SETTLEMENTS, STANDING, TERMS};
 use crate::sheet::{Cell, Field, Form, Sheet, Table};
 use crate::visit::{Shown, Visit};
 

@@ -11,10 +11,10 @@ use mpss_domain::accounting::settlement::{Settlement, SettlementKind, Settlement
 use mpss_domain::staff::Act;
 use serde_json::json;
 
+use super::approvals;
 use super::desk::Desk;
 use super::names::Named;
-use super::{ORDERS, SETTLEMENTS, STANDING, approvals};
-use crate::merchant::SETTLEMENT;
+use crate::routes::{ORDERS, SETTLEMENT, SETTLEMENTS, STANDING};
 use crate::sheet::{Cell, Form, ROWS, Sheet, Table};
 use crate::view::Anything;
 use crate::visit::{Refused, Shown, Visit};

@@ -9,7 +9,7 @@ use mpss_domain::staff::Act;
 use mpss_domain::{BusinessDay, Money};
 
 use super::desk::Desk;
-use super::{DIFFERENCES, SUSPENSE};
+use crate::routes::{DIFFERENCES, SUSPENSE};
 use crate::sheet::{Cell, Plot, Table};
 use crate::visit::{Shown, Visit};
 

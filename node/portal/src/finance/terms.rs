@@ -11,9 +11,9 @@ use mpss_domain::staff::Act;
 use mpss_domain::{Money, SpId};
 use serde_json::Value;
 
-use super::TERMS;
 use super::desk::Desk;
 use super::names::Named;
+use crate::routes::TERMS;
 use crate::sheet::{Cell, Sheet, Table};
 use crate::visit::{Shown, Visit};
 

@@ -13,8 +13,8 @@ use mpss_domain::staff::Act;
 use super::approvals::Waiting;
 use super::desk::Desk;
 use super::names::Named;
-use super::{APPROVALS, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, RUNS, SETTLEMENTS, SUSPENSE, TODAY};
 use super::{days, payouts, run, settlements, upload};
+use crate::routes::{APPROVALS, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, RUNS, SETTLEMENTS, SUSPENSE, TODAY};
 use crate::sheet::{Cell, Sheet, Table, Tone};
 use crate::visit::{Shown, Visit};
 

@@ -3,14 +3,12 @@
 
 use axum::routing::{get, post};
 
-use crate::{BOTH, GET, POST, Pages};
+use crate::routes::{BOTH, GET, POST, Pages, SETTLEMENT};
 
 mod keys;
 mod orders;
 mod products;
 mod settlement;
-
-pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
 pub(crate) fn pages() -> Pages {
     vec![

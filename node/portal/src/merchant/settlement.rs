@@ -9,10 +9,10 @@ use mpss_domain::accounting::settlement::Settlement;
 use mpss_domain::staff::Act;
 use mpss_domain::{BusinessDay, OrderId, SpId, State};
 
-use super::SETTLEMENT;
 use crate::finance::desk::Desk;
 use crate::finance::upload::{self, Taken};
 use crate::finance::{differences, run, standing, statement, terms};
+use crate::routes::SETTLEMENT;
 use crate::sheet::{Cell, Field, Form, Plot, ROWS, Sheet, Table};
 use crate::visit::{Refused, Shown, Visit};
 

@@ -9,6 +9,7 @@ use mpss_secrets::staff_keys::{draw, totp_step};
 
 use crate::form::Fields;
 use crate::page::Trouble;
+use crate::routes::SIGN_IN;
 use crate::sheet::{Field, Form, Sheet};
 use crate::visit::{Refused, Shown, Visit};
 
@@ -53,13 +54,13 @@ fn page(visit: &Visit, (name, invitation): (Name, &str), totp: &str, trouble: Op
 }
 
 fn recovery_codes(visit: &Visit, codes: Vec<String>) -> Response {
-    let mut sheet = Sheet::new(visit, visit.t("恢复码", "Recovery codes"), super::SIGN_IN);
+    let mut sheet = Sheet::new(visit, visit.t("恢复码", "Recovery codes"), SIGN_IN);
     sheet.note(visit.t(
         "无法使用身份验证器时，可用恢复码登录，每个限用一次。恢复码仅显示这一次，请妥善保存。",
         "Each code signs you in once without your authenticator. Save them now: they won't be shown again.",
     ));
     sheet.codes(codes);
-    sheet.button(visit.t("登录", "Sign in"), super::SIGN_IN);
+    sheet.button(visit.t("登录", "Sign in"), SIGN_IN);
     sheet.shown(None)
 }
 

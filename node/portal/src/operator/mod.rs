@@ -3,16 +3,13 @@
 use axum::response::Response;
 use axum::routing::{get, post};
 
+use crate::routes::{BOTH, GET, POST, Pages, SIGN_IN, WAITING};
 use crate::visit::Visit;
-use crate::{BOTH, GET, POST, Pages};
 
 mod company;
 mod enrol;
 mod sign_in;
 mod waiting;
-
-const SIGN_IN: &str = "/operator/sign-in";
-pub(crate) const WAITING: &str = "/operator/waiting";
 
 pub(crate) fn pages() -> Pages {
     vec![

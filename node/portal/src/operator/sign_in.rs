@@ -8,7 +8,7 @@ use mpss_domain::staff::Name;
 use mpss_domain::{Refusal, Reply};
 use mpss_runtime::real::handshake::Client;
 
-use super::SIGN_IN;
+use crate::routes::SIGN_IN;
 use crate::session::Who;
 use crate::sheet::{Cell, Field, Form, Sheet};
 use crate::view::Anything;

@@ -4,7 +4,7 @@ use mpss_channels::http::{ActBody, ApiProblem};
 use mpss_domain::staff::Act;
 use serde_json::json;
 
-use super::WAITING;
+use crate::routes::WAITING;
 use crate::sheet::{Cell, Form, Sheet, Table};
 use crate::view::Anything;
 use crate::visit::{Shown, Visit};

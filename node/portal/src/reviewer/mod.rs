@@ -5,9 +5,9 @@ use axum::routing::{get, post};
 use mpss_channels::http::ApiProblem;
 use serde_json::json;
 
+use crate::routes::{GET, POST, Pages};
 use crate::view::Anything;
 use crate::visit::Visit;
-use crate::{GET, POST, Pages};
 
 mod applications;
 mod merchants;

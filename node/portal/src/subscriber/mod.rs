@@ -2,7 +2,7 @@
 
 use axum::routing::{get, post};
 
-use crate::{BOTH, GET, POST, Pages};
+use crate::routes::{BOTH, GET, POST, Pages};
 
 mod accounts;
 mod bind;

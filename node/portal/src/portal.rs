@@ -1,0 +1,66 @@
+//! State shared by all page handlers of one listener.
+
+use std::sync::Arc;
+
+use mpss_channels::http::{InProcessClient, Rates};
+use mpss_channels::whole_body::BodyBounds;
+use mpss_config::{PersonSettings, PortalSettings};
+use mpss_core::context::Context;
+
+use crate::lockout::Lockout;
+use crate::session::Seal;
+
+/// Shared state of the portal pages. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Portal(pub(crate) Arc<PortalParts>);
+
+pub(crate) struct PortalParts {
+    pub(crate) context: Context,
+    pub(crate) api: InProcessClient,
+    pub(crate) seal: Seal,
+    pub(crate) body: BodyBounds,
+    pub(crate) addresses: Rates,
+    /// Wrong passwords by address, of subscribers and people.
+    pub(crate) from: Lockout,
+    /// Wrong passwords by name.
+    pub(crate) names: Lockout,
+    pub(crate) site: Site,
+}
+
+impl std::ops::Deref for Portal {
+    type Target = PortalParts;
+    fn deref(&self) -> &PortalParts {
+        &self.0
+    }
+}
+
+impl PortalParts {
+    pub(crate) fn settings(&self) -> &PortalSettings {
+        &self.context.settings.portal
+    }
+
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.context.seams.clock.wall_ms()
+    }
+
+    /// The time on visitors' clocks, for sessions and one-time codes.
+    pub(crate) fn real_ms(&self) -> u64 {
+        self.context.seams.clock.real_ms()
+    }
+
+    /// Somebody of the settings, while the settings have them.
+    pub(crate) fn person(&self, name: &str) -> Option<&PersonSettings> {
+        self.context.settings.portal_people.get(name)
+    }
+}
+
+/// The pages of one listener.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Site {
+    /// Subscribers and the people of `[portal_people]`, where callers are not proved.
+    Everybody,
+    /// Subscribers alone.
+    Subscribers,
+    /// People of the state, at the operator's door.
+    Staff,
+}

@@ -1,0 +1,47 @@
+//! Route table types, and the paths that pages link to.
+
+use axum::http::Method;
+use axum::routing::MethodRouter;
+use mpss_domain::staff::Act;
+
+use crate::portal::Portal;
+
+pub(crate) const GET: &[Method] = &[Method::GET];
+pub(crate) const POST: &[Method] = &[Method::POST];
+pub(crate) const BOTH: &[Method] = &[Method::GET, Method::POST];
+
+/// Pages with their methods.
+pub(crate) type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
+
+pub(crate) const SIGN_IN: &str = "/operator/sign-in";
+pub(crate) const WAITING: &str = "/operator/waiting";
+pub(crate) const SETTLEMENT: &str = "/sp/settlement";
+
+pub(crate) const TODAY: &str = "/finance";
+pub(crate) const RUNS: &str = "/finance/runs";
+pub(crate) const DIFFERENCES: &str = "/finance/differences";
+pub(crate) const ADJUSTMENTS: &str = "/finance/differences/adjustments";
+pub(crate) const ORDERS: &str = "/finance/differences/orders";
+pub(crate) const APPROVALS: &str = "/finance/approvals";
+pub(crate) const SUSPENSE: &str = "/finance/suspense";
+pub(crate) const SETTLEMENTS: &str = "/finance/settlements";
+pub(crate) const STANDING: &str = "/finance/settlements/with";
+pub(crate) const DAYS: &str = "/finance/days";
+pub(crate) const CDR_FILES: &str = "/finance/cdr-files";
+pub(crate) const CUSTODY: &str = "/finance/custody";
+pub(crate) const TERMS: &str = "/finance/terms";
+pub(crate) const REPORTS: &str = "/finance/reports";
+
+/// Finance navigation: path, the act that it takes, and the name in Chinese and English.
+pub(crate) const WAYS: [(&str, Act, &str, &str); 10] = [
+    (TODAY, Act::AccountingRead, "工作台", "Overview"),
+    (DIFFERENCES, Act::AccountingRead, "差错处理", "Differences"),
+    (APPROVALS, Act::AccountingRead, "财务复核", "Approvals"),
+    (SUSPENSE, Act::AccountingRead, "挂账", "Suspense"),
+    (SETTLEMENTS, Act::AccountingRead, "结算", "Settlements"),
+    (DAYS, Act::DayRead, "日终轧账", "Day-end close"),
+    (CDR_FILES, Act::CdrRead, "话单", "CDR files"),
+    (CUSTODY, Act::DayRead, "备付金", "Client funds"),
+    (TERMS, Act::AccountingRead, "协议", "Agreements"),
+    (REPORTS, Act::AccountingRead, "报表", "Reports"),
+];
