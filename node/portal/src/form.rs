@@ -19,7 +19,7 @@ impl Fields {
                 .filter_map(|part| {
                     let (name, value) = part.split_once('=').unwrap_or((part, ""));
                     let name = decoded(name)?;
-                    let value = as_meant(&name, decoded(value)?);
+                    let value = normalize(&name, decoded(value)?);
                     Some((name, value))
                 })
                 .collect(),
@@ -38,7 +38,7 @@ impl Fields {
     }
 
     /// A field that says something.
-    pub(crate) fn said(&self, name: &str) -> Option<&str> {
+    pub(crate) fn non_empty(&self, name: &str) -> Option<&str> {
         Some(self.get(name)).filter(|text| !text.is_empty())
     }
 
@@ -76,18 +76,23 @@ const AMOUNTS: [&str; 3] = ["amount", "per_payment_limit", "daily_limit"];
 
 /// What people type or copy into a field, as the API writes it: full-width digits, groups of digits, a currency sign. What is
 /// anything else stays as it is, and is refused by its field.
-fn as_meant(name: &str, value: String) -> String {
+fn normalize(name: &str, value: String) -> String {
     if DIGITS.contains(&name) {
-        let bare = Zeroizing::new(without_grouping(&value));
+        let bilingual_error = Zeroizing::new(without_grouping(&value));
         // The text says "reply Y123456".
-        let bare = if name == "code" { bare.trim_start_matches(['Y', 'y']) } else { &bare };
-        if !bare.is_empty() && bare.bytes().all(|byte| byte.is_ascii_digit()) {
-            return bare.to_owned();
+        let bilingual_error =
+            if name == "code" { bilingual_error.trim_start_matches(['Y', 'y']) } else { &bilingual_error };
+        if !bilingual_error.is_empty() && bilingual_error.bytes().all(|byte| byte.is_ascii_digit()) {
+            return bilingual_error.to_owned();
         }
     } else if AMOUNTS.contains(&name) {
         let plain: String = value.chars().map(half_width).filter(|letter| !letter.is_whitespace()).collect();
-        let bare = plain.trim_start_matches(['¥', '￥']).trim_end_matches('元');
-        return if has_thousands(bare) { bare.replace(',', "") } else { bare.to_owned() };
+        let bilingual_error = plain.trim_start_matches(['¥', '￥']).trim_end_matches('元');
+        return if has_thousands(bilingual_error) {
+            bilingual_error.replace(',', "")
+        } else {
+            bilingual_error.to_owned()
+        };
     }
     value
 }
@@ -109,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_read_as_telephones_fill_it_in() {
+    fn phone_numbers_are_normalized() {
         for (given, meant) in [
             ("18922001100", "18922001100"),
             ("189+2200+1100", "18922001100"),
@@ -128,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn digits_and_amounts_are_read_as_people_write_them() {
+    fn digits_and_amounts_are_normalized() {
         for (name, given, meant) in [
             ("card_pin", "1234 5678-9012", "123456789012"),
             ("payment_password", "４８２９１３", "482913"),
@@ -141,7 +146,7 @@ mod tests {
             ("amount", "1,5", "1,5"),
             ("reason", "1 2", "1 2"),
         ] {
-            assert_eq!(as_meant(name, given.to_owned()), meant, "{name} {given}");
+            assert_eq!(normalize(name, given.to_owned()), meant, "{name} {given}");
         }
     }
 
@@ -150,7 +155,7 @@ mod tests {
         let fields = Fields::read("title=%E5%8F%8C+%2B%26&empty=&title=second&bad=%zz&half=%4&noname");
         assert_eq!(fields.get("title"), "双 +&");
         for missing in ["empty", "bad", "half", "nothing"] {
-            assert_eq!(fields.said(missing), None, "{missing}");
+            assert_eq!(fields.non_empty(missing), None, "{missing}");
         }
         assert_eq!(fields.without("title").count(), 2);
     }

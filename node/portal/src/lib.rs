@@ -30,38 +30,38 @@ use mpss_config::Callers;
 use mpss_core::context::Context;
 use tower::ServiceExt;
 
-mod answer;
+mod builder;
 mod finance;
 mod form;
+mod headers;
+mod labels;
+mod lang;
+mod layout;
 mod lockout;
 mod merchant;
 mod operator;
 mod orders;
-mod page;
 mod paging;
 mod people;
 mod portal;
 mod products;
 mod qr;
+mod request;
 mod reviewer;
 mod routes;
 mod session;
-mod sheet;
 mod subscriber;
-mod table;
 mod upload;
 mod view;
-mod visit;
-mod words;
 
 #[cfg(test)]
 mod tests;
 
-use answer::with_headers;
+use headers::with_headers;
 use lockout::Lockout;
 use portal::{Portal, PortalParts, Site};
 use routes::{GET, Pages};
-use session::Seal;
+use session::SessionKeys;
 
 const CSS: HeaderValue = HeaderValue::from_static("text/css; charset=utf-8");
 const FOR_AN_HOUR: HeaderValue = HeaderValue::from_static("public, max-age=3600");
@@ -100,7 +100,7 @@ pub fn operator_door(context: Context, api: &InProcessClient) -> Router {
 
 fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
     let (settings, door) = (&context.settings.portal, &context.settings.door);
-    let seal = Seal::of(&context.settings)?;
+    let session_keys = SessionKeys::of(&context.settings)?;
     let body_deadline = Duration::from_millis(door.header_deadline_ms);
     let in_flight = InFlight::new(settings.requests_in_flight_max);
     let all = pages(site);
@@ -117,7 +117,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
     let (random, lock) = (&*context.seams.random, Duration::from_millis(settings.lock_ms));
     let parts = PortalParts {
         api,
-        seal,
+        session_keys,
         body: BodyBounds { bytes_max: settings.form_bytes_max, deadline: body_deadline },
         addresses: Rates::new(settings.address_requests_per_second, random),
         from: Lockout::new(settings.address_wrong_max, lock, random),
@@ -127,8 +127,8 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
     };
     let routed = all.into_iter().fold(Router::new(), |router, (path, page, _)| router.route(path, page));
     let router = routed
-        .fallback(nowhere)
-        .method_not_allowed_fallback(form_again)
+        .fallback(not_found)
+        .method_not_allowed_fallback(redirect_to_form)
         .layer(guard)
         .layer(axum::middleware::map_response(with_headers))
         .with_state(Portal(Arc::new(parts)));
@@ -140,15 +140,15 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
     Some((router, in_flight))
 }
 
-async fn nowhere(visit: visit::Visit) -> Response {
-    visit.nowhere()
+async fn not_found(request: request::PageRequest) -> Response {
+    request.not_found()
 }
 
 /// The address of a form's answer was loaded again, or kept: the form is on the page above it.
-async fn form_again(method: Method, uri: Uri, visit: visit::Visit) -> Response {
+async fn redirect_to_form(method: Method, uri: Uri, request: request::PageRequest) -> Response {
     match uri.path().rsplit_once('/') {
-        Some((above, _)) if method == Method::GET => visit.goes_to(if above.is_empty() { "/" } else { above }),
-        _ => visit.nowhere(),
+        Some((above, _)) if method == Method::GET => request.redirect(if above.is_empty() { "/" } else { above }),
+        _ => request.not_found(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Long lists: what was searched for, a page at a time.
 
-use super::visit::Visit;
+use super::request::PageRequest;
 
 /// One page of a list.
 pub(crate) struct Paged<T> {
@@ -14,7 +14,7 @@ pub(crate) struct Paged<T> {
     pub(crate) after: Option<String>,
 }
 
-impl Visit {
+impl PageRequest {
     /// The page of `items` that the address at `path` asks for, `rows` on each.
     pub(crate) fn paged<T>(&self, path: &str, items: Vec<T>, rows: usize) -> Paged<T> {
         let pages = items.len().div_ceil(rows).max(1);
@@ -34,7 +34,7 @@ impl Visit {
     }
 
     /// True when every word that was searched for is in one of `texts`.
-    pub(crate) fn is_wanted(&self, texts: &[&str]) -> bool {
+    pub(crate) fn matches_search(&self, texts: &[&str]) -> bool {
         let texts: Vec<_> = texts.iter().map(|text| text.to_lowercase()).collect();
         let mut words = self.query.get("q").split_whitespace().map(str::to_lowercase);
         words.all(|word| texts.iter().any(|text| text.contains(&word)))

@@ -8,7 +8,7 @@ use mpss_config::{PersonSettings, PortalSettings};
 use mpss_core::context::Context;
 
 use crate::lockout::Lockout;
-use crate::session::Seal;
+use crate::session::SessionKeys;
 
 /// Shared state of the portal pages. Cheap to clone.
 #[derive(Clone)]
@@ -17,7 +17,7 @@ pub(crate) struct Portal(pub(crate) Arc<PortalParts>);
 pub(crate) struct PortalParts {
     pub(crate) context: Context,
     pub(crate) api: InProcessClient,
-    pub(crate) seal: Seal,
+    pub(crate) session_keys: SessionKeys,
     pub(crate) body: BodyBounds,
     pub(crate) addresses: Rates,
     /// Wrong passwords by address, of subscribers and people.

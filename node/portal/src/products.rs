@@ -4,8 +4,8 @@ use mpss_core::amount::Yuan;
 use mpss_domain::products::{Product, ProductStatus};
 use mpss_domain::{SpId, State};
 
-use crate::sheet::{Cell, Form, Tone};
-use crate::table::Lang;
+use crate::builder::{Cell, Form, Tone};
+use crate::lang::Lang;
 
 /// A product on a desk.
 pub(crate) struct ProductRow {
@@ -56,7 +56,7 @@ impl ProductRow {
         } else {
             Cell::status(lang, self.status)
         };
-        badge.over(self.rejected_because.as_deref().unwrap_or_default())
+        badge.caption(self.rejected_because.as_deref().unwrap_or_default())
     }
 }
 
@@ -66,7 +66,7 @@ pub(crate) fn withdraw_form(lang: Lang, action: String) -> Form {
         "下架后用户将无法购买该商品，已有订单不受影响。",
         "Customers can no longer buy it. Existing orders are not affected.",
     );
-    Form::post(action).asking(lang.t("下架", "Withdraw"), consequence)
+    Form::post(action).confirm(lang.t("下架", "Withdraw"), consequence)
 }
 
 /// All products of a province but the deleted ones, the newest first.

@@ -14,10 +14,10 @@ pub(crate) const BOTH: &[Method] = &[Method::GET, Method::POST];
 pub(crate) type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
 
 pub(crate) const SIGN_IN: &str = "/operator/sign-in";
-pub(crate) const WAITING: &str = "/operator/waiting";
+pub(crate) const PENDING_APPROVALS: &str = "/operator/waiting";
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
-pub(crate) const TODAY: &str = "/finance";
+pub(crate) const OVERVIEW: &str = "/finance";
 pub(crate) const RUNS: &str = "/finance/runs";
 pub(crate) const DIFFERENCES: &str = "/finance/differences";
 pub(crate) const ADJUSTMENTS: &str = "/finance/differences/adjustments";
@@ -25,16 +25,16 @@ pub(crate) const ORDERS: &str = "/finance/differences/orders";
 pub(crate) const APPROVALS: &str = "/finance/approvals";
 pub(crate) const SUSPENSE: &str = "/finance/suspense";
 pub(crate) const SETTLEMENTS: &str = "/finance/settlements";
-pub(crate) const STANDING: &str = "/finance/settlements/with";
+pub(crate) const BALANCES: &str = "/finance/settlements/with";
 pub(crate) const DAYS: &str = "/finance/days";
 pub(crate) const CDR_FILES: &str = "/finance/cdr-files";
 pub(crate) const CUSTODY: &str = "/finance/custody";
-pub(crate) const TERMS: &str = "/finance/terms";
+pub(crate) const AGREEMENTS: &str = "/finance/terms";
 pub(crate) const REPORTS: &str = "/finance/reports";
 
 /// Finance navigation: path, the act that it takes, and the name in Chinese and English.
-pub(crate) const WAYS: [(&str, Act, &str, &str); 10] = [
-    (TODAY, Act::AccountingRead, "工作台", "Overview"),
+pub(crate) const FINANCE_NAV: [(&str, Act, &str, &str); 10] = [
+    (OVERVIEW, Act::AccountingRead, "工作台", "Overview"),
     (DIFFERENCES, Act::AccountingRead, "差错处理", "Differences"),
     (APPROVALS, Act::AccountingRead, "财务复核", "Approvals"),
     (SUSPENSE, Act::AccountingRead, "挂账", "Suspense"),
@@ -42,6 +42,6 @@ pub(crate) const WAYS: [(&str, Act, &str, &str); 10] = [
     (DAYS, Act::DayRead, "日终轧账", "Day-end close"),
     (CDR_FILES, Act::CdrRead, "话单", "CDR files"),
     (CUSTODY, Act::DayRead, "备付金", "Client funds"),
-    (TERMS, Act::AccountingRead, "协议", "Agreements"),
+    (AGREEMENTS, Act::AccountingRead, "协议", "Agreements"),
     (REPORTS, Act::AccountingRead, "报表", "Reports"),
 ];

@@ -10,24 +10,24 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 /// Separate what is made of one key.
-const SEALING: &[u8] = b"mpss-portal-session-v1";
+const SESSIONS: &[u8] = b"mpss-portal-session-v1";
 const FORMS: &[u8] = b"mpss-portal-form-v1";
 const REQUESTS: &[u8] = b"mpss-portal-request-v1";
 
 /// The longest token that is opened, in bytes.
 const TOKEN_BYTES_MAX: usize = 2_048;
 /// Characters of a form's token and of a request id.
-const MARK_CHARS: usize = 40;
+const DIGEST_CHARS: usize = 40;
 
 /// The signed-in user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Who {
+pub(crate) enum Identity {
     /// Nobody known yet: a form that was shown.
     Guest,
     /// A subscriber of this province, and the version of the password that was right.
     Subscriber { msisdn: u64, password: u32 },
     /// Whoever took this order without a session; `proved` when the number is surely theirs.
-    Buyer { msisdn: u64, order: String, proved: bool },
+    Buyer { msisdn: u64, order: String, authenticated: bool },
     /// Somebody who signed in by name.
     Person { name: String },
     /// A person of the state, and the log index of signing in.
@@ -37,7 +37,7 @@ pub(crate) enum Who {
 /// A session.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Session {
-    pub(crate) who: Who,
+    pub(crate) who: Identity,
     /// Start of the session, in ms since 1970.
     pub(crate) begun_ms: u64,
     /// Time of last use, as far as the cookie says, in ms.
@@ -46,16 +46,16 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub(crate) fn begin(who: Who, now_ms: u64, random: &dyn Random) -> Self {
+    pub(crate) fn begin(who: Identity, now_ms: u64, random: &dyn Random) -> Self {
         let mut nonce = [0; 16];
         random.fill(&mut nonce);
         Self { who, begun_ms: now_ms, used_ms: now_ms, nonce }
     }
 
     /// Is it good at this time?
-    pub(crate) fn is_good(&self, now_ms: u64, settings: &PortalSettings) -> bool {
+    pub(crate) fn is_valid(&self, now_ms: u64, settings: &PortalSettings) -> bool {
         let (idle_ms, whole_ms) = match self.who {
-            Who::Staff { .. } => (staff::Session::IDLE_MS, staff::Session::WHOLE_MS),
+            Identity::Staff { .. } => (staff::Session::IDLE_MS, staff::Session::WHOLE_MS),
             _ => (settings.idle_ms, settings.session_ms),
         };
         // Clocks of two nodes differ a little: a session that begins in a moment has begun.
@@ -64,18 +64,18 @@ impl Session {
 }
 
 /// Seals sessions, and marks forms and requests that belong to one.
-pub(crate) struct Seal {
+pub(crate) struct SessionKeys {
     /// One for each version of the key; the first seals.
     ciphers: Vec<TokenCipher>,
     forms: Zeroizing<Vec<u8>>,
     requests: Zeroizing<Vec<u8>>,
 }
 
-impl Seal {
+impl SessionKeys {
     /// Sealing keys derived from `key`.
     pub(crate) fn new(key: &[u8]) -> Self {
         Self {
-            ciphers: vec![TokenCipher::new(&mac(key, &[SEALING]))],
+            ciphers: vec![TokenCipher::new(&mac(key, &[SESSIONS]))],
             forms: mac(key, &[FORMS]),
             requests: mac(key, &[REQUESTS]),
         }
@@ -90,13 +90,13 @@ impl Seal {
     }
 
     /// A session as the value of the cookie `name`.
-    pub(crate) fn seal(&self, name: &str, session: &Session, random: &dyn Random) -> String {
+    pub(crate) fn encrypt(&self, name: &str, session: &Session, random: &dyn Random) -> String {
         let text = Zeroizing::new(serde_json::to_vec(session).expect("a session can be written as JSON"));
         self.ciphers[0].seal(name, &text, random)
     }
 
     /// The session in the value of the cookie `name`; nothing when it was not sealed for it with this key.
-    pub(crate) fn open(&self, name: &str, value: &str) -> Option<Session> {
+    pub(crate) fn decrypt(&self, name: &str, value: &str) -> Option<Session> {
         let text = (value.len() <= TOKEN_BYTES_MAX)
             .then(|| self.ciphers.iter().find_map(|cipher| cipher.open(name, value)))??;
         serde_json::from_slice(&text).ok()
@@ -104,28 +104,28 @@ impl Seal {
 
     /// CSRF token of this session's forms.
     pub(crate) fn form_token(&self, session: &Session) -> String {
-        mark(&self.forms, &[&session.nonce])
+        short_mac(&self.forms, &[&session.nonce])
     }
 
     /// Does the form come from a page of this session?
-    pub(crate) fn is_form_of(&self, session: &Session, token: &str) -> bool {
+    pub(crate) fn verify_form_token(&self, session: &Session, token: &str) -> bool {
         is_same(self.form_token(session).as_bytes(), token.as_bytes())
     }
 
     /// The request id under which a form is carried out: those of two people never meet, whatever they send.
-    pub(crate) fn request_key(&self, whose: &str, form: &str) -> String {
-        mark(&self.requests, &[whose.as_bytes(), b"\n", form.as_bytes()])
+    pub(crate) fn idempotency_key(&self, user: &str, form: &str) -> String {
+        short_mac(&self.requests, &[user.as_bytes(), b"\n", form.as_bytes()])
     }
 }
 
-fn mark(key: &[u8], parts: &[&[u8]]) -> String {
+fn short_mac(key: &[u8], parts: &[&[u8]]) -> String {
     let mut text = HEXLOWER.encode(&mac(key, parts));
-    text.truncate(MARK_CHARS);
+    text.truncate(DIGEST_CHARS);
     text
 }
 
 /// A request id for a form, drawn.
-pub(crate) fn drawn_id(random: &dyn Random) -> String {
+pub(crate) fn random_id(random: &dyn Random) -> String {
     let mut bytes = [0; 16];
     random.fill(&mut bytes);
     HEXLOWER.encode(&bytes)

@@ -18,12 +18,12 @@ use mpss_runtime::real::OsRandom;
 use mpss_test_province::{RIGHT, Trial, local, visitor};
 use tower::ServiceExt;
 
-use super::session::{Seal, Session, Who};
+use super::session::{Identity, Session, SessionKeys};
 use super::{STYLE, router};
 
 mod finance;
-mod guarding;
-mod people;
+mod security;
+mod staff;
 mod subscribers;
 mod wallet;
 
@@ -61,7 +61,7 @@ impl Site {
             cookies: BTreeMap::new(),
             origin: Some(format!("http://{HOST}")),
             language: "en",
-            elsewhere: false,
+            cross_site: false,
         }
     }
 
@@ -73,8 +73,8 @@ impl Site {
     async fn signed_in(&self, last: u64) -> Browser<'_> {
         self.trial.open(local(last), Money::yuan(50)).await;
         let mut browser = self.browser();
-        let seen = browser.signs_in(local(last), RIGHT).await;
-        assert_eq!(seen.status, StatusCode::SEE_OTHER, "{}", seen.text);
+        let response = browser.sign_in(local(last), RIGHT).await;
+        assert_eq!(response.status, StatusCode::SEE_OTHER, "{}", response.text);
         browser
     }
 
@@ -118,11 +118,11 @@ struct Browser<'a> {
     origin: Option<String>,
     language: &'static str,
     /// The next page is opened by a link on somebody else's.
-    elsewhere: bool,
+    cross_site: bool,
 }
 
 /// A response as a browser sees it.
-struct Seen {
+struct PageResponse {
     status: StatusCode,
     text: String,
     location: String,
@@ -131,7 +131,7 @@ struct Seen {
     cache: String,
 }
 
-impl Seen {
+impl PageResponse {
     /// The value of a hidden field, the last one when there are several forms.
     fn field(&self, name: &str) -> String {
         let start = format!("name=\"{name}\" value=\"");
@@ -140,23 +140,23 @@ impl Seen {
     }
 
     #[track_caller]
-    fn says(&self, status: u16, code: &str) {
+    fn assert_error(&self, status: u16, code: &str) {
         assert_eq!(self.status.as_u16(), status, "{}", self.text);
         assert!(self.text.contains(&format!("data-code=\"{code}\"")), "{code}: {}", self.text);
     }
 }
 
 impl Browser<'_> {
-    async fn ask(&mut self, method: &str, path: &str, form: Option<String>) -> Seen {
-        self.sends(method, path, form.map(|form| ("application/x-www-form-urlencoded", form.into()))).await
+    async fn request(&mut self, method: &str, path: &str, form: Option<String>) -> PageResponse {
+        self.send(method, path, form.map(|form| ("application/x-www-form-urlencoded", form.into()))).await
     }
 
     /// Asks with a body of any media type.
-    async fn sends(&mut self, method: &str, path: &str, form: Option<(&str, Body)>) -> Seen {
+    async fn send(&mut self, method: &str, path: &str, form: Option<(&str, Body)>) -> PageResponse {
         let mut request = Request::builder().method(method).uri(path).header("host", HOST);
         request = request.header("accept-language", self.language);
         let cookies: Vec<_> = self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        if std::mem::take(&mut self.elsewhere) {
+        if std::mem::take(&mut self.cross_site) {
             request = request.header("sec-fetch-site", "cross-site").header("sec-fetch-mode", "navigate");
         } else {
             request = request.header("cookie", cookies.join("; "));
@@ -183,7 +183,7 @@ impl Browser<'_> {
             }
         }
         let bytes = body.collect().await.unwrap().to_bytes();
-        Seen {
+        PageResponse {
             status: parts.status,
             text: String::from_utf8(bytes.to_vec()).unwrap(),
             location: header("location"),
@@ -193,17 +193,17 @@ impl Browser<'_> {
         }
     }
 
-    async fn get(&mut self, path: &str) -> Seen {
-        self.ask("GET", path, None).await
+    async fn get(&mut self, path: &str) -> PageResponse {
+        self.request("GET", path, None).await
     }
 
-    async fn post(&mut self, path: &str, fields: &[(&str, &str)]) -> Seen {
+    async fn post(&mut self, path: &str, fields: &[(&str, &str)]) -> PageResponse {
         let form: Vec<_> = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-        self.ask("POST", path, Some(form.join("&"))).await
+        self.request("POST", path, Some(form.join("&"))).await
     }
 
     /// Fills in a form of `page` and sends it.
-    async fn fills(&mut self, page: &str, path: &str, fields: &[(&str, &str)]) -> Seen {
+    async fn submit(&mut self, page: &str, path: &str, fields: &[(&str, &str)]) -> PageResponse {
         let shown = self.get(page).await;
         let token = shown.field("form_token");
         let id = if shown.text.contains("name=\"request_id\"") { shown.field("request_id") } else { "x".to_owned() };
@@ -212,16 +212,16 @@ impl Browser<'_> {
         self.post(path, &all).await
     }
 
-    async fn signs_in(&mut self, msisdn: Msisdn, password: &str) -> Seen {
+    async fn sign_in(&mut self, msisdn: Msisdn, password: &str) -> PageResponse {
         let number = msisdn.to_string();
-        self.fills("/sign-in", "/sign-in", &[("msisdn", &number), ("payment_password", password)]).await
+        self.submit("/sign-in", "/sign-in", &[("msisdn", &number), ("payment_password", password)]).await
     }
 
     /// Buys a product and gives the path of its order.
-    async fn buys(&mut self, product: ProductId) -> String {
+    async fn buy(&mut self, product: ProductId) -> String {
         let (page, path) = (format!("/goods/{product}"), format!("/goods/{product}/buy"));
-        let seen = self.fills(&page, &path, &[("how", "password"), ("payment_password", RIGHT)]).await;
-        assert_eq!(seen.status, StatusCode::SEE_OTHER, "{}", seen.text);
-        seen.location
+        let response = self.submit(&page, &path, &[("how", "password"), ("payment_password", RIGHT)]).await;
+        assert_eq!(response.status, StatusCode::SEE_OTHER, "{}", response.text);
+        response.location
     }
 }

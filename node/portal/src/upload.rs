@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_file_larger_than_a_form_comes_whole_in_pieces_of_any_size() {
+    async fn large_file_streams_intact_for_any_chunk_size() {
         let (file, part) = ("1,sale\r\n".repeat(1_000), "--cut\r\ncontent-disposition: form-data; name=");
         let form = format!("{part}\"day\"\r\n\r\nmonday\r\n{part}\"file\"\r\n\r\n{file}\r\n--cut--\r\n");
         for size in [1, 7, 300, form.len()] {

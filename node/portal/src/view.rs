@@ -8,7 +8,7 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize)]
 pub(crate) struct Catalogue {
     pub(crate) home_province: String,
-    pub(crate) products: Vec<Goods>,
+    pub(crate) products: Vec<CatalogueItem>,
     pub(crate) complete: bool,
     #[serde(default)]
     pub(crate) hidden: Vec<Hidden>,
@@ -16,7 +16,7 @@ pub(crate) struct Catalogue {
 
 /// Something that can be bought.
 #[derive(Debug, Clone, Deserialize)]
-pub(crate) struct Goods {
+pub(crate) struct CatalogueItem {
     pub(crate) product_id: String,
     pub(crate) sp_name: String,
     pub(crate) title: String,
@@ -109,7 +109,7 @@ pub(crate) struct Order {
     pub(crate) order_id: String,
     pub(crate) status: String,
     pub(crate) msisdn: String,
-    pub(crate) product: Ordered,
+    pub(crate) product: OrderedProduct,
     pub(crate) quantity: u32,
     pub(crate) amount: String,
     pub(crate) refunded: String,
@@ -121,7 +121,7 @@ pub(crate) struct Order {
     pub(crate) account_kind: Option<String>,
     #[serde(default)]
     pub(crate) shipment: Option<Shipment>,
-    pub(crate) timeline: Vec<Happened>,
+    pub(crate) timeline: Vec<TimelineEntry>,
 }
 
 impl Order {
@@ -142,25 +142,25 @@ impl Order {
     }
 
     /// Time of the order.
-    pub(crate) fn taken_at(&self) -> &str {
-        self.timeline.first().map_or("", |happened| &happened.at)
+    pub(crate) fn placed_at(&self) -> &str {
+        self.timeline.first().map_or("", |entry| &entry.at)
     }
 
     /// Stable name of the refusal, when it was declined.
     pub(crate) fn declined_because(&self) -> Option<&str> {
-        let declined = self.timeline.iter().find(|happened| happened.event == "declined")?;
+        let declined = self.timeline.iter().find(|entry| entry.event == "declined")?;
         declined.detail.split(':').next()
     }
 
     /// Did this happen to it?
     pub(crate) fn has(&self, event: &str) -> bool {
-        self.timeline.iter().any(|happened| happened.event == event)
+        self.timeline.iter().any(|entry| entry.event == event)
     }
 }
 
 /// Product of an order, as the buyer saw it.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Ordered {
+pub(crate) struct OrderedProduct {
     pub(crate) title: String,
     pub(crate) sp_name: String,
     pub(crate) application: String,
@@ -247,13 +247,13 @@ pub(crate) struct BindingRequest {
 
 /// Home province of a number, by the number plan in force.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Belonging {
+pub(crate) struct NumberLookup {
     pub(crate) home_province: String,
 }
 
 /// Something that happened to an order.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Happened {
+pub(crate) struct TimelineEntry {
     pub(crate) at: String,
     pub(crate) event: String,
     pub(crate) detail: String,
@@ -261,7 +261,7 @@ pub(crate) struct Happened {
 
 /// An order that was taken.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Taken {
+pub(crate) struct OrderResponse {
     pub(crate) order_id: String,
 }
 
@@ -295,20 +295,20 @@ pub(crate) struct Ticket {
 
 /// Delivery status of texts.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Texts {
-    pub(crate) texts: Vec<Text>,
+pub(crate) struct SmsList {
+    pub(crate) texts: Vec<SmsStatus>,
 }
 
 /// Delivery status of one text.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Text {
+pub(crate) struct SmsStatus {
     pub(crate) status: String,
     pub(crate) at: String,
 }
 
 /// An answer of which nothing is shown.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Anything {}
+pub(crate) struct IgnoredBody {}
 
 /// A product with all that it says.
 #[derive(Debug, Clone, Deserialize)]

@@ -9,132 +9,133 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::approvals;
-use super::desk::Desk;
-use super::names::Named;
+use super::console::Console;
+use super::labels::Labelled;
+use crate::builder::{Cell, Field, Form, Table};
+use crate::request::{PageRequest, PageResult};
 use crate::routes::{ADJUSTMENTS, DIFFERENCES};
-use crate::sheet::{Cell, Field, Form, Table};
-use crate::visit::{Shown, Visit};
 
 #[derive(Deserialize)]
-struct Reversal {
+struct ReversalResponse {
     adjustment_id: String,
 }
 
 /// What an adjustment does, in a few words.
-fn title(desk: &Desk<'_>, row: &Adjustment) -> String {
+fn title(console: &Console<'_>, row: &Adjustment) -> String {
     let ways: BTreeSet<_> = row.decisions.iter().map(|(decision, _)| decision.way).collect();
-    let ways = ways.into_iter().map(|way| way.called(desk.lang)).collect::<Vec<_>>().join(desk.t("、", ", "));
-    if row.reverses.is_some() { desk.t(format!("冲销：{ways}"), format!("Reversal of: {ways}")) } else { ways }
+    let ways = ways.into_iter().map(|way| way.label(console.lang)).collect::<Vec<_>>().join(console.t("、", ", "));
+    if row.reverses.is_some() { console.t(format!("冲销：{ways}"), format!("Reversal of: {ways}")) } else { ways }
 }
 
-fn maker(desk: &Desk<'_>, row: &Adjustment) -> Cell {
-    Cell::text(if row.by.is_empty() { desk.t("按协议自动处理", "Automatic, by agreement") } else { &row.by })
+fn maker(console: &Console<'_>, row: &Adjustment) -> Cell {
+    Cell::text(if row.by.is_empty() { console.t("按协议自动处理", "Automatic, by agreement") } else { &row.by })
 }
 
-pub(super) fn table<'a>(desk: &Desk<'_>, rows: impl IntoIterator<Item = &'a Adjustment>) -> Table {
+pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'a Adjustment>) -> Table {
     let mut table = Table::new([
-        desk.t("调账", "Adjustment"),
-        desk.t("笔数", "Items"),
-        desk.t("金额", "Amount"),
-        desk.t("经办人", "Maker"),
-        desk.t("时间", "Time"),
-        desk.t("状态", "Status"),
+        console.t("调账", "Adjustment"),
+        console.t("笔数", "Items"),
+        console.t("金额", "Amount"),
+        console.t("经办人", "Maker"),
+        console.t("时间", "Time"),
+        console.t("状态", "Status"),
     ]);
     for row in rows {
         let note = row.decisions.first().map_or("", |(decision, _)| &decision.note);
         table.row([
-            Cell::text(title(desk, row)).to(format!("{ADJUSTMENTS}/{}", row.id)).over(note),
+            Cell::text(title(console, row)).link(format!("{ADJUSTMENTS}/{}", row.id)).caption(note),
             Cell::count(row.decisions.len()),
             Cell::money(row.fen()),
-            maker(desk, row),
+            maker(console, row),
             Cell::time(row.at),
-            row.status.badge(desk.lang).over(&row.decided_by),
+            row.status.badge(console.lang).caption(&row.decided_by),
         ]);
     }
     table
 }
 
-pub(super) async fn list(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::AccountingRead).await?;
-    let mut sheet = desk.sheet(desk.t("调账记录", "Adjustments"), ADJUSTMENTS);
-    let mut all: Vec<_> = desk.state.adjustments().collect();
+pub(super) async fn list(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::AccountingRead).await?;
+    let mut page = console.page(console.t("调账记录", "Adjustments"), ADJUSTMENTS);
+    let mut all: Vec<_> = console.state.adjustments().collect();
     all.reverse();
-    let (rows, paged) = sheet.part_of(all);
-    sheet.table_or(table(&desk, rows), desk.t("暂无调账。", "No adjustments yet."));
-    sheet.pages(paged);
-    Ok(sheet.shown(None))
+    let (rows, paged) = page.paginate(all);
+    page.table_or(table(&console, rows), console.t("暂无调账。", "No adjustments yet."));
+    page.pagination(paged);
+    Ok(page.render(None))
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    page(&Desk::open(&visit, Act::AccountingRead).await?, None)
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    render(&Console::open(&request, Act::AccountingRead).await?, None)
 }
 
-fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Shown {
-    let (lang, row) = (desk.lang, desk.named(|state, id| state.adjustment(id))?);
+fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
+    let (lang, row) = (console.lang, console.lookup(|state, id| state.adjustment(id))?);
     let here = format!("{ADJUSTMENTS}/{}", row.id);
-    let mut sheet = desk.sheet(&format!("{} · {}", desk.t("调账", "Adjustment"), title(desk, row)), &here);
-    let other = |id: Option<_>| id.map(|id| Cell::text(id).to(format!("{ADJUSTMENTS}/{id}"))).unwrap_or_default();
-    sheet.facts(vec![
-        (desk.t("状态", "Status"), row.status.badge(lang)),
-        (desk.t("金额", "Amount"), Cell::money(row.fen())),
-        (desk.t("经办人", "Maker"), maker(desk, row)),
-        (desk.t("复核人", "Checker"), Cell::text(&row.decided_by)),
-        (desk.t("时间", "Time"), Cell::time(row.at)),
-        (desk.t("原调账单", "Reverses"), other(row.reverses)),
-        (desk.t("冲销单", "Reversed by"), other(row.reversal)),
-        (desk.t("调账编号", "Adjustment ID"), Cell::text(row.id)),
+    let mut page = console.page(&format!("{} · {}", console.t("调账", "Adjustment"), title(console, row)), &here);
+    let other = |id: Option<_>| id.map(|id| Cell::text(id).link(format!("{ADJUSTMENTS}/{id}"))).unwrap_or_default();
+    page.facts(vec![
+        (console.t("状态", "Status"), row.status.badge(lang)),
+        (console.t("金额", "Amount"), Cell::money(row.fen())),
+        (console.t("经办人", "Maker"), maker(console, row)),
+        (console.t("复核人", "Checker"), Cell::text(&row.decided_by)),
+        (console.t("时间", "Time"), Cell::time(row.at)),
+        (console.t("原调账单", "Reverses"), other(row.reverses)),
+        (console.t("冲销单", "Reversed by"), other(row.reversal)),
+        (console.t("调账编号", "Adjustment ID"), Cell::text(row.id)),
     ]);
 
     let mut decisions = Table::new([
-        desk.t("差错", "Difference"),
-        desk.t("处理方式", "Resolution"),
-        desk.t("转出挂账", "Released from suspense"),
+        console.t("差错", "Difference"),
+        console.t("处理方式", "Resolution"),
+        console.t("转出挂账", "Released from suspense"),
     ]);
     for (decision, item) in &row.decisions {
-        let known = desk.state.difference(decision.difference);
+        let known = console.state.difference(decision.difference);
         let what = known.map_or_else(
             || Cell::text(decision.difference),
             |known| {
-                let about = format!("{} · {}", desk.party(&known.counterparty), known.day);
-                Cell::text(known.class.called(lang)).to(format!("{DIFFERENCES}/{}", known.id)).over(about)
+                let about = format!("{} · {}", console.party(&known.counterparty), known.day);
+                Cell::text(known.class.label(lang)).link(format!("{DIFFERENCES}/{}", known.id)).caption(about)
             },
         );
-        let sp = decision.sp.map_or_else(String::new, |sp| format!(" · {}", desk.sp_name(sp)));
-        let way = Cell::text(format!("{}{sp}", decision.way.called(lang))).over(&decision.note);
-        decisions.row([what, way, super::suspense::with_side(desk, *item)]);
+        let sp = decision.sp.map_or_else(String::new, |sp| format!(" · {}", console.sp_name(sp)));
+        let way = Cell::text(format!("{}{sp}", decision.way.label(lang))).caption(&decision.note);
+        decisions.row([what, way, super::suspense::with_side(console, *item)]);
     }
-    sheet.table(decisions);
+    page.table(decisions);
 
-    let waits = |id| desk.state.adjustment(id).is_some_and(|other| other.status == AdjustmentStatus::Proposed);
-    if waits(row.id) && desk.visit.may(Act::ReconApprove) {
-        approvals::offer(desk, &mut sheet, Form::post(here), &row.by);
+    let waits = |id| console.state.adjustment(id).is_some_and(|other| other.status == AdjustmentStatus::Proposed);
+    if waits(row.id) && console.request.can(Act::ReconApprove) {
+        approvals::add_decision_form(console, &mut page, Form::post(here), &row.by);
     } else if (row.status, row.reverses) == (AdjustmentStatus::Posted, None)
         && !row.reversal.is_some_and(waits)
-        && desk.visit.may(Act::ReconAdjust)
+        && console.request.can(Act::ReconAdjust)
     {
-        let means = desk.t(
+        let consequence = console.t(
             "复核通过后作反向分录，差错恢复为待处理。已出款的调账不能冲销。",
             "After approval, a reversing entry is posted and the differences are reopened. Adjustments that have been paid out can't be reversed.",
         );
         let form =
-            Form::post(format!("{here}/reversal")).field(Field::text("note", desk.t("原因", "Reason")).required());
-        sheet.form(form.asking(desk.t("申请冲销", "Request reversal"), means));
+            Form::post(format!("{here}/reversal")).field(Field::text("note", console.t("原因", "Reason")).required());
+        page.form(form.confirm(console.t("申请冲销", "Request reversal"), consequence));
     }
-    Ok(sheet.shown(why))
+    Ok(page.render(problem))
 }
 
-pub(super) async fn decide(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::ReconApprove).await?;
-    match desk.decide("adjustments", visit.id()).await {
-        Ok(()) => Ok(visit.goes_to(&format!("{ADJUSTMENTS}/{}", visit.id()))),
-        Err(why) => page(&desk, Some(&why)),
+pub(super) async fn decide(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::ReconApprove).await?;
+    match console.decide("adjustments", request.id()).await {
+        Ok(()) => Ok(request.redirect(&format!("{ADJUSTMENTS}/{}", request.id()))),
+        Err(problem) => render(&console, Some(&problem)),
     }
 }
 
-pub(super) async fn reverse(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::ReconAdjust).await?;
-    match desk.change(&["adjustments", visit.id(), "reversal"], json!({ "note": visit.form.get("note") })).await {
-        Ok(Reversal { adjustment_id }) => Ok(visit.goes_to(&format!("{ADJUSTMENTS}/{adjustment_id}"))),
-        Err(why) => page(&desk, Some(&why)),
+pub(super) async fn reverse(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::ReconAdjust).await?;
+    match console.change(&["adjustments", request.id(), "reversal"], json!({ "note": request.form.get("note") })).await
+    {
+        Ok(ReversalResponse { adjustment_id }) => Ok(request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}"))),
+        Err(problem) => render(&console, Some(&problem)),
     }
 }

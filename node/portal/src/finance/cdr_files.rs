@@ -5,90 +5,93 @@ use mpss_channels::http::ApiProblem;
 use mpss_domain::accounting::cdrs::CdrFileRow;
 use mpss_domain::staff::Act;
 
-use super::desk::Desk;
-use super::names::Named;
+use super::console::Console;
+use super::labels::Labelled;
+use crate::builder::{Cell, Form, Table, Tone};
+use crate::request::{PageRequest, PageResult};
 use crate::routes::{CDR_FILES, DIFFERENCES};
-use crate::sheet::{Cell, Form, Table, Tone};
-use crate::view::Anything;
-use crate::visit::{Shown, Visit};
+use crate::view::IgnoredBody;
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    Ok(page(&Desk::open(&visit, Act::CdrRead).await?, None))
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    Ok(render(&Console::open(&request, Act::CdrRead).await?, None))
 }
 
-fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
-    let (state, mut sheet) = (&desk.state, desk.main_sheet(CDR_FILES));
+fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
+    let (state, mut page) = (&console.state, console.nav_page(CDR_FILES));
     let mut files: Vec<_> = state.cdr_files_after(0).collect();
     files.reverse();
     let open = state.last_cdr() - files.first().map_or(0, |row| row.file.last());
-    let unanswered = files.iter().filter(|row| row.receipt.is_none()).count();
+    let without_receipt = files.iter().filter(|row| row.receipt.is_none()).count();
     let rejected: usize =
         files.iter().filter_map(|row| row.receipt.as_ref()).map(|receipt| receipt.rejected.len()).sum();
     let mut figures = vec![
-        (desk.t("话单文件", "Files"), Cell::count(files.len()).to(CDR_FILES)),
-        (desk.t("未收到回执", "Awaiting receipt"), Cell::count(unanswered).to(format!("{CDR_FILES}?receipt=none"))),
+        (console.t("话单文件", "Files"), Cell::count(files.len()).link(CDR_FILES)),
         (
-            desk.t("被拒话单", "Rejected records"),
-            Cell::count(rejected).to(format!("{DIFFERENCES}?class=billing_rejected&status=all")),
+            console.t("未收到回执", "Awaiting receipt"),
+            Cell::count(without_receipt).link(format!("{CDR_FILES}?receipt=none")),
         ),
-        (desk.t("未出文件话单", "Records in the open file"), Cell::count(open)),
+        (
+            console.t("被拒话单", "Rejected records"),
+            Cell::count(rejected).link(format!("{DIFFERENCES}?class=billing_rejected&status=all")),
+        ),
+        (console.t("未出文件话单", "Records in the open file"), Cell::count(open)),
     ];
-    if !desk.visit.portal.context.settings.accounting.cdr_push_url.is_empty() {
+    if !console.request.portal.context.settings.accounting.cdr_push_url.is_empty() {
         figures.push((
-            desk.t("尚未推送的文件", "Not yet pushed"),
+            console.t("尚未推送的文件", "Not yet pushed"),
             Cell::count(state.last_cdr_file() - state.last_cdr_file_pushed()),
         ));
     }
-    sheet.figures(figures);
+    page.figures(figures);
 
-    files.retain(|row| desk.visit.query.said("receipt").is_none() || row.receipt.is_none());
-    let (files, paged) = sheet.part_of(files);
+    files.retain(|row| console.request.query.non_empty("receipt").is_none() || row.receipt.is_none());
+    let (files, paged) = page.paginate(files);
     let mut table = Table::new([
-        desk.t("文件", "File"),
-        desk.t("话单序号", "CDR numbers"),
-        desk.t("条数", "Records"),
-        desk.t("截断时间", "Closed"),
-        desk.t("回执", "Receipt"),
+        console.t("文件", "File"),
+        console.t("话单序号", "CDR numbers"),
+        console.t("条数", "Records"),
+        console.t("截断时间", "Closed"),
+        console.t("回执", "Receipt"),
     ]);
     for row in files {
         let file = &row.file;
         table.row([
-            Cell::text(file.name()).to(format!("{CDR_FILES}/{}", file.number)),
+            Cell::text(file.name()).link(format!("{CDR_FILES}/{}", file.number)),
             Cell::maybe((file.records > 0).then(|| format!("{} – {}", file.first, file.last()))),
             Cell::count(file.records),
-            Cell::time(row.closed_at).over(file.reason.called(desk.lang)),
-            receipt(desk, row),
+            Cell::time(row.closed_at).caption(file.reason.label(console.lang)),
+            receipt(console, row),
         ]);
     }
-    sheet.table_or(table, desk.t("暂无话单文件。", "No CDR files."));
-    sheet.pages(paged);
-    if open > 0 && desk.visit.may(Act::CdrClose) {
-        let means =
-            desk.t("当前文件立即截断并交付计费系统。", "Closes the current file now and delivers it to billing.");
-        sheet.form(Form::post(CDR_FILES).asking(desk.t("截断当前文件", "Close current file"), means));
+    page.table_or(table, console.t("暂无话单文件。", "No CDR files."));
+    page.pagination(paged);
+    if open > 0 && console.request.can(Act::CdrClose) {
+        let consequence =
+            console.t("当前文件立即截断并交付计费系统。", "Closes the current file now and delivers it to billing.");
+        page.form(Form::post(CDR_FILES).confirm(console.t("截断当前文件", "Close current file"), consequence));
     }
-    sheet.shown(why)
+    page.render(problem)
 }
 
-fn receipt(desk: &Desk<'_>, row: &CdrFileRow) -> Cell {
-    let due = row.closed_at.plus_ms(desk.visit.portal.context.settings.accounting.receipt_due_ms);
+fn receipt(console: &Console<'_>, row: &CdrFileRow) -> Cell {
+    let due = row.closed_at.plus_ms(console.request.portal.context.settings.accounting.receipt_due_ms);
     match row.receipt.as_ref().map(|receipt| receipt.rejected.len()) {
-        None if due <= desk.now() => Cell::badge(desk.t("回执逾期", "Overdue"), Tone::Bad),
-        None => Cell::badge(desk.t("待回执", "Pending"), Tone::Plain),
-        Some(0) => Cell::badge(desk.t("全部接收", "All accepted"), Tone::Good),
-        Some(count) => Cell::badge(&desk.t(format!("{count} 条被拒"), format!("{count} rejected")), Tone::Warn)
-            .to(format!("{DIFFERENCES}?class=billing_rejected&status=all&day={}", row.file.day)),
+        None if due <= console.now() => Cell::badge(console.t("回执逾期", "Overdue"), Tone::Bad),
+        None => Cell::badge(console.t("待回执", "Pending"), Tone::Plain),
+        Some(0) => Cell::badge(console.t("全部接收", "All accepted"), Tone::Good),
+        Some(count) => Cell::badge(&console.t(format!("{count} 条被拒"), format!("{count} rejected")), Tone::Warn)
+            .link(format!("{DIFFERENCES}?class=billing_rejected&status=all&day={}", row.file.day)),
     }
 }
 
-pub(super) async fn close(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::CdrClose).await?;
-    let closed = desk.change(&["cdr-files", "close"], serde_json::json!({})).await;
-    Ok(closed.map_or_else(|why| page(&desk, Some(&why)), |Anything {}| visit.goes_to(CDR_FILES)))
+pub(super) async fn close(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::CdrClose).await?;
+    let closed = console.change(&["cdr-files", "close"], serde_json::json!({})).await;
+    Ok(closed.map_or_else(|problem| render(&console, Some(&problem)), |IgnoredBody {}| request.redirect(CDR_FILES)))
 }
 
-pub(super) async fn file(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::CdrRead).await?;
-    let row = desk.named(|state, number| state.cdr_file(number))?;
-    desk.download(&["cdr-files", visit.id()], &[], &row.file.name()).await
+pub(super) async fn file(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::CdrRead).await?;
+    let row = console.lookup(|state, number| state.cdr_file(number))?;
+    console.download(&["cdr-files", request.id()], &[], &row.file.name()).await
 }

@@ -6,12 +6,12 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::days::{Check, Day, DayStatus};
 use mpss_domain::staff::Act;
 
-use super::desk::Desk;
-use super::names::{self, Named};
+use super::console::Console;
+use super::labels::{self, Labelled};
 use super::{positions, suspense};
+use crate::builder::{Cell, PageBuilder, Table, Tone};
+use crate::request::{PageRequest, PageResult};
 use crate::routes::DAYS;
-use crate::sheet::{Cell, Sheet, Table, Tone};
-use crate::visit::{Shown, Visit};
 
 /// What K1 to K9 compare (accounting 6.2).
 const CHECKS: [(&str, &str); 9] = [
@@ -27,13 +27,13 @@ const CHECKS: [(&str, &str); 9] = [
 ];
 
 /// Where a day stands; a check that fails is worse than one that is still to come.
-pub(super) fn status(desk: &Desk<'_>, day: BusinessDay) -> Cell {
-    match desk.state.day(day) {
+pub(super) fn status(console: &Console<'_>, day: BusinessDay) -> Cell {
+    match console.state.day(day) {
         Some(row) if row.status == DayStatus::Cut && row.report.is_some() => {
-            Cell::badge(desk.t("核对未通过", "Check failed"), Tone::Bad)
+            Cell::badge(console.t("核对未通过", "Check failed"), Tone::Bad)
         }
-        Some(row) => row.status.badge(desk.lang),
-        None if day == desk.today() => DayStatus::Open.badge(desk.lang),
+        Some(row) => row.status.badge(console.lang),
+        None if day == console.today() => DayStatus::Open.badge(console.lang),
         None => Cell::default(),
     }
 }
@@ -43,121 +43,121 @@ fn count((first, last): (u64, u64)) -> u64 {
     (last + 1).saturating_sub(first)
 }
 
-pub(super) async fn list(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::DayRead).await?;
-    let mut sheet = desk.main_sheet(DAYS);
-    sheet.hint(desk.t(
+pub(super) async fn list(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::DayRead).await?;
+    let mut page = console.nav_page(DAYS);
+    page.hint(console.t(
         "每日零点日切，随后自动完成核对（K1–K9）、省际清算并签发轧账证书。",
         "The daily cut-off is at midnight. Checks K1 to K9, inter-province netting and the certificate follow automatically.",
     ));
-    let mut all: Vec<_> = desk.state.days().map(|row| row.cut.day).chain([desk.today()]).collect();
+    let mut all: Vec<_> = console.state.days().map(|row| row.cut.day).chain([console.today()]).collect();
     all.reverse();
-    let (days, paged) = sheet.part_of(all);
+    let (days, paged) = page.paginate(all);
     let mut table = Table::new([
-        desk.t("日期", "Date"),
-        desk.t("状态", "Status"),
-        desk.t("核对通过", "Checks passed"),
-        desk.t("话单条数", "CDRs"),
-        desk.t("省际应收净额", "Net due from provinces"),
-        desk.t("挂账余额", "Suspense balance"),
+        console.t("日期", "Date"),
+        console.t("状态", "Status"),
+        console.t("核对通过", "Checks passed"),
+        console.t("话单条数", "CDRs"),
+        console.t("省际应收净额", "Net due from provinces"),
+        console.t("挂账余额", "Suspense balance"),
     ]);
     for day in days {
-        let figures = desk.state.day(day).map(|row| {
+        let figures = console.state.day(day).map(|row| {
             let passed = row.report.as_ref().map(|report| report.checks.iter().filter(|check| check.ok).count());
             [
                 Cell::count(passed.map_or_else(String::new, |passed| format!("{passed} / {}", CHECKS.len()))),
                 Cell::count(count(row.cut.cdrs)),
-                Cell::money_if_any(positions::net(&row.positions, visit.portal.context.province)),
-                suspense::with_side(&desk, row.suspense),
+                Cell::money_if_any(positions::net(&row.positions, request.portal.context.province)),
+                suspense::with_side(&console, row.suspense),
             ]
         });
         table.row(
-            [Cell::day(day).to(format!("{DAYS}/{day}")), status(&desk, day)]
+            [Cell::day(day).link(format!("{DAYS}/{day}")), status(&console, day)]
                 .into_iter()
                 .chain(figures.unwrap_or_default()),
         );
     }
-    sheet.table(table);
-    sheet.pages(paged);
-    Ok(sheet.shown(None))
+    page.table(table);
+    page.pagination(paged);
+    Ok(page.render(None))
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::DayRead).await?;
-    let day = desk.named(|state, day| (day == state.open_day() || state.day(day).is_some()).then_some(day))?;
-    let mut sheet = desk.sheet(&format!("{} · {day}", desk.t("日终轧账", "Day-end close")), &format!("{DAYS}/{day}"));
-    match desk.state.day(day) {
-        Some(row) => show_close(&desk, &mut sheet, row),
-        None => {
-            sheet.note(desk.t("该日尚未日切，以下为当前账面。", "This day is still open. Current balances are shown."))
-        }
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::DayRead).await?;
+    let day = console.lookup(|state, day| (day == state.open_day() || state.day(day).is_some()).then_some(day))?;
+    let mut page =
+        console.page(&format!("{} · {day}", console.t("日终轧账", "Day-end close")), &format!("{DAYS}/{day}"));
+    match console.state.day(day) {
+        Some(row) => add_close(&console, &mut page, row),
+        None => page
+            .note(console.t("该日尚未日切，以下为当前账面。", "This day is still open. Current balances are shown.")),
     }
-    show_books(&desk, &mut sheet, day);
-    Ok(sheet.shown(None))
+    add_trial_balance(&console, &mut page, day);
+    Ok(page.render(None))
 }
 
-fn show_close(desk: &Desk<'_>, sheet: &mut Sheet<'_>, row: &Day) {
+fn add_close(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
     let (day, range) = (row.cut.day, |numbers: (u64, u64)| {
         Cell::maybe((count(numbers) > 0).then(|| format!("{} – {}", numbers.0, numbers.1)))
     });
     let certificate = row.certificate.map(|digest| {
-        let link = Cell::text(desk.t("下载（JWS）", "Download (JWS)")).to(format!("{DAYS}/{day}/certificate"));
-        link.over(format!("SHA-256 {}", HEXLOWER.encode(&digest)))
+        let link = Cell::text(console.t("下载（JWS）", "Download (JWS)")).link(format!("{DAYS}/{day}/certificate"));
+        link.caption(format!("SHA-256 {}", HEXLOWER.encode(&digest)))
     });
-    sheet.facts(vec![
-        (desk.t("状态", "Status"), status(desk, day)),
-        (desk.t("日切时间", "Cut-off time"), Cell::time(row.cut_at)),
-        (desk.t("日志序号", "Log entries"), range(row.cut.entries)),
-        (desk.t("话单序号", "CDR numbers"), range(row.cut.cdrs)),
-        (desk.t("话单文件", "CDR files"), range(row.cut.files)),
-        (desk.t("轧账证书", "Certificate"), certificate.unwrap_or_default()),
+    page.facts(vec![
+        (console.t("状态", "Status"), status(console, day)),
+        (console.t("日切时间", "Cut-off time"), Cell::time(row.cut_at)),
+        (console.t("日志序号", "Log entries"), range(row.cut.entries)),
+        (console.t("话单序号", "CDR numbers"), range(row.cut.cdrs)),
+        (console.t("话单文件", "CDR files"), range(row.cut.files)),
+        (console.t("轧账证书", "Certificate"), certificate.unwrap_or_default()),
     ]);
 
     let mut checks = Table::new([
-        desk.t("核对项", "Check"),
-        desk.t("账面数", "Ledger"),
-        desk.t("核对数", "Control total"),
-        desk.t("结果", "Result"),
+        console.t("核对项", "Check"),
+        console.t("账面数", "Ledger"),
+        console.t("核对数", "Control total"),
+        console.t("结果", "Result"),
     ]);
     for (Check { number, ok, books, other, detail }, (zh, en)) in
         row.report.iter().flat_map(|report| &report.checks).zip(CHECKS)
     {
-        let figure = |value: i128| (if *number >= 8 { Cell::count(value) } else { Cell::fen(value) }).marked(!ok);
+        let figure = |value: i128| (if *number >= 8 { Cell::count(value) } else { Cell::fen(value) }).highlighted(!ok);
         let result = if *ok {
-            Cell::badge(desk.t("通过", "Passed"), Tone::Good)
+            Cell::badge(console.t("通过", "Passed"), Tone::Good)
         } else {
-            Cell::badge(desk.t("未通过", "Failed"), Tone::Bad)
+            Cell::badge(console.t("未通过", "Failed"), Tone::Bad)
         };
         checks.row([
-            Cell::text(format!("K{number} {}", desk.t(zh, en))).over(detail),
+            Cell::text(format!("K{number} {}", console.t(zh, en))).caption(detail),
             figure(*books),
             figure(*other),
             result,
         ]);
     }
-    sheet.heading(desk.t("日终核对", "Checks"));
-    sheet.table_or(checks, desk.t("正在核对。", "Checks are running."));
-    positions::show(desk, sheet, row);
+    page.heading(console.t("日终核对", "Checks"));
+    page.table_or(checks, console.t("正在核对。", "Checks are running."));
+    positions::show(console, page, row);
 }
 
 /// An account by its name, and whose it is.
-pub(super) fn account(desk: &Desk<'_>, name: &str) -> String {
-    let Some((kind, whose)) = name.split_once(':') else { return names::account(name, desk.lang).to_owned() };
-    let whose = match whose {
+pub(super) fn account(console: &Console<'_>, name: &str) -> String {
+    let Some((kind, owner)) = name.split_once(':') else { return labels::account(name, console.lang).to_owned() };
+    let owner = match owner {
         "upp" => "UPP".to_owned(),
-        "bank_real_time" => desk.t("银行实时扣款", "Bank (real-time debit)").to_owned(),
-        "bank_pre_freeze" => desk.t("银行预授权", "Bank (pre-authorization)").to_owned(),
-        "communication" => desk.party(&Counterparty::Ismp),
-        "recharge" => desk.party(&Counterparty::Recharge),
-        other => other.parse().map_or_else(|_| desk.visit.province_name(other), |sp| desk.sp_name(sp)),
+        "bank_real_time" => console.t("银行实时扣款", "Bank (real-time debit)").to_owned(),
+        "bank_pre_freeze" => console.t("银行预授权", "Bank (pre-authorization)").to_owned(),
+        "communication" => console.party(&Counterparty::Ismp),
+        "recharge" => console.party(&Counterparty::Recharge),
+        other => other.parse().map_or_else(|_| console.request.province_name(other), |sp| console.sp_name(sp)),
     };
-    format!("{} · {whose}", names::account(kind, desk.lang))
+    format!("{} · {owner}", labels::account(kind, console.lang))
 }
 
-fn show_books(desk: &Desk<'_>, sheet: &mut Sheet<'_>, day: BusinessDay) {
-    sheet.heading(desk.t("试算平衡表", "Trial balance"));
-    let Some(lines) = desk.state.books_at(day) else {
-        return sheet.nothing(desk.t(
+fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, day: BusinessDay) {
+    page.heading(console.t("试算平衡表", "Trial balance"));
+    let Some(lines) = console.state.books_at(day) else {
+        return page.empty_state(console.t(
             "账面仅保留 40 天，余额见轧账证书。",
             "Trial balances are kept for 40 days. See the certificate for this day's balances.",
         ));
@@ -167,23 +167,23 @@ fn show_books(desk: &Desk<'_>, sheet: &mut Sheet<'_>, day: BusinessDay) {
         .iter()
         .map(|line| sides(line.debit, line.credit))
         .fold([0; 2], |sum, one| [sum[0] + one[0], sum[1] + one[1]]);
-    let (lines, paged) = sheet.part_of(lines);
+    let (lines, paged) = page.paginate(lines);
     let mut table = Table::new([
-        desk.t("科目", "Account"),
-        desk.t("借方余额", "Debit balance"),
-        desk.t("贷方余额", "Credit balance"),
+        console.t("科目", "Account"),
+        console.t("借方余额", "Debit balance"),
+        console.t("贷方余额", "Credit balance"),
     ]);
     for line in lines {
         let amounts = sides(line.debit, line.credit).map(|fen| if fen == 0 { Cell::count("") } else { Cell::fen(fen) });
-        table.row([Cell::text(account(desk, &line.name)).over(&line.name)].into_iter().chain(amounts));
+        table.row([Cell::text(account(console, &line.name)).caption(&line.name)].into_iter().chain(amounts));
     }
-    table.total([Cell::text(desk.t("全部科目合计", "All accounts"))].into_iter().chain(total.map(Cell::fen)));
-    sheet.table_or(table, desk.t("尚无账务。", "No postings yet."));
-    sheet.pages(paged);
+    table.total([Cell::text(console.t("全部科目合计", "All accounts"))].into_iter().chain(total.map(Cell::fen)));
+    page.table_or(table, console.t("尚无账务。", "No postings yet."));
+    page.pagination(paged);
 }
 
-pub(super) async fn certificate(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::DayRead).await?;
-    let name = format!("certificate-{}-{}.json", visit.portal.context.province, visit.id());
-    desk.download(&["accounting", "days", visit.id(), "certificate"], &[], &name).await
+pub(super) async fn certificate(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::DayRead).await?;
+    let name = format!("certificate-{}-{}.json", request.portal.context.province, request.id());
+    console.download(&["accounting", "days", request.id(), "certificate"], &[], &name).await
 }

@@ -12,32 +12,32 @@ use mpss_domain::staff::Act;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::desk::{Desk, picked};
-use super::names::Named;
+use super::console::{Console, selected_ids};
+use super::labels::Labelled;
 use super::{difference, upload};
+use crate::builder::{Cell, Field, Form, Table, Tone};
+use crate::request::{PageRequest, PageResult};
 use crate::routes::{ADJUSTMENTS, DIFFERENCES};
-use crate::sheet::{Cell, Field, Form, Table, Tone};
-use crate::visit::{Shown, Visit};
 
 /// The fields of the filter, as the API names them too.
 const FILTER: [&str; 5] = ["run_id", "counterparty", "day", "class", "status"];
 
 #[derive(Deserialize)]
-struct Adjusted {
+struct AdjustmentResponse {
     adjustment_id: String,
 }
 
 /// What became of a file of decisions.
 #[derive(Deserialize)]
-struct Answered {
+struct ImportResponse {
     taken: u64,
     refused: u64,
     passed_over: u64,
-    lines: Vec<AnsweredLine>,
+    lines: Vec<ImportedRow>,
 }
 
 #[derive(Deserialize)]
-struct AnsweredLine {
+struct ImportedRow {
     line: u64,
     difference_id: Option<String>,
     adjustment_id: Option<String>,
@@ -45,14 +45,14 @@ struct AnsweredLine {
     refused: Option<String>,
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    Ok(page(&Desk::open(&visit, Act::AccountingRead).await?, None))
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    Ok(render(&Console::open(&request, Act::AccountingRead).await?, None))
 }
 
-fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
-    let (query, mut sheet) = (&desk.visit.query, desk.main_sheet(DIFFERENCES));
-    upload::explain(desk, &mut sheet, why);
-    sheet.form(filter_form(desk));
+fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
+    let (query, mut page) = (&console.request.query, console.nav_page(DIFFERENCES));
+    upload::explain(console, &mut page, problem);
+    page.form(filter_form(console));
     let filter = Filter {
         run: query.get("run_id").parse().ok(),
         class: Class::named(query.get("class")),
@@ -60,187 +60,194 @@ fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
         counterparty: query.get("counterparty").parse().ok(),
         day: query.get("day").parse().ok(),
     };
-    let mut found = filter.select(&desk.state);
-    found.retain(|row| query.said("status").is_some() || !row.status.is_over());
-    let (count, sum) = (found.len(), Cell::money(found.iter().map(|row| row.fen.abs()).sum()).words());
-    let (rows, paged) = sheet.part_of(found);
+    let mut found = filter.select(&console.state);
+    found.retain(|row| query.non_empty("status").is_some() || !row.status.is_over());
+    let (count, sum) = (found.len(), Cell::money(found.iter().map(|row| row.fen.abs()).sum()).plain_text());
+    let (rows, paged) = page.paginate(found);
 
-    let may_decide = desk.visit.may(Act::ReconAdjust);
-    let (mut table, mut ways) = (Table::new(heads(desk)), BTreeSet::new());
+    let may_decide = console.request.can(Act::ReconAdjust);
+    let (mut table, mut ways) = (Table::new(headings(console)), BTreeSet::new());
     for row in rows {
-        let [mut first, rest @ ..] = cells(desk, row);
-        first = first.to(format!("{DIFFERENCES}/{}", row.id)).over(format!(
+        let [mut first, rest @ ..] = cells(console, row);
+        first = first.link(format!("{DIFFERENCES}/{}", row.id)).caption(format!(
             "{} · {}",
-            desk.party(&row.counterparty),
+            console.party(&row.counterparty),
             row.day
         ));
-        let possible = possible_ways(desk, row);
+        let possible = possible_resolutions(console, row);
         if may_decide && !possible.is_empty() {
-            first = first.picked_as(row.id);
+            first = first.selectable(row.id);
             ways.extend(possible);
         }
         table.row([first].into_iter().chain(rest));
     }
-    let asked = FILTER.iter().filter_map(|name| Some(format!("{name}={}", encoded(query.said(name)?))));
-    let asked = asked.collect::<Vec<_>>().join("&");
+    let filter_query = FILTER.iter().filter_map(|name| Some(format!("{name}={}", encoded(query.non_empty(name)?))));
+    let filter_query = filter_query.collect::<Vec<_>>().join("&");
     if count > 0 {
-        sheet.hint(&desk.t(
+        page.hint(&console.t(
             format!("共 {count} 笔，差额绝对值合计 {sum}。差额为对方减我方。"),
             format!("Results: {count}; absolute differences total {sum}. Difference = theirs − ours."),
         ));
     }
     if ways.is_empty() {
-        sheet.table_or(table, desk.t("没有符合条件的差错。", "No matching differences."));
+        page.table_or(table, console.t("没有符合条件的差错。", "No matching differences."));
     } else {
-        let ways = [("", "")].into_iter().chain(ways.into_iter().map(|way| (way.name(), way.called(desk.lang))));
-        let sent = &desk.visit.form;
-        let form = Form::post(format!("{DIFFERENCES}?{asked}"))
-            .about(table)
-            .field(Field::choice("way", desk.t("处理方式", "Resolution"), ways).filled(sent.get("way")).required())
-            .field(Field::text("note", desk.t("说明", "Note")).filled(sent.get("note")).required());
-        sheet.form(form.button(desk.t("处理所选差错", "Resolve selected")));
+        let ways = [("", "")].into_iter().chain(ways.into_iter().map(|way| (way.name(), way.label(console.lang))));
+        let submitted = &console.request.form;
+        let form = Form::post(format!("{DIFFERENCES}?{filter_query}"))
+            .with_table(table)
+            .field(
+                Field::select("way", console.t("处理方式", "Resolution"), ways).value(submitted.get("way")).required(),
+            )
+            .field(Field::text("note", console.t("说明", "Note")).value(submitted.get("note")).required());
+        page.form(form.button(console.t("处理所选差错", "Resolve selected")));
     }
-    sheet.pages(paged);
-    sheet.links(vec![
-        Cell::text(desk.t("导出 CSV", "Export as CSV")).to(format!("{DIFFERENCES}.csv?{asked}")),
-        Cell::text(desk.t("调账记录", "Adjustments")).to(ADJUSTMENTS),
+    page.pagination(paged);
+    page.links(vec![
+        Cell::text(console.t("导出 CSV", "Export as CSV")).link(format!("{DIFFERENCES}.csv?{filter_query}")),
+        Cell::text(console.t("调账记录", "Adjustments")).link(ADJUSTMENTS),
     ]);
 
     if may_decide {
-        sheet.heading(desk.t("批量处理", "Bulk resolution"));
-        sheet.hint(desk.t(
+        page.heading(console.t("批量处理", "Bulk resolution"));
+        page.hint(console.t(
             "导出 CSV，填写 way（处理方式）和 note（说明）两列后上传。way 留空的行不作处理。",
             "Export the list, fill in the columns “way” (resolution) and “note”, and upload it. Rows with an empty “way” are skipped.",
         ));
-        let words: Vec<_> = Way::ALL.iter().map(|way| format!("{} = {}", way.name(), way.called(desk.lang))).collect();
-        sheet.hint(&words.join(" · "));
-        let file = Field::file(desk.t("已填写的 CSV 文件", "Completed CSV file"));
-        sheet.form(Form::post(format!("{DIFFERENCES}/upload")).field(file).button(desk.t("上传", "Upload")));
+        let words: Vec<_> =
+            Way::ALL.iter().map(|way| format!("{} = {}", way.name(), way.label(console.lang))).collect();
+        page.hint(&words.join(" · "));
+        let file = Field::file(console.t("已填写的 CSV 文件", "Completed CSV file"));
+        page.form(Form::post(format!("{DIFFERENCES}/upload")).field(file).button(console.t("上传", "Upload")));
     }
-    sheet.shown(why)
+    page.render(problem)
 }
 
-fn filter_form(desk: &Desk<'_>) -> Form {
-    let (lang, query, all) = (desk.lang, &desk.visit.query, desk.t("全部", "All"));
-    let parties: BTreeSet<_> = desk.state.differences_after(None).map(|row| &row.counterparty).collect();
-    let parties = parties.into_iter().map(|party| (party.to_string(), desk.party(party)));
+fn filter_form(console: &Console<'_>) -> Form {
+    let (lang, query, all) = (console.lang, &console.request.query, console.t("全部", "All"));
+    let parties: BTreeSet<_> = console.state.differences_after(None).map(|row| &row.counterparty).collect();
+    let parties = parties.into_iter().map(|party| (party.to_string(), console.party(party)));
     let classes = Class::ALL.iter().filter(|class| !matches!(class, Class::Matched | Class::Waiting));
-    let statuses = DifferenceStatus::ALL.iter().map(|status| (status.name(), status.called(lang)));
+    let statuses = DifferenceStatus::ALL.iter().map(|status| (status.name(), status.label(lang)));
     let choices = [
-        Field::choice(
+        Field::select(
             "counterparty",
-            desk.t("对账方", "Counterparty"),
+            console.t("对账方", "Counterparty"),
             [(String::new(), all.to_owned())].into_iter().chain(parties),
         ),
-        Field::day("day", desk.t("账务日期", "Business date")),
-        Field::choice(
+        Field::day("day", console.t("账务日期", "Business date")),
+        Field::select(
             "class",
-            desk.t("类型", "Type"),
-            [("", all)].into_iter().chain(classes.map(|class| (class.name(), class.called(lang)))),
+            console.t("类型", "Type"),
+            [("", all)].into_iter().chain(classes.map(|class| (class.name(), class.label(lang)))),
         ),
-        Field::choice(
+        Field::select(
             "status",
-            desk.t("状态", "Status"),
-            [("", desk.t("未平账", "Unresolved")), ("all", all)].into_iter().chain(statuses),
+            console.t("状态", "Status"),
+            [("", console.t("未平账", "Unresolved")), ("all", all)].into_iter().chain(statuses),
         ),
     ];
-    let form = Form::get(DIFFERENCES).hidden("run_id", query.said("run_id"));
-    let filled = choices.into_iter().zip(&FILTER[1..]).map(|(field, name)| field.filled(query.get(name)));
-    filled.fold(form, Form::field).button(desk.t("查询", "Search"))
+    let form = Form::get(DIFFERENCES).hidden("run_id", query.non_empty("run_id"));
+    let filled = choices.into_iter().zip(&FILTER[1..]).map(|(field, name)| field.value(query.get(name)));
+    filled.fold(form, Form::field).button(console.t("查询", "Search"))
 }
 
 /// The ways in which a difference can be decided now.
-pub(super) fn possible_ways(desk: &Desk<'_>, row: &Difference) -> Vec<Way> {
+pub(super) fn possible_resolutions(console: &Console<'_>, row: &Difference) -> Vec<Way> {
     let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::ToLookAt);
-    if is_open { ways_of(&desk.state, row) } else { Vec::new() }
+    if is_open { ways_of(&console.state, row) } else { Vec::new() }
 }
 
 /// The heads of a table of [`cells`].
-pub(crate) fn heads(desk: &Desk<'_>) -> [&'static str; 5] {
-    let (ours, theirs) = if desk.visit.own_sp().is_some() {
-        (desk.t("平台记录", "Platform record"), desk.t("商户记录", "Your record"))
+pub(crate) fn headings(console: &Console<'_>) -> [&'static str; 5] {
+    let (ours, theirs) = if console.request.own_sp().is_some() {
+        (console.t("平台记录", "Platform record"), console.t("商户记录", "Your record"))
     } else {
-        (desk.t("我方", "Ours"), desk.t("对方", "Theirs"))
+        (console.t("我方", "Ours"), console.t("对方", "Theirs"))
     };
-    [desk.t("差错类型", "Type"), ours, theirs, desk.t("差额", "Difference"), desk.t("状态", "Status")]
+    [console.t("差错类型", "Type"), ours, theirs, console.t("差额", "Difference"), console.t("状态", "Status")]
 }
 
 /// A difference in one row, with its two sides beside each other.
-pub(crate) fn cells(desk: &Desk<'_>, row: &Difference) -> [Cell; 5] {
+pub(crate) fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
     let side = |side: Option<&Side>| match side {
         None => Cell::count("—"),
-        Some(side) if row.class == Class::BillingRejected => Cell::count("").over(&side.note),
+        Some(side) if row.class == Class::BillingRejected => Cell::count("").caption(&side.note),
         Some(side) => {
             let below = match row.class {
-                Class::FeeDiffers => format!("{} {}", desk.t("手续费", "fee"), Cell::money(side.fee).words()),
-                Class::StatusDiffers => difference::side_status(desk, side),
-                Class::WrongDay => Cell::maybe(side.day).words(),
+                Class::FeeDiffers => format!("{} {}", console.t("手续费", "fee"), Cell::money(side.fee).plain_text()),
+                Class::StatusDiffers => difference::side_status(console, side),
+                Class::WrongDay => Cell::maybe(side.day).plain_text(),
                 _ => String::new(),
             };
-            Cell::money(side.amount).over(below).marked(row.class == Class::AmountDiffers)
+            Cell::money(side.amount).caption(below).highlighted(row.class == Class::AmountDiffers)
         }
     };
     let claim = row.claim_due.filter(|_| !row.status.is_over());
-    let claim = claim.map(|due| desk.t(format!("追讨中，期限 {due}"), format!("claimed, due {due}")));
+    let claim = claim.map(|due| console.t(format!("追讨中，期限 {due}"), format!("claimed, due {due}")));
     [
-        Cell::text(row.class.called(desk.lang)),
+        Cell::text(row.class.label(console.lang)),
         side(row.ours.as_deref()),
         side(row.theirs.as_deref()),
         if row.fen == Money::ZERO { Cell::count("—") } else { Cell::money(row.fen) },
-        row.status.badge(desk.lang).over(claim.unwrap_or_default()),
+        row.status.badge(console.lang).caption(claim.unwrap_or_default()),
     ]
 }
 
 /// Has the differences `ids` decided as the form says, and leads to the adjustment.
-pub(super) async fn adjust(desk: &Desk<'_>, ids: &[&str]) -> Result<Response, ApiProblem> {
-    let form = &desk.visit.form;
+pub(super) async fn adjust(console: &Console<'_>, ids: &[&str]) -> Result<Response, ApiProblem> {
+    let form = &console.request.form;
     let mut body = json!({ "difference_ids": ids, "way": form.get("way"), "note": form.get("note") });
-    if let Some(sp) = form.said("sp_id").filter(|_| form.get("way") == Way::SpBears.name()) {
+    if let Some(sp) = form.non_empty("sp_id").filter(|_| form.get("way") == Way::SpBears.name()) {
         body["sp_id"] = sp.into();
     }
-    let Adjusted { adjustment_id } = desk.change(&["adjustments"], body).await?;
-    Ok(desk.visit.goes_to(&format!("{ADJUSTMENTS}/{adjustment_id}")))
+    let AdjustmentResponse { adjustment_id } = console.change(&["adjustments"], body).await?;
+    Ok(console.request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}")))
 }
 
-pub(super) async fn decide(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::ReconAdjust).await?;
-    let done = async { adjust(&desk, &picked(&visit)?).await };
-    Ok(done.await.unwrap_or_else(|why| page(&desk, Some(&why))))
+pub(super) async fn decide(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::ReconAdjust).await?;
+    let done = async { adjust(&console, &selected_ids(&request)?).await };
+    Ok(done.await.unwrap_or_else(|problem| render(&console, Some(&problem))))
 }
 
-pub(super) async fn file(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::AccountingRead).await?;
-    let mut asked: Vec<_> = FILTER.iter().filter_map(|name| Some((*name, visit.query.said(name)?))).collect();
-    asked.retain(|pair| *pair != ("status", "all"));
-    asked.push(("format", "csv"));
-    desk.download(&["differences"], &asked, "differences.csv").await
+pub(super) async fn file(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::AccountingRead).await?;
+    let mut filter_query: Vec<_> =
+        FILTER.iter().filter_map(|name| Some((*name, request.query.non_empty(name)?))).collect();
+    filter_query.retain(|pair| *pair != ("status", "all"));
+    filter_query.push(("format", "csv"));
+    console.download(&["differences"], &filter_query, "differences.csv").await
 }
 
-pub(super) async fn take_file(mut visit: Visit) -> Shown {
-    let file = visit.upload.take();
-    let desk = Desk::open(&visit, Act::ReconAdjust).await?;
-    let Answered { taken, refused, passed_over, lines } =
-        match upload::pass_on(&desk, file, &["difference-files"], &[]).await {
-            Ok(answered) => answered,
-            Err(why) => return Ok(page(&desk, Some(&why))),
+pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
+    let file = request.upload.take();
+    let console = Console::open(&request, Act::ReconAdjust).await?;
+    let ImportResponse { taken, refused, passed_over, lines } =
+        match upload::forward(&console, file, &["difference-files"], &[]).await {
+            Ok(response) => response,
+            Err(problem) => return Ok(render(&console, Some(&problem))),
         };
 
-    let mut sheet = desk.sheet(desk.t("批量处理结果", "Bulk resolution result"), DIFFERENCES);
-    sheet.figures(vec![
-        (desk.t("已受理", "Accepted"), Cell::count(taken)),
-        (desk.t("未受理", "Rejected"), Cell::count(refused)),
-        (desk.t("已跳过", "Skipped"), Cell::count(passed_over)),
+    let mut page = console.page(console.t("批量处理结果", "Bulk resolution result"), DIFFERENCES);
+    page.figures(vec![
+        (console.t("已受理", "Accepted"), Cell::count(taken)),
+        (console.t("未受理", "Rejected"), Cell::count(refused)),
+        (console.t("已跳过", "Skipped"), Cell::count(passed_over)),
     ]);
-    let mut table = Table::new([desk.t("行", "Line"), desk.t("差错编号", "Difference ID"), desk.t("结果", "Result")]);
+    let mut table =
+        Table::new([console.t("行", "Line"), console.t("差错编号", "Difference ID"), console.t("结果", "Result")]);
     for line in lines {
         let status = line.status.as_deref().and_then(mpss_domain::accounting::balancing::AdjustmentStatus::named);
         let result = match (line.refused, line.adjustment_id.zip(status)) {
-            (Some(code), _) => Cell::badge(desk.t("未受理", "Rejected"), Tone::Bad).over(sheet.page.because(&code)),
-            (None, Some((id, status))) => status.badge(desk.lang).to(format!("{ADJUSTMENTS}/{id}")),
+            (Some(code), _) => {
+                Cell::badge(console.t("未受理", "Rejected"), Tone::Bad).caption(page.layout.error_message(&code))
+            }
+            (None, Some((id, status))) => status.badge(console.lang).link(format!("{ADJUSTMENTS}/{id}")),
             (None, None) => continue,
         };
         table.row([Cell::text(line.line), Cell::maybe(line.difference_id), result]);
     }
-    sheet.section(desk.t("逐行结果", "Results by row"), table);
-    Ok(sheet.shown(None))
+    page.section(console.t("逐行结果", "Results by row"), table);
+    Ok(page.render(None))
 }

@@ -3,59 +3,62 @@
 use mpss_domain::staff::Act;
 use serde::Deserialize;
 
-use super::desk::Desk;
-use super::today;
-use super::upload::{Taken, form, pass_on};
-use crate::routes::{RUNS, TODAY};
-use crate::sheet::{Cell, Table};
-use crate::visit::{Shown, Visit};
+use super::console::Console;
+use super::overview;
+use super::upload::{UploadResponse, form, forward};
+use crate::builder::{Cell, Table};
+use crate::request::{PageRequest, PageResult};
+use crate::routes::{OVERVIEW, RUNS};
 
 /// What would be read of a file.
 #[derive(Deserialize)]
-struct Checked {
+struct ValidationResponse {
     lines: u64,
-    unreadable: Vec<Fault>,
+    unreadable: Vec<RowError>,
     refusal: Option<String>,
 }
 
 #[derive(Deserialize)]
-struct Fault {
+struct RowError {
     line: u64,
     column: String,
     reason: String,
 }
 
-pub(super) async fn take(mut visit: Visit) -> Shown {
-    let upload = visit.upload.take();
-    let desk = Desk::open(&visit, Act::AccountingRead).await?;
-    if !visit.may(Act::ReconUpload) {
-        return Err(visit.nowhere().into());
+pub(super) async fn upload(mut request: PageRequest) -> PageResult {
+    let upload = request.upload.take();
+    let console = Console::open(&request, Act::AccountingRead).await?;
+    if !request.can(Act::ReconUpload) {
+        return Err(request.not_found().into());
     }
-    let (path, fields) = (["reconciliations", visit.form.get("counterparty"), "files"], ["day", "layout", "check"]);
-    let answer = if visit.form.said("check").is_some() {
-        pass_on(&desk, upload, &path, &fields).await.map(|checked| show_checked(&desk, checked))
+    let (path, fields) = (["reconciliations", request.form.get("counterparty"), "files"], ["day", "layout", "check"]);
+    let result = if request.form.non_empty("check").is_some() {
+        forward(&console, upload, &path, &fields).await.map(|checked| render_validation(&console, checked))
     } else {
-        pass_on(&desk, upload, &path, &fields).await.map(|Taken { run_id, repeated }| {
-            visit.goes_to(&format!("{RUNS}/{run_id}{}", if repeated { "?repeated=true" } else { "" }))
+        forward(&console, upload, &path, &fields).await.map(|UploadResponse { run_id, repeated }| {
+            request.redirect(&format!("{RUNS}/{run_id}{}", if repeated { "?repeated=true" } else { "" }))
         })
     };
-    Ok(answer.unwrap_or_else(|why| today::page(&desk, Some(&why))))
+    Ok(result.unwrap_or_else(|problem| overview::render(&console, Some(&problem))))
 }
 
-fn show_checked(desk: &Desk<'_>, Checked { lines, unreadable, refusal }: Checked) -> axum::response::Response {
-    let mut sheet = desk.sheet(desk.t("文件校验结果", "Validation result"), TODAY);
-    sheet.note(&desk.t(
+fn render_validation(
+    console: &Console<'_>,
+    ValidationResponse { lines, unreadable, refusal }: ValidationResponse,
+) -> axum::response::Response {
+    let mut page = console.page(console.t("文件校验结果", "Validation result"), OVERVIEW);
+    page.note(&console.t(
         format!("共读取 {lines} 笔。仅作校验，文件未导入。"),
         format!("Records read: {lines}. The file was validated but not imported."),
     ));
     if let Some(code) = refusal {
-        sheet.warning(&sheet.page.because(&code));
+        page.warning(&page.layout.error_message(&code));
     }
-    let mut faults = Table::new([desk.t("行", "Line"), desk.t("列", "Column"), desk.t("原因", "Reason")]);
-    for Fault { line, column, reason } in unreadable {
-        faults.row([Cell::text(line), Cell::text(column), Cell::text(reason)]);
+    let mut errors = Table::new([console.t("行", "Line"), console.t("列", "Column"), console.t("原因", "Reason")]);
+    for RowError { line, column, reason } in unreadable {
+        errors.row([Cell::text(line), Cell::text(column), Cell::text(reason)]);
     }
-    sheet.table_or(faults, desk.t("所有记录格式正确。", "All records are well-formed."));
-    sheet.form(form(desk));
-    sheet.shown(None)
+    page.table_or(errors, console.t("所有记录格式正确。", "All records are well-formed."));
+    page.form(form(console));
+    page.render(None)
 }

@@ -6,43 +6,43 @@
 use axum::routing::{get, post};
 
 use crate::routes::{
-    ADJUSTMENTS, APPROVALS, BOTH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, GET, POST, Pages, REPORTS, SETTLEMENTS,
-    SUSPENSE, TERMS, TODAY,
+    ADJUSTMENTS, AGREEMENTS, APPROVALS, BOTH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, GET, OVERVIEW, POST, Pages,
+    REPORTS, SETTLEMENTS, SUSPENSE,
 };
 
 mod adjustment;
+pub(crate) mod agreements;
 mod approvals;
+pub(crate) mod balance;
 mod cdr_files;
+pub(crate) mod console;
 mod custody;
 mod days;
-pub(crate) mod desk;
 mod difference;
 pub(crate) mod differences;
 mod import;
-pub(crate) mod names;
+pub(crate) mod labels;
 mod order;
+mod overview;
 mod payouts;
 mod positions;
 mod reports;
 pub(crate) mod run;
 mod settlements;
-pub(crate) mod standing;
 pub(crate) mod statement;
 mod suspense;
-pub(crate) mod terms;
-mod today;
 pub(crate) mod upload;
 
 pub(crate) fn pages() -> Pages {
     vec![
-        (TODAY, get(today::show), GET),
-        ("/finance/upload", post(import::take), POST),
+        (OVERVIEW, get(overview::show), GET),
+        ("/finance/upload", post(import::upload), POST),
         ("/finance/runs/{id}", get(run::show), GET),
         ("/finance/runs/{id}/ours", get(run::ours), GET),
         ("/finance/runs/{id}/theirs", get(run::theirs), GET),
         (DIFFERENCES, get(differences::show).post(differences::decide), BOTH),
         ("/finance/differences.csv", get(differences::file), GET),
-        ("/finance/differences/upload", post(differences::take_file), POST),
+        ("/finance/differences/upload", post(differences::upload_file), POST),
         ("/finance/differences/{id}", get(difference::show).post(difference::decide), BOTH),
         (ADJUSTMENTS, get(adjustment::list), GET),
         ("/finance/differences/adjustments/{id}", get(adjustment::show).post(adjustment::decide), BOTH),
@@ -54,7 +54,7 @@ pub(crate) fn pages() -> Pages {
         ("/finance/approvals/terms", post(approvals::terms), POST),
         (SUSPENSE, get(suspense::show), GET),
         (SETTLEMENTS, get(settlements::show), GET),
-        ("/finance/settlements/with/{id}", get(standing::show).post(standing::draw), BOTH),
+        ("/finance/settlements/with/{id}", get(balance::show).post(balance::create_settlement), BOTH),
         ("/finance/settlements/payouts", post(payouts::instruct), POST),
         ("/finance/settlements/payouts/{id}", get(payouts::show), GET),
         ("/finance/settlements/payouts/{id}/file", get(payouts::file), GET),
@@ -67,8 +67,8 @@ pub(crate) fn pages() -> Pages {
         (CDR_FILES, get(cdr_files::show).post(cdr_files::close), BOTH),
         ("/finance/cdr-files/{id}", get(cdr_files::file), GET),
         (CUSTODY, get(custody::show), GET),
-        (TERMS, get(terms::list), GET),
-        ("/finance/terms/{id}", get(terms::show), GET),
+        (AGREEMENTS, get(agreements::list), GET),
+        ("/finance/terms/{id}", get(agreements::show), GET),
         (REPORTS, get(reports::show), GET),
         ("/finance/reports/file", get(reports::file), GET),
     ]

@@ -2,23 +2,23 @@
 
 use mpss_domain::staff::Act;
 
-use super::desk::Desk;
+use super::console::Console;
+use crate::builder::Cell;
+use crate::labels::label;
+use crate::request::{PageRequest, PageResult};
 use crate::routes::ORDERS;
-use crate::sheet::Cell;
 use crate::view::Order;
-use crate::visit::{Shown, Visit};
-use crate::words::named;
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    let desk = Desk::open(&visit, Act::AccountingRead).await?;
-    if !visit.may(Act::OrderLook) {
-        return Err(visit.nowhere().into());
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::AccountingRead).await?;
+    if !request.can(Act::OrderLook) {
+        return Err(request.not_found().into());
     }
-    let order: Order = visit.told(visit.api().get(&["orders", visit.id()], &[]).await)?;
-    let account = order.account_kind.as_deref().map(|kind| named(desk.lang, kind));
+    let order: Order = request.or_error_page(request.api().get(&["orders", request.id()], &[]).await)?;
+    let account = order.account_kind.as_deref().map(|kind| label(console.lang, kind));
     let extra = vec![
-        (desk.t("商户", "Merchant"), Cell::text(&order.product.sp_name)),
-        (desk.t("付款账户", "Paid from"), Cell::maybe(account)),
+        (console.t("商户", "Merchant"), Cell::text(&order.product.sp_name)),
+        (console.t("付款账户", "Paid from"), Cell::maybe(account)),
     ];
-    Ok(crate::orders::details(&visit, ORDERS, &order, extra).shown(None))
+    Ok(crate::orders::details(&request, ORDERS, &order, extra).render(None))
 }

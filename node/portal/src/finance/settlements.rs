@@ -7,97 +7,101 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::staff::Act;
 
-use super::desk::Desk;
-use super::{payouts, standing, statement};
-use crate::routes::{SETTLEMENTS, STANDING};
-use crate::sheet::{Cell, Form, Table, Tone};
-use crate::visit::{Shown, Visit};
+use super::console::Console;
+use super::{balance, payouts, statement};
+use crate::builder::{Cell, Form, Table, Tone};
+use crate::request::{PageRequest, PageResult};
+use crate::routes::{BALANCES, SETTLEMENTS};
 
 /// Settlements under the list of counterparties; each of those has all of its own.
 const NEWEST: usize = 20;
 
 /// True while a settlement with `party` waits for its checker.
-pub(super) fn is_drawn(desk: &Desk<'_>, party: &Counterparty) -> bool {
-    let last = desk.state.party(party).and_then(|party| desk.state.settlement(party.last_settlement?));
+pub(super) fn has_pending_settlement(console: &Console<'_>, party: &Counterparty) -> bool {
+    let last = console.state.party(party).and_then(|party| console.state.settlement(party.last_settlement?));
     last.is_some_and(|row| row.status == SettlementStatus::Drawn)
 }
 
 /// True when a period of `party` is over, and can be settled now.
-pub(super) fn is_due(desk: &Desk<'_>, party: &Counterparty) -> bool {
+pub(super) fn is_due(console: &Console<'_>, party: &Counterparty) -> bool {
     party.is_settled()
-        && desk.state.agreement_on(party, desk.today()).is_some()
-        && desk.state.next_period(party).is_some_and(|(last, _)| last < desk.today())
-        && !is_drawn(desk, party)
+        && console.state.agreement_on(party, console.today()).is_some()
+        && console.state.next_period(party).is_some_and(|(last, _)| last < console.today())
+        && !has_pending_settlement(console, party)
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    Ok(page(&Desk::open(&visit, Act::AccountingRead).await?, None))
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    Ok(render(&Console::open(&request, Act::AccountingRead).await?, None))
 }
 
-pub(super) fn page(desk: &Desk<'_>, why: Option<&ApiProblem>) -> Response {
-    let (state, mut sheet) = (&desk.state, desk.main_sheet(SETTLEMENTS));
+pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
+    let (state, mut page) = (&console.state, console.nav_page(SETTLEMENTS));
     let mut parties: Vec<_> = state.parties().filter(|party| party.counterparty.is_settled()).collect();
     let sum = |of: fn(&mpss_domain::accounting::lines::Party) -> Money| {
         Cell::money(parties.iter().map(|party| of(party)).sum())
     };
-    sheet.figures(vec![
-        (desk.t("待出款", "Pending payouts"), Cell::money(payouts::payable(state).map(|row| row.payout).sum())),
-        (desk.t("待收款", "Pending receipts"), sum(|party| party.awaited)),
-        (desk.t("商户风险准备金", "Merchant reserves"), sum(|party| party.reserve())),
-        (desk.t("商户欠款", "Merchant debt"), sum(standing::debt)),
+    page.figures(vec![
+        (console.t("待出款", "Pending payouts"), Cell::money(payouts::payable(state).map(|row| row.payout).sum())),
+        (console.t("待收款", "Pending receipts"), sum(|party| party.awaited)),
+        (console.t("商户风险准备金", "Merchant reserves"), sum(|party| party.reserve())),
+        (console.t("商户欠款", "Merchant debt"), sum(balance::debt)),
     ]);
-    payouts::show_payable(desk, &mut sheet);
+    payouts::add_payable(console, &mut page);
 
-    parties.retain(|party| desk.visit.is_wanted(&[&desk.party(&party.counterparty), &party.counterparty.to_string()]));
-    parties.sort_by_cached_key(|party| !is_due(desk, &party.counterparty));
-    let (parties, paged) = sheet.part_of(parties);
+    parties.retain(|party| {
+        console.request.matches_search(&[&console.party(&party.counterparty), &party.counterparty.to_string()])
+    });
+    parties.sort_by_cached_key(|party| !is_due(console, &party.counterparty));
+    let (parties, paged) = page.paginate(parties);
     let mut table = Table::new([
-        desk.t("结算对象", "Counterparty"),
-        desk.t("下期应付", "Next payable"),
-        desk.t("下期应收", "Next receivable"),
-        desk.t("付款日", "Due date"),
-        desk.t("风险准备金", "Reserve"),
-        desk.t("欠款", "Debt"),
-        desk.t("状态", "Status"),
+        console.t("结算对象", "Counterparty"),
+        console.t("下期应付", "Next payable"),
+        console.t("下期应收", "Next receivable"),
+        console.t("付款日", "Due date"),
+        console.t("风险准备金", "Reserve"),
+        console.t("欠款", "Debt"),
+        console.t("状态", "Status"),
     ]);
     for party in parties {
         let with = &party.counterparty;
-        let next = standing::next(desk, with);
-        let status = match state.agreement_on(with, desk.today()) {
-            None => Cell::badge(desk.t("未签协议", "No agreement"), Tone::Plain),
+        let next = balance::next(console, with);
+        let status = match state.agreement_on(with, console.today()) {
+            None => Cell::badge(console.t("未签协议", "No agreement"), Tone::Plain),
             Some(_) if state.payout_account_failed(with) => {
-                Cell::badge(desk.t("账户需更换", "Account rejected by bank"), Tone::Bad)
+                Cell::badge(console.t("账户需更换", "Account rejected by bank"), Tone::Bad)
             }
-            Some(_) if is_drawn(desk, with) => Cell::badge(desk.t("待复核", "Pending approval"), Tone::Plain),
-            Some(_) if is_due(desk, with) => Cell::badge(desk.t("可结算", "Ready to settle"), Tone::Warn),
+            Some(_) if has_pending_settlement(console, with) => {
+                Cell::badge(console.t("待复核", "Pending approval"), Tone::Plain)
+            }
+            Some(_) if is_due(console, with) => Cell::badge(console.t("可结算", "Ready to settle"), Tone::Warn),
             Some(_) => Cell::default(),
         };
         table.row([
-            desk.party_at(STANDING, with),
+            console.party_at(BALANCES, with),
             Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.payout)),
             Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.expected)),
             next.map(|next| Cell::day(next.due_on)).unwrap_or_default(),
             Cell::money_if_any(party.reserve()),
-            Cell::money_if_any(standing::debt(party)),
+            Cell::money_if_any(balance::debt(party)),
             status,
         ]);
     }
-    sheet.heading(desk.t("商户与渠道", "Merchants and channels"));
-    if paged.pages > 1 || desk.visit.query.said("q").is_some() {
-        sheet.form(Form::search(desk.visit, SETTLEMENTS, desk.t("名称或编号", "Name or ID")));
+    page.heading(console.t("商户与渠道", "Merchants and channels"));
+    if paged.pages > 1 || console.request.query.non_empty("q").is_some() {
+        page.form(Form::search(console.request, SETTLEMENTS, console.t("名称或编号", "Name or ID")));
     }
-    sheet.table_or(table, desk.t("暂无结算对象。", "No counterparties to settle with."));
-    sheet.pages(paged);
+    page.table_or(table, console.t("暂无结算对象。", "No counterparties to settle with."));
+    page.pagination(paged);
 
     let all: Vec<_> = state.settlements().collect();
-    sheet.section(
-        desk.t("最近的结算单", "Recent settlements"),
-        statement::table(desk, all.into_iter().rev().take(NEWEST)),
+    page.section(
+        console.t("最近的结算单", "Recent settlements"),
+        statement::table(console, all.into_iter().rev().take(NEWEST)),
     );
     let files: Vec<_> = state.payout_files().collect();
-    sheet.section(
-        desk.t("最近的出款文件", "Recent payout files"),
-        payouts::files(desk, files.into_iter().rev().take(NEWEST)),
+    page.section(
+        console.t("最近的出款文件", "Recent payout files"),
+        payouts::files(console, files.into_iter().rev().take(NEWEST)),
     );
-    sheet.shown(why)
+    page.render(problem)
 }

@@ -7,64 +7,66 @@ use mpss_formats::Layout;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::desk::Desk;
-use crate::sheet::{Field, Form, Sheet};
-use crate::table::Lang;
+use super::console::Console;
+use crate::builder::{Field, Form, PageBuilder};
+use crate::lang::Lang;
 use crate::upload::Upload;
 
 /// A file that was taken.
 #[derive(Deserialize)]
-pub(crate) struct Taken {
+pub(crate) struct UploadResponse {
     pub(super) run_id: String,
     pub(crate) repeated: bool,
 }
 
-pub(super) fn form(desk: &Desk<'_>) -> Form {
+pub(super) fn form(console: &Console<'_>) -> Form {
     use Counterparty::{Agent, Bank, Custody, Ismp, Recharge, Sp, Upp, UppAccounts};
-    let (state, sent) = (&desk.state, &desk.visit.form);
+    let (state, submitted) = (&console.state, &console.request.form);
     let agents = state.parties().map(|party| party.counterparty.clone()).filter(|party| matches!(party, Agent(_)));
     let all = [Bank, Ismp, Recharge, Upp, UppAccounts, Custody]
         .into_iter()
         .chain(state.sps().map(|sp| Sp(sp.id)))
         .chain(agents);
-    let parties = all.map(|party| (party.to_string(), desk.party(&party)));
+    let parties = all.map(|party| (party.to_string(), console.party(&party)));
     let own = state.layouts().map(|name| name.to_string());
     let layouts =
         Layout::BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).chain(own).map(|name| (name.clone(), name));
-    let layouts = [(String::new(), desk.t("按协议", "Per agreement").to_owned())].into_iter().chain(layouts);
+    let layouts = [(String::new(), console.t("按协议", "Per agreement").to_owned())].into_iter().chain(layouts);
     Form::post("/finance/upload")
         .field(
-            Field::choice("counterparty", desk.t("对账方", "Counterparty"), parties).filled(sent.get("counterparty")),
+            Field::select("counterparty", console.t("对账方", "Counterparty"), parties)
+                .value(submitted.get("counterparty")),
         )
-        .field(day_field(desk))
-        .field(Field::choice("layout", desk.t("文件格式", "File format"), layouts).filled(sent.get("layout")))
-        .field(Field::tick("check", desk.t("仅校验，不导入", "Validate only")).filled(sent.get("check")))
-        .field(Field::file(desk.t("文件", "File")))
-        .button(desk.t("上传", "Upload"))
+        .field(day_field(console))
+        .field(Field::select("layout", console.t("文件格式", "File format"), layouts).value(submitted.get("layout")))
+        .field(Field::checkbox("check", console.t("仅校验，不导入", "Validate only")).value(submitted.get("check")))
+        .field(Field::file(console.t("文件", "File")))
+        .button(console.t("上传", "Upload"))
 }
 
 /// The day of a file: yesterday, unless another was filled in.
-pub(crate) fn day_field(desk: &Desk<'_>) -> Field {
-    let day = desk.visit.form.said("day").map_or_else(|| desk.days_ago(1).to_string(), str::to_owned);
-    Field::day("day", desk.t("账务日期", "Business date")).filled(day).required()
+pub(crate) fn day_field(console: &Console<'_>) -> Field {
+    let day = console.request.form.non_empty("day").map_or_else(|| console.days_ago(1).to_string(), str::to_owned);
+    Field::day("day", console.t("账务日期", "Business date")).value(day).required()
 }
 
 /// Says where a refused file is wrong, which the refusal's Chinese sentence does not.
-pub(crate) fn explain(desk: &Desk<'_>, sheet: &mut Sheet<'_>, why: Option<&ApiProblem>) {
-    if let Some(why) = why.filter(|why| desk.lang == Lang::Chinese && why.code.starts_with("file_")) {
-        sheet.hint(&why.detail);
+pub(crate) fn explain(console: &Console<'_>, page: &mut PageBuilder<'_>, problem: Option<&ApiProblem>) {
+    if let Some(problem) = problem.filter(|problem| console.lang == Lang::Chinese && problem.code.starts_with("file_"))
+    {
+        page.hint(&problem.detail);
     }
 }
 
 /// Passes the form's file on to `path`, with those of its `fields` that say something.
-pub(crate) async fn pass_on<T: DeserializeOwned>(
-    desk: &Desk<'_>,
+pub(crate) async fn forward<T: DeserializeOwned>(
+    console: &Console<'_>,
     upload: Option<Upload>,
     path: &[&str],
     fields: &[&str],
 ) -> Result<T, ApiProblem> {
     let file = upload.ok_or(EdgeCode::BodyIncomplete)?.into_body();
-    let said = fields.iter().filter_map(|name| Some((*name, desk.visit.form.said(name)?)));
-    let query: Vec<_> = said.chain([("by", desk.name.as_str())]).collect();
-    desk.visit.api().upload((path, &query), &desk.key(path)?, ("text/csv", file)).await
+    let present = fields.iter().filter_map(|name| Some((*name, console.request.form.non_empty(name)?)));
+    let query: Vec<_> = present.chain([("by", console.name.as_str())]).collect();
+    console.request.api().upload((path, &query), &console.key(path)?, ("text/csv", file)).await
 }

@@ -22,10 +22,10 @@ pub(crate) fn pages() -> Pages {
         ("/sp/orders/{id}", get(orders::show_one), GET),
         ("/sp/orders/{id}/refund", post(orders::refund), POST),
         (SETTLEMENT, get(settlement::show), GET),
-        ("/sp/settlement/upload", post(settlement::take_file), POST),
+        ("/sp/settlement/upload", post(settlement::upload_file), POST),
         ("/sp/settlement/{id}", get(settlement::show_one), GET),
         ("/sp/settlement/{id}/file", get(settlement::file), GET),
         ("/sp/keys", get(keys::show).post(keys::add), BOTH),
-        ("/sp/keys/end", post(keys::end), POST),
+        ("/sp/keys/end", post(keys::revoke), POST),
     ]
 }

@@ -5,96 +5,96 @@ use mpss_channels::http::ApiProblem;
 use mpss_domain::{SpId, State};
 use serde_json::{Value, json};
 
+use crate::builder::{Cell, Field, Form, PageBuilder, Table};
+use crate::labels::label;
 use crate::products::{rows, withdraw_form};
-use crate::sheet::{Cell, Field, Form, Sheet, Table};
-use crate::view::{Anything, Product};
-use crate::visit::{Refused, Shown, Visit};
-use crate::words::named;
+use crate::request::{ErrorPage, PageRequest, PageResult};
+use crate::view::{IgnoredBody, Product};
 
 const APPLICATIONS: [&str; 6] = ["bill_payment", "lottery", "card_sale", "shopping", "pay_per_use", "ticketing"];
 const SCOPES: [&str; 3] = ["local", "roaming", "national"];
 /// Fields of the product form. An empty deadline selects the application's default.
 const FIELDS: [&str; 5] = ["title", "application", "scope", "price", "delivery_deadline_ms"];
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    let (_, sp) = visit.must_be_of_sp()?;
-    let mut all = rows(&visit.told(visit.portal.api.look(State::clone).await)?);
-    all.retain(|row| row.sp == sp && visit.is_wanted(&[&row.title, &row.product_id]));
-    let mut sheet = Sheet::new(&visit, visit.t("我的商品", "My products"), "/sp");
-    sheet.button(visit.t("添加商品", "Add product"), "/sp/upload");
-    sheet.form(Form::search(&visit, "/sp", visit.t("商品名称或编号", "Product name or ID")));
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let (_, sp) = request.require_merchant()?;
+    let mut all = rows(&request.or_error_page(request.portal.api.look(State::clone).await)?);
+    all.retain(|row| row.sp == sp && request.matches_search(&[&row.title, &row.product_id]));
+    let mut page = PageBuilder::new(&request, request.t("我的商品", "My products"), "/sp");
+    page.button(request.t("添加商品", "Add product"), "/sp/upload");
+    page.form(Form::search(&request, "/sp", request.t("商品名称或编号", "Product name or ID")));
 
-    let (rows, paged) = sheet.part_of(all);
+    let (rows, paged) = page.paginate(all);
     let mut table = Table::new([
-        visit.t("商品", "Product"),
-        visit.t("类型", "Type"),
-        visit.t("适用用户", "Available to"),
-        visit.t("价格", "Price"),
-        visit.t("状态", "Status"),
+        request.t("商品", "Product"),
+        request.t("类型", "Type"),
+        request.t("适用用户", "Available to"),
+        request.t("价格", "Price"),
+        request.t("状态", "Status"),
     ]);
     for row in rows {
         table.row([
-            Cell::text(&row.title).to(format!("/sp/goods/{}", row.product_id)),
-            Cell::text(named(visit.lang, row.application)),
-            Cell::text(named(visit.lang, row.scope)),
+            Cell::text(&row.title).link(format!("/sp/goods/{}", row.product_id)),
+            Cell::text(label(request.lang, row.application)),
+            Cell::text(label(request.lang, row.scope)),
             Cell::yuan(&row.price),
-            row.status_cell(visit.lang),
+            row.status_cell(request.lang),
         ]);
     }
-    sheet.table_or(table, visit.t("暂无商品。", "No products yet."));
-    sheet.pages(paged);
-    Ok(sheet.shown(None))
+    page.table_or(table, request.t("暂无商品。", "No products yet."));
+    page.pagination(paged);
+    Ok(page.render(None))
 }
 
-pub(super) async fn form(visit: Visit) -> Shown {
-    visit.must_be_of_sp()?;
-    Ok(page(&visit, None, None))
+pub(super) async fn form(request: PageRequest) -> PageResult {
+    request.require_merchant()?;
+    Ok(render(&request, None, None))
 }
 
 /// Renders the form for `product`, or for a new one. Submitted values take precedence over stored ones.
-fn page(visit: &Visit, product: Option<&Product>, why: Option<&ApiProblem>) -> Response {
+fn render(request: &PageRequest, product: Option<&Product>, problem: Option<&ApiProblem>) -> Response {
     let action = product.map_or_else(|| "/sp/goods".to_owned(), |product| format!("/sp/goods/{}", product.product_id));
-    let mut sheet = match product {
-        Some(_) => Sheet::new(visit, visit.t("修改商品", "Edit product"), &action),
-        None => Sheet::new(visit, visit.t("添加商品", "Add product"), "/sp/upload"),
+    let mut page = match product {
+        Some(_) => PageBuilder::new(request, request.t("修改商品", "Edit product"), &action),
+        None => PageBuilder::new(request, request.t("添加商品", "Add product"), "/sp/upload"),
     };
     if let Some(product) = product {
-        sheet.facts(vec![
-            (visit.t("状态", "Status"), Cell::status(visit.lang, &product.status)),
-            (visit.t("驳回原因", "Rejection reason"), Cell::maybe(product.rejected_because.as_ref())),
-            (visit.t("商品编号", "Product ID"), Cell::text(&product.product_id)),
-            (visit.t("提交人", "Submitted by"), Cell::text(&product.uploaded_by)),
+        page.facts(vec![
+            (request.t("状态", "Status"), Cell::status(request.lang, &product.status)),
+            (request.t("驳回原因", "Rejection reason"), Cell::maybe(product.rejected_because.as_ref())),
+            (request.t("商品编号", "Product ID"), Cell::text(&product.product_id)),
+            (request.t("提交人", "Submitted by"), Cell::text(&product.uploaded_by)),
             (
-                visit.t("提交时间", "Submitted at"),
+                request.t("提交时间", "Submitted at"),
                 product.uploaded_at.as_deref().map(Cell::timestamp).unwrap_or_default(),
             ),
         ]);
     }
 
-    let [title, application, scope, price, deadline] = match product.filter(|_| visit.form.all("title").is_empty()) {
+    let [title, application, scope, price, deadline] = match product.filter(|_| request.form.all("title").is_empty()) {
         Some(Product { title, application, scope, price, delivery_deadline_ms, .. }) => {
             [title, application, scope, price, &delivery_deadline_ms.to_string()].map(String::clone)
         }
-        None => FIELDS.map(|name| visit.form.get(name).to_owned()),
+        None => FIELDS.map(|name| request.form.get(name).to_owned()),
     };
-    let option = |value: &'static str| (value, named(visit.lang, value));
+    let option = |value: &'static str| (value, label(request.lang, value));
     let form = Form::post(&action)
         .hidden("delivery_deadline_ms", [deadline])
-        .field(Field::input("title", visit.t("商品名称", "Product name"), "maxlength=100").filled(title).required())
-        .field(Field::choice("application", visit.t("类型", "Type"), APPLICATIONS.map(option)).filled(application))
-        .field(Field::choice("scope", visit.t("适用用户", "Available to"), SCOPES.map(option)).filled(scope))
-        .field(Field::amount("price", visit.t("价格（元）", "Price (yuan)")).filled(price));
-    sheet.hint(visit.t("商品经审核后上架。", "Products are reviewed before they go on sale."));
-    sheet.form(form.vertical().button(visit.t("提交审核", "Submit for review")));
+        .field(Field::input("title", request.t("商品名称", "Product name"), "maxlength=100").value(title).required())
+        .field(Field::select("application", request.t("类型", "Type"), APPLICATIONS.map(option)).value(application))
+        .field(Field::select("scope", request.t("适用用户", "Available to"), SCOPES.map(option)).value(scope))
+        .field(Field::amount("price", request.t("价格（元）", "Price (yuan)")).value(price));
+    page.hint(request.t("商品经审核后上架。", "Products are reviewed before they go on sale."));
+    page.form(form.vertical().button(request.t("提交审核", "Submit for review")));
     if product.is_some_and(|product| product.status == "published") {
-        sheet.form(withdraw_form(visit.lang, format!("{action}/withdraw")));
+        page.form(withdraw_form(request.lang, format!("{action}/withdraw")));
     }
-    sheet.shown(why)
+    page.render(problem)
 }
 
 /// Builds the API request body from the submitted product form.
-fn terms(visit: &Visit, sp: SpId, name: &str) -> Value {
-    let [title, application, scope, price, deadline] = FIELDS.map(|name| visit.form.get(name));
+fn terms(request: &PageRequest, sp: SpId, name: &str) -> Value {
+    let [title, application, scope, price, deadline] = FIELDS.map(|name| request.form.get(name));
     let mut terms = json!({
         "sp_id": sp.to_string(), "title": title, "application": application,
         "scope": scope, "price": price, "uploaded_by": name,
@@ -105,57 +105,57 @@ fn terms(visit: &Visit, sp: SpId, name: &str) -> Value {
     terms
 }
 
-pub(super) async fn upload(visit: Visit) -> Shown {
-    let (name, sp) = visit.must_be_of_sp()?;
+pub(super) async fn upload(request: PageRequest) -> PageResult {
+    let (name, sp) = request.require_merchant()?;
     let done = async {
-        let key = visit.request_key(&name)?;
-        visit.api().post::<Anything>(&["products"], &key, Some(&terms(&visit, sp, &name))).await
+        let key = request.idempotency_key(&name)?;
+        request.api().post::<IgnoredBody>(&["products"], &key, Some(&terms(&request, sp, &name))).await
     };
     match done.await {
-        Ok(Anything {}) => Ok(visit.goes_to("/sp")),
-        Err(why) => Ok(page(&visit, None, Some(&why))),
+        Ok(IgnoredBody {}) => Ok(request.redirect("/sp")),
+        Err(problem) => Ok(render(&request, None, Some(&problem))),
     }
 }
 
 /// The product in the path, when it is the merchant's own.
-async fn own_product(visit: &Visit, sp: SpId) -> Result<Product, Refused> {
-    let found = visit.api().get::<Product>(&["products", visit.id()], &[]).await;
+async fn own_product(request: &PageRequest, sp: SpId) -> Result<Product, ErrorPage> {
+    let found = request.api().get::<Product>(&["products", request.id()], &[]).await;
     match found {
         Ok(product) if product.sp_id == sp.to_string() => Ok(product),
-        Err(why) if why.status != 404 => Err(visit.refused(&why).into()),
-        _ => Err(visit.nowhere().into()),
+        Err(problem) if problem.status != 404 => Err(request.error_page(&problem).into()),
+        _ => Err(request.not_found().into()),
     }
 }
 
-pub(super) async fn show_one(visit: Visit) -> Shown {
-    let (_, sp) = visit.must_be_of_sp()?;
-    let product = own_product(&visit, sp).await?;
-    Ok(page(&visit, Some(&product), None))
+pub(super) async fn show_one(request: PageRequest) -> PageResult {
+    let (_, sp) = request.require_merchant()?;
+    let product = own_product(&request, sp).await?;
+    Ok(render(&request, Some(&product), None))
 }
 
-pub(super) async fn change(visit: Visit) -> Shown {
-    act(visit, true).await
+pub(super) async fn change(request: PageRequest) -> PageResult {
+    submit(request, true).await
 }
 
-pub(super) async fn withdraw(visit: Visit) -> Shown {
-    act(visit, false).await
+pub(super) async fn withdraw(request: PageRequest) -> PageResult {
+    submit(request, false).await
 }
 
 /// Changes the terms of a product, or withdraws it.
-async fn act(visit: Visit, amends: bool) -> Shown {
-    let (name, sp) = visit.must_be_of_sp()?;
-    let product = own_product(&visit, sp).await?;
+async fn submit(request: PageRequest, amends: bool) -> PageResult {
+    let (name, sp) = request.require_merchant()?;
+    let product = own_product(&request, sp).await?;
     let done = async {
-        let key = visit.request_key(&name)?;
-        let (api, id) = (visit.api(), product.product_id.as_str());
+        let key = request.idempotency_key(&name)?;
+        let (api, id) = (request.api(), product.product_id.as_str());
         if amends {
-            api.put::<Anything>(&["products", id], &key, Some(&terms(&visit, sp, &name))).await
+            api.put::<IgnoredBody>(&["products", id], &key, Some(&terms(&request, sp, &name))).await
         } else {
             api.post(&["products", id, "withdraw"], &key, None).await
         }
     };
     match done.await {
-        Ok(Anything {}) => Ok(visit.goes_to("/sp")),
-        Err(why) => Ok(page(&visit, Some(&product), Some(&why))),
+        Ok(IgnoredBody {}) => Ok(request.redirect("/sp")),
+        Err(problem) => Ok(render(&request, Some(&product), Some(&problem))),
     }
 }

@@ -9,123 +9,126 @@ use mpss_domain::accounting::settlement::Settlement;
 use mpss_domain::staff::Act;
 use mpss_domain::{BusinessDay, OrderId, SpId, State};
 
-use crate::finance::desk::Desk;
-use crate::finance::upload::{self, Taken};
-use crate::finance::{differences, run, standing, statement, terms};
+use crate::builder::{Cell, Chart, Field, Form, PageBuilder, ROWS, Table};
+use crate::finance::console::Console;
+use crate::finance::upload::{self, UploadResponse};
+use crate::finance::{agreements, balance, differences, run, statement};
+use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::SETTLEMENT;
-use crate::sheet::{Cell, Field, Form, Plot, ROWS, Sheet, Table};
-use crate::visit::{Refused, Shown, Visit};
 
 /// Days in the plot, and files in the list.
 const DAYS: u32 = 14;
 
-async fn open(visit: &Visit) -> Result<(Desk<'_>, SpId), Refused> {
-    let (_, sp) = visit.must_be_of_sp()?;
-    Ok((Desk::open(visit, Act::SpOwn).await?, sp))
+async fn open(request: &PageRequest) -> Result<(Console<'_>, SpId), ErrorPage> {
+    let (_, sp) = request.require_merchant()?;
+    Ok((Console::open(request, Act::SpOwn).await?, sp))
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    let (desk, sp) = open(&visit).await?;
-    Ok(page(&desk, sp, None))
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let (console, sp) = open(&request).await?;
+    Ok(render(&console, sp, None))
 }
 
-fn page(desk: &Desk<'_>, sp: SpId, why: Option<&ApiProblem>) -> Response {
-    let (with, mut sheet) = (Counterparty::Sp(sp), desk.sheet(desk.t("结算", "Settlement"), SETTLEMENT));
-    upload::explain(desk, &mut sheet, why);
-    if desk.visit.query.said("repeated").is_some() {
-        sheet.note(
-            desk.t("该文件已上传过，未重复处理。", "This file was already uploaded and has not been processed again."),
+fn render(console: &Console<'_>, sp: SpId, problem: Option<&ApiProblem>) -> Response {
+    let (with, mut page) = (Counterparty::Sp(sp), console.page(console.t("结算", "Settlement"), SETTLEMENT));
+    upload::explain(console, &mut page, problem);
+    if console.request.query.non_empty("repeated").is_some() {
+        page.note(
+            console
+                .t("该文件已上传过，未重复处理。", "This file was already uploaded and has not been processed again."),
         );
     }
-    if desk.state.runs_of(&with).any(|run| desk.state.run_status(run) == RunStatus::Matching) {
-        sheet.progress(
-            desk.t("正在核对您的文件，本页会自动刷新。", "Matching your file. This page refreshes automatically.")
+    if console.state.runs_of(&with).any(|run| console.state.run_status(run) == RunStatus::Matching) {
+        page.progress(
+            console
+                .t("正在核对您的文件，本页会自动刷新。", "Matching your file. This page refreshes automatically.")
                 .to_owned(),
             None,
         );
     }
-    standing::show_figures(desk, &mut sheet, &with);
-    standing::show_lists(desk, &mut sheet, &with);
-    show_sales(desk.visit, &mut sheet, &desk.state, sp);
-    terms::show_plans(desk, &mut sheet, sp);
-    show_reconciliation(desk, &mut sheet, &with);
-    sheet.shown(why)
+    balance::add_figures(console, &mut page, &with);
+    balance::add_lists(console, &mut page, &with);
+    add_sales(console.request, &mut page, &console.state, sp);
+    agreements::add_fee_plans(console, &mut page, sp);
+    add_reconciliation(console, &mut page, &with);
+    page.render(problem)
 }
 
 /// Sales less refunds of each of the last [`DAYS`] days.
-fn show_sales(visit: &Visit, sheet: &mut Sheet<'_>, state: &State, sp: SpId) {
-    let first = BusinessDay(mpss_domain::LogTime(visit.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
+fn add_sales(request: &PageRequest, page: &mut PageBuilder<'_>, state: &State, sp: SpId) {
+    let first = BusinessDay(mpss_domain::LogTime(request.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
     let sums = (first.0..first.0 + DAYS).map(|day| Some(state.sales_on(BusinessDay(day), Some(sp)).sold));
-    sheet.heading(visit.t("近14天销售额", "Sales, last 14 days"));
-    let name = visit.t("销售额（已扣退款）", "Sales net of refunds");
-    sheet.plot(Plot::by_day(visit.lang, first, &[(name, sums.collect())]));
+    page.heading(request.t("近14天销售额", "Sales, last 14 days"));
+    let name = request.t("销售额（已扣退款）", "Sales net of refunds");
+    page.chart(Chart::by_day(request.lang, first, &[(name, sums.collect())]));
 }
 
-fn show_reconciliation(desk: &Desk<'_>, sheet: &mut Sheet<'_>, with: &Counterparty) {
-    let mut table = Table::new(differences::heads(desk));
-    for row in desk.state.open_differences().filter(|row| row.counterparty == *with).take(ROWS) {
-        let [what, rest @ ..] = differences::cells(desk, row);
+fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
+    let mut table = Table::new(differences::headings(console));
+    for row in console.state.open_differences().filter(|row| row.counterparty == *with).take(ROWS) {
+        let [what, rest @ ..] = differences::cells(console, row);
         let sides = row.theirs.iter().chain(&row.ours).flat_map(|side| [&side.our_id, &side.their_id]);
         let id = sides.into_iter().find(|id| !id.is_empty()).map_or("", String::as_str);
         // A file may name anybody's order.
         let is_own = |id: &OrderId| {
-            desk.state
+            console
+                .state
                 .order(*id)
-                .map_or(desk.state.may_be_cold((*id).into()), |order| Counterparty::Sp(order.sp) == *with)
+                .map_or(console.state.may_be_cold((*id).into()), |order| Counterparty::Sp(order.sp) == *with)
         };
-        let what = row.order.filter(is_own).map(|id| format!("/sp/orders/{id}")).into_iter().fold(what, Cell::to);
-        table.row([what.over(format!("{} · {id}", row.day))].into_iter().chain(rest));
+        let what = row.order.filter(is_own).map(|id| format!("/sp/orders/{id}")).into_iter().fold(what, Cell::link);
+        table.row([what.caption(format!("{} · {id}", row.day))].into_iter().chain(rest));
     }
-    sheet.section(desk.t("待核查差错", "Differences to review"), table);
+    page.section(console.t("待核查差错", "Differences to review"), table);
 
     let mut files = Table::new([
-        desk.t("账务日期", "Business date"),
-        desk.t("笔数", "Records"),
-        desk.t("金额", "Amount"),
-        desk.t("结果", "Result"),
+        console.t("账务日期", "Business date"),
+        console.t("笔数", "Records"),
+        console.t("金额", "Amount"),
+        console.t("结果", "Result"),
     ]);
-    let runs: Vec<_> = desk.state.runs_of(with).collect();
+    let runs: Vec<_> = console.state.runs_of(with).collect();
     for run in runs.into_iter().rev().take(DAYS as usize) {
         let [lines, sum] = run.file().map(|file| [Cell::count(file.lines), Cell::money(file.sum)]).unwrap_or_default();
-        files.row([Cell::day(run.day), lines, sum, run::status(desk, run)]);
+        files.row([Cell::day(run.day), lines, sum, run::status(console, run)]);
     }
-    sheet.heading(desk.t("对账", "Reconciliation"));
-    sheet.hint(desk.t(
+    page.heading(console.t("对账", "Reconciliation"));
+    page.hint(console.t(
         "上传您自己的日交易文件，与平台记录逐笔核对。",
         "Upload your daily transaction file to match it against the platform's records.",
     ));
-    let form = Form::post(format!("{SETTLEMENT}/upload")).field(upload::day_field(desk));
-    sheet.form(form.field(Field::file(desk.t("文件", "File"))).button(desk.t("上传", "Upload")));
+    let form = Form::post(format!("{SETTLEMENT}/upload")).field(upload::day_field(console));
+    page.form(form.field(Field::file(console.t("文件", "File"))).button(console.t("上传", "Upload")));
     if !files.is_empty() {
-        sheet.table(files);
+        page.table(files);
     }
 }
 
-pub(super) async fn take_file(mut visit: Visit) -> Shown {
-    let file = visit.upload.take();
-    let (desk, sp) = open(&visit).await?;
+pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
+    let file = request.upload.take();
+    let (console, sp) = open(&request).await?;
     let with = Counterparty::Sp(sp).to_string();
-    Ok(match upload::pass_on(&desk, file, &["reconciliations", &with, "files"], &["day"]).await {
-        Ok(Taken { repeated: true, .. }) => visit.goes_to(&format!("{SETTLEMENT}?repeated=true")),
-        Ok(_) => visit.goes_to(SETTLEMENT),
-        Err(why) => page(&desk, sp, Some(&why)),
+    Ok(match upload::forward(&console, file, &["reconciliations", &with, "files"], &["day"]).await {
+        Ok(UploadResponse { repeated: true, .. }) => request.redirect(&format!("{SETTLEMENT}?repeated=true")),
+        Ok(_) => request.redirect(SETTLEMENT),
+        Err(problem) => render(&console, sp, Some(&problem)),
     })
 }
 
 /// The settlement in the path, when it is the merchant's.
-fn own<'a>(desk: &'a Desk<'_>, sp: SpId) -> Result<&'a Settlement, Refused> {
-    desk.named(|state, id| state.settlement(id).filter(|row| row.counterparty == Counterparty::Sp(sp)))
+fn own<'a>(console: &'a Console<'_>, sp: SpId) -> Result<&'a Settlement, ErrorPage> {
+    console.lookup(|state, id| state.settlement(id).filter(|row| row.counterparty == Counterparty::Sp(sp)))
 }
 
-pub(super) async fn show_one(visit: Visit) -> Shown {
-    let (desk, sp) = open(&visit).await?;
-    let row = own(&desk, sp)?;
-    let mut sheet = statement::head(&desk, row);
-    statement::show_lines(&desk, &mut sheet, row).await?;
-    Ok(sheet.shown(None))
+pub(super) async fn show_one(request: PageRequest) -> PageResult {
+    let (console, sp) = open(&request).await?;
+    let row = own(&console, sp)?;
+    let mut page = statement::head(&console, row);
+    statement::add_lines(&console, &mut page, row).await?;
+    Ok(page.render(None))
 }
 
-pub(super) async fn file(visit: Visit) -> Shown {
-    let (desk, sp) = open(&visit).await?;
-    statement::download(&desk, own(&desk, sp)?).await
+pub(super) async fn file(request: PageRequest) -> PageResult {
+    let (console, sp) = open(&request).await?;
+    statement::download(&console, own(&console, sp)?).await
 }

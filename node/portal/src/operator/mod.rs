@@ -3,29 +3,29 @@
 use axum::response::Response;
 use axum::routing::{get, post};
 
-use crate::routes::{BOTH, GET, POST, Pages, SIGN_IN, WAITING};
-use crate::visit::Visit;
+use crate::request::PageRequest;
+use crate::routes::{BOTH, GET, PENDING_APPROVALS, POST, Pages, SIGN_IN};
 
-mod company;
+mod approvals;
 mod enrol;
 mod sign_in;
-mod waiting;
+mod sso;
 
 pub(crate) fn pages() -> Pages {
     vec![
         ("/", get(start), GET),
         ("/operator", get(start), GET),
         ("/people/sign-in", get(start), GET),
-        ("/people/sign-out", post(sign_in::end), POST),
-        (SIGN_IN, get(sign_in::show).post(sign_in::judge), BOTH),
-        ("/operator/company", get(company::begin), GET),
-        (company::BACK, get(company::back), GET),
-        ("/operator/enrol", get(enrol::show).post(enrol::take), BOTH),
-        (WAITING, get(waiting::show), GET),
-        ("/operator/waiting/{id}", post(waiting::decide), POST),
+        ("/people/sign-out", post(sign_in::sign_out), POST),
+        (SIGN_IN, get(sign_in::show).post(sign_in::submit), BOTH),
+        ("/operator/company", get(sso::begin), GET),
+        (sso::BACK, get(sso::back), GET),
+        ("/operator/enrol", get(enrol::show).post(enrol::submit), BOTH),
+        (PENDING_APPROVALS, get(approvals::show), GET),
+        ("/operator/waiting/{id}", post(approvals::decide), POST),
     ]
 }
 
-async fn start(visit: Visit) -> Response {
-    visit.goes_to(if visit.rights.is_some() { visit.page("", "").first() } else { SIGN_IN })
+async fn start(request: PageRequest) -> Response {
+    request.redirect(if request.rights.is_some() { request.layout("", "").first() } else { SIGN_IN })
 }

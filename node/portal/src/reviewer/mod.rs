@@ -5,9 +5,9 @@ use axum::routing::{get, post};
 use mpss_channels::http::ApiProblem;
 use serde_json::json;
 
+use crate::request::PageRequest;
 use crate::routes::{GET, POST, Pages};
-use crate::view::Anything;
-use crate::visit::Visit;
+use crate::view::IgnoredBody;
 
 mod applications;
 mod merchants;
@@ -28,17 +28,17 @@ pub(crate) fn pages() -> Pages {
 }
 
 /// Has something done with one of `of`, in the name of the reviewer who has signed in.
-async fn act(visit: &Visit, reviewer: &str, [of, action]: [&str; 2]) -> Result<(), ApiProblem> {
+async fn submit(request: &PageRequest, reviewer: &str, [of, action]: [&str; 2]) -> Result<(), ApiProblem> {
     let body = (action == "review").then(|| {
-        let mut body = json!({ "decision": visit.form.get("decision"), "reviewed_by": reviewer });
+        let mut body = json!({ "decision": request.form.get("decision"), "reviewed_by": reviewer });
         for field in ["reason", "risk_grade"] {
-            if let Some(said) = visit.form.said(field) {
-                body[field] = said.into();
+            if let Some(value) = request.form.non_empty(field) {
+                body[field] = value.into();
             }
         }
         body
     });
-    let key = visit.request_key(reviewer)?;
-    let Anything {} = visit.api().post(&[of, visit.id(), action], &key, body.as_ref()).await?;
+    let key = request.idempotency_key(reviewer)?;
+    let IgnoredBody {} = request.api().post(&[of, request.id(), action], &key, body.as_ref()).await?;
     Ok(())
 }

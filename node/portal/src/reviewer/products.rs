@@ -3,68 +3,69 @@
 use mpss_channels::http::ApiProblem;
 use mpss_domain::State;
 
-use super::act;
+use super::submit;
+use crate::builder::{Cell, Form, PageBuilder, Tab, Table};
+use crate::labels::label;
 use crate::products::{ProductRow, rows, withdraw_form};
-use crate::sheet::{Cell, Form, Sheet, Tab, Table};
-use crate::visit::{Shown, Visit};
-use crate::words::named;
+use crate::request::{PageRequest, PageResult};
 
 /// Statuses, each with a list of its own; the first is shown when none is named.
 const LISTS: [&str; 5] = ["in_review", "approved", "published", "withdrawn", "rejected"];
 
 /// The list that the address or the form names.
-fn list_of(visit: &Visit) -> &'static str {
-    let named = visit.form.said("list").unwrap_or_else(|| visit.query.get("list"));
+fn list_of(request: &PageRequest) -> &'static str {
+    let named = request.form.non_empty("list").unwrap_or_else(|| request.query.get("list"));
     LISTS.into_iter().find(|list| *list == named).unwrap_or(LISTS[0])
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    page(&visit, None).await
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    render(&request, None).await
 }
 
-async fn page(visit: &Visit, why: Option<&ApiProblem>) -> Shown {
-    visit.must_be_reviewer()?;
-    let mut all = rows(&visit.told(visit.portal.api.look(State::clone).await)?);
-    let (list, mut sheet) = (list_of(visit), Sheet::new(visit, visit.t("商品审核", "Product review"), "/desk"));
+async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
+    request.require_reviewer()?;
+    let mut all = rows(&request.or_error_page(request.portal.api.look(State::clone).await)?);
+    let (list, mut page) =
+        (list_of(request), PageBuilder::new(request, request.t("商品审核", "Product review"), "/desk"));
     let tab = |status: &'static str| Tab {
-        label: named(visit.lang, status),
+        label: label(request.lang, status),
         count: all.iter().filter(|row| row.status == status).count(),
         link: format!("/desk?list={status}"),
         is_current: status == list,
     };
-    sheet.tabs(LISTS.map(tab).into());
-    let label = visit.t("商品、商户、编号或提交人", "Product, merchant, ID or submitter");
-    sheet.form(Form::search(visit, "/desk", label).hidden("list", [list]));
+    page.tabs(LISTS.map(tab).into());
+    let search = request.t("商品、商户、编号或提交人", "Product, merchant, ID or submitter");
+    page.form(Form::search(request, "/desk", search).hidden("list", [list]));
 
     all.retain(|row| {
-        row.status == list && visit.is_wanted(&[&row.title, &row.merchant, &row.product_id, &row.uploaded_by])
+        row.status == list && request.matches_search(&[&row.title, &row.merchant, &row.product_id, &row.uploaded_by])
     });
-    let (rows, paged) = sheet.part_of(all);
+    let (rows, paged) = page.paginate(all);
     let mut table = Table::new([
-        visit.t("商品", "Product"),
-        visit.t("商户", "Merchant"),
-        visit.t("类型", "Type"),
-        visit.t("价格", "Price"),
-        visit.t("发货时限", "Delivery timeout"),
-        visit.t("提交时间", "Submitted"),
-        visit.t("状态", "Status"),
-        visit.t("操作", "Actions"),
+        request.t("商品", "Product"),
+        request.t("商户", "Merchant"),
+        request.t("类型", "Type"),
+        request.t("价格", "Price"),
+        request.t("发货时限", "Delivery timeout"),
+        request.t("提交时间", "Submitted"),
+        request.t("状态", "Status"),
+        request.t("操作", "Actions"),
     ]);
     for row in rows {
         table.row([
-            Cell::text(&row.title).over(&row.product_id),
+            Cell::text(&row.title).caption(&row.product_id),
             Cell::text(&row.merchant),
-            Cell::text(named(visit.lang, row.application)).over(named(visit.lang, row.scope)),
+            Cell::text(label(request.lang, row.application)).caption(label(request.lang, row.scope)),
             Cell::yuan(&row.price),
-            Cell::count(format!("{} {}", seconds(row.delivery_deadline_ms), visit.t("秒", "s"))),
-            Cell::timestamp(&row.uploaded_at).over(&row.uploaded_by),
-            row.status_cell(visit.lang),
-            sheet.actions(&forms(visit, &row)),
+            Cell::count(format!("{} {}", seconds(row.delivery_deadline_ms), request.t("秒", "s"))),
+            Cell::timestamp(&row.uploaded_at).caption(&row.uploaded_by),
+            row.status_cell(request.lang),
+            page.actions(&forms(request, &row)),
         ]);
     }
-    sheet.table_or(table, visit.t("没有符合条件的商品。", "No matching products."));
-    sheet.pages(paged);
-    Ok(sheet.shown(why))
+    page.table_or(table, request.t("没有符合条件的商品。", "No matching products."));
+    page.pagination(paged);
+    Ok(page.render(problem))
 }
 
 /// Formats milliseconds as seconds without trailing zeros: `30`, `1.5`.
@@ -73,37 +74,39 @@ fn seconds(ms: u32) -> String {
 }
 
 /// Returns the forms that apply to a product in its current status.
-fn forms(visit: &Visit, row: &ProductRow) -> Vec<Form> {
+fn forms(request: &PageRequest, row: &ProductRow) -> Vec<Form> {
     let path = |action: &str| format!("/desk/goods/{}/{action}", row.product_id);
     match row.status {
         "in_review" => vec![
-            Form::post(path("review")).approving(visit.t("通过", "Approve")),
-            Form::rejection(visit.lang, &path("review")),
+            Form::post(path("review")).approving(request.t("通过", "Approve")),
+            Form::rejection(request.lang, &path("review")),
         ],
-        "approved" => vec![Form::post(path("publish")).hidden("list", [row.status]).button(visit.t("上架", "Publish"))],
-        "published" => vec![withdraw_form(visit.lang, path("withdraw")).hidden("list", [row.status])],
+        "approved" => {
+            vec![Form::post(path("publish")).hidden("list", [row.status]).button(request.t("上架", "Publish"))]
+        }
+        "published" => vec![withdraw_form(request.lang, path("withdraw")).hidden("list", [row.status])],
         _ => Vec::new(),
     }
 }
 
-pub(super) async fn review(visit: Visit) -> Shown {
-    change(visit, "review").await
+pub(super) async fn review(request: PageRequest) -> PageResult {
+    change(request, "review").await
 }
 
-pub(super) async fn publish(visit: Visit) -> Shown {
-    change(visit, "publish").await
+pub(super) async fn publish(request: PageRequest) -> PageResult {
+    change(request, "publish").await
 }
 
-pub(super) async fn withdraw(visit: Visit) -> Shown {
-    change(visit, "withdraw").await
+pub(super) async fn withdraw(request: PageRequest) -> PageResult {
+    change(request, "withdraw").await
 }
 
 /// Changes a product and goes on with the list it was in.
-async fn change(visit: Visit, action: &str) -> Shown {
-    let reviewer = visit.must_be_reviewer()?;
-    match act(&visit, &reviewer, ["products", action]).await {
-        Ok(()) if list_of(&visit) == LISTS[0] => Ok(visit.goes_to("/desk")),
-        Ok(()) => Ok(visit.goes_to(&format!("/desk?list={}", list_of(&visit)))),
-        Err(why) => page(&visit, Some(&why)).await,
+async fn change(request: PageRequest, action: &str) -> PageResult {
+    let reviewer = request.require_reviewer()?;
+    match submit(&request, &reviewer, ["products", action]).await {
+        Ok(()) if list_of(&request) == LISTS[0] => Ok(request.redirect("/desk")),
+        Ok(()) => Ok(request.redirect(&format!("/desk?list={}", list_of(&request)))),
+        Err(problem) => render(&request, Some(&problem)).await,
     }
 }

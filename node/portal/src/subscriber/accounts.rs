@@ -5,14 +5,14 @@ use mpss_channels::http::ApiProblem;
 use mpss_domain::Msisdn;
 use serde_json::{Value, json};
 
-use crate::page::Page;
-use crate::view::{Account, Anything, Subscriber};
-use crate::visit::{Shown, Visit};
+use crate::layout::Layout;
+use crate::request::{PageRequest, PageResult};
+use crate::view::{Account, IgnoredBody, Subscriber};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/accounts.html")]
 struct Accounts {
-    p: Page,
+    p: Layout,
     accounts: Vec<Account>,
     /// The account that a form was about, and the form: it is shown open, with its error.
     about: String,
@@ -24,7 +24,7 @@ struct Accounts {
 enum Change {
     Limits,
     Freeze,
-    Thaw,
+    Unfreeze,
     Close,
 }
 
@@ -33,13 +33,13 @@ impl Change {
         match self {
             Self::Limits => "limits",
             Self::Freeze => "freeze",
-            Self::Thaw => "thaw",
+            Self::Unfreeze => "unfreeze",
             Self::Close => "close",
         }
     }
 }
 
-impl Visit {
+impl PageRequest {
     /// The accounts of whoever has signed in, the virtual one first.
     pub(super) async fn accounts_of(&self, msisdn: Msisdn) -> Result<Vec<Account>, ApiProblem> {
         let found = self.api().get::<Subscriber>(&["subscribers", &msisdn.to_string()], &[]).await;
@@ -51,49 +51,50 @@ impl Visit {
     }
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    let msisdn = visit.must_be_subscriber()?;
-    page(&visit, msisdn, None).await
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let msisdn = request.require_subscriber()?;
+    render(&request, msisdn, None).await
 }
 
-async fn page(visit: &Visit, msisdn: Msisdn, why: Option<(&ApiProblem, Change)>) -> Shown {
-    let accounts = visit.told(visit.accounts_of(msisdn).await)?;
-    let (p, status) = visit.page_with(visit.t("账户", "Accounts"), "/accounts", why.map(|(why, _)| why));
-    let form = why.map_or("", |(_, change)| change.form());
-    Ok(visit.shows(status, &Accounts { p, accounts, about: visit.id().to_owned(), form }))
+async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProblem, Change)>) -> PageResult {
+    let accounts = request.or_error_page(request.accounts_of(msisdn).await)?;
+    let (p, status) =
+        request.layout_with_error(request.t("账户", "Accounts"), "/accounts", problem.map(|(problem, _)| problem));
+    let form = problem.map_or("", |(_, change)| change.form());
+    Ok(request.render(status, &Accounts { p, accounts, about: request.id().to_owned(), form }))
 }
 
-pub(super) async fn set_limits(visit: Visit) -> Shown {
-    change(visit, Change::Limits).await
+pub(super) async fn set_limits(request: PageRequest) -> PageResult {
+    change(request, Change::Limits).await
 }
 
-pub(super) async fn freeze(visit: Visit) -> Shown {
-    change(visit, Change::Freeze).await
+pub(super) async fn freeze(request: PageRequest) -> PageResult {
+    change(request, Change::Freeze).await
 }
 
-pub(super) async fn thaw(visit: Visit) -> Shown {
-    change(visit, Change::Thaw).await
+pub(super) async fn unfreeze(request: PageRequest) -> PageResult {
+    change(request, Change::Unfreeze).await
 }
 
-pub(super) async fn close(visit: Visit) -> Shown {
-    change(visit, Change::Close).await
+pub(super) async fn close(request: PageRequest) -> PageResult {
+    change(request, Change::Close).await
 }
 
-async fn change(visit: Visit, change: Change) -> Shown {
-    let msisdn = visit.must_be_subscriber()?;
-    let own = visit.told(visit.accounts_of(msisdn).await)?;
-    if !own.iter().any(|account| account.account_id == visit.id()) {
-        return Ok(visit.nowhere());
+async fn change(request: PageRequest, change: Change) -> PageResult {
+    let msisdn = request.require_subscriber()?;
+    let own = request.or_error_page(request.accounts_of(msisdn).await)?;
+    if !own.iter().any(|account| account.account_id == request.id()) {
+        return Ok(request.not_found());
     }
-    match carry_out(&visit, msisdn, change).await {
-        Ok(Anything {}) => Ok(visit.goes_to("/accounts")),
-        Err(why) => page(&visit, msisdn, Some((&why, change))).await,
+    match call_api(&request, msisdn, change).await {
+        Ok(IgnoredBody {}) => Ok(request.redirect("/accounts")),
+        Err(problem) => render(&request, msisdn, Some((&problem, change))).await,
     }
 }
 
-async fn carry_out(visit: &Visit, msisdn: Msisdn, change: Change) -> Result<Anything, ApiProblem> {
-    let (api, account, form) = (visit.api(), visit.id(), &visit.form);
-    let key = visit.request_key(&msisdn.to_string())?;
+async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Result<IgnoredBody, ApiProblem> {
+    let (api, account, form) = (request.api(), request.id(), &request.form);
+    let key = request.idempotency_key(&msisdn.to_string())?;
     let mut body: Value = json!({ "payment_password": form.get("payment_password") });
     match change {
         Change::Limits => {
@@ -103,12 +104,12 @@ async fn carry_out(visit: &Visit, msisdn: Msisdn, change: Change) -> Result<Anyt
             api.patch(&["accounts", account], &key, &body).await
         }
         Change::Freeze => {
-            if let Some(day) = form.said("thaw_on") {
+            if let Some(day) = form.non_empty("thaw_on") {
                 body["until"] = format!("{day}T00:00:00+08:00").into();
             }
             api.post(&["accounts", account, "freeze"], &key, Some(&body)).await
         }
-        Change::Thaw => api.post(&["accounts", account, "unfreeze"], &key, Some(&body)).await,
+        Change::Unfreeze => api.post(&["accounts", account, "unfreeze"], &key, Some(&body)).await,
         Change::Close => api.post(&["accounts", account, "close"], &key, Some(&body)).await,
     }
 }

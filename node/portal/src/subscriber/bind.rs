@@ -6,10 +6,10 @@ use axum::response::Response;
 use mpss_channels::http::ApiProblem;
 use serde_json::json;
 
-use super::came_out::Came;
-use crate::page::{CameOut, Page};
-use crate::view::{Anything, BindingRequest};
-use crate::visit::{Shown, Visit};
+use super::result::ResultPage;
+use crate::layout::{Layout, ResultBanner};
+use crate::request::{PageRequest, PageResult};
+use crate::view::{BindingRequest, IgnoredBody};
 
 /// Banks by the institution code of their head office (GB/T 8-digit code of the card network).
 const BANKS: [(&str, &str, &str); 6] = [
@@ -23,83 +23,87 @@ const BANKS: [(&str, &str, &str); 6] = [
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/bind.html")]
-struct Asked {
-    p: Page,
+struct BindPage {
+    p: Layout,
     banks: Vec<(&'static str, &'static str)>,
     bank: String,
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    visit.must_be_subscriber()?;
-    Ok(page(&visit, None))
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    request.require_subscriber()?;
+    Ok(render(&request, None))
 }
 
-fn page(visit: &Visit, why: Option<&ApiProblem>) -> Response {
-    let (p, status) = visit.page_with(visit.t("绑定银行卡", "Link a bank card"), "/bind", why);
-    let banks = BANKS.iter().map(|(code, zh, en)| (*code, visit.t(*zh, *en))).collect();
-    visit.shows(status, &Asked { p, banks, bank: visit.form.get("bank").to_owned() })
+fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Response {
+    let (p, status) = request.layout_with_error(request.t("绑定银行卡", "Link a bank card"), "/bind", problem);
+    let banks = BANKS.iter().map(|(code, zh, en)| (*code, request.t(*zh, *en))).collect();
+    request.render(status, &BindPage { p, banks, bank: request.form.get("bank").to_owned() })
 }
 
-pub(super) async fn ask(visit: Visit) -> Shown {
-    let number = visit.must_be_subscriber()?.to_string();
-    let card = visit.form.get("card_number");
+pub(super) async fn submit(request: PageRequest) -> PageResult {
+    let number = request.require_subscriber()?.to_string();
+    let card = request.form.get("card_number");
     let done = async {
-        let body = json!({ "msisdn": number, "bank": visit.form.get("bank"), "card_number": card });
-        visit.api().post::<BindingRequest>(&["bindings"], &visit.request_key(&number)?, Some(&body)).await
+        let body = json!({ "msisdn": number, "bank": request.form.get("bank"), "card_number": card });
+        request.api().post::<BindingRequest>(&["bindings"], &request.idempotency_key(&number)?, Some(&body)).await
     };
     match done.await {
-        Ok(asked) => Ok(visit.goes_to(&format!("/bindings/{}", asked.wish_id))),
-        Err(why) => Ok(page(&visit, Some(&why))),
+        Ok(binding) => Ok(request.redirect(&format!("/bindings/{}", binding.wish_id))),
+        Err(problem) => Ok(render(&request, Some(&problem))),
     }
 }
 
-pub(super) async fn result(visit: Visit) -> Shown {
-    let number = visit.must_be_subscriber()?.to_string();
-    let found = visit.api().get::<BindingRequest>(&["bindings", visit.id()], &[]).await;
-    let asked = match found {
-        Ok(asked) if asked.msisdn == number => asked,
-        Err(why) if why.status != 404 && why.status != 400 => return Ok(visit.refused(&why)),
-        _ => return Ok(visit.nowhere()),
+pub(super) async fn result(request: PageRequest) -> PageResult {
+    let number = request.require_subscriber()?.to_string();
+    let found = request.api().get::<BindingRequest>(&["bindings", request.id()], &[]).await;
+    let binding = match found {
+        Ok(binding) if binding.msisdn == number => binding,
+        Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),
+        _ => return Ok(request.not_found()),
     };
-    let p = visit.page(visit.t("绑定银行卡", "Link a bank card"), &format!("/bindings/{}", asked.wish_id));
-    let result = match asked.status.as_str() {
-        "bound" => CameOut { mark: "ask", why: None, ..CameOut::open(visit.lang) }
-            .titled(visit.t("银行已确认", "Confirmed by your bank")),
-        "refused" | "lapsed" => CameOut::bad(
-            visit.t("绑定未成功", "Card not linked"),
-            asked.refused_because.as_deref().map(|why| p.named(why).to_owned()),
+    let p = request.layout(request.t("绑定银行卡", "Link a bank card"), &format!("/bindings/{}", binding.wish_id));
+    let result = match binding.status.as_str() {
+        "bound" => ResultBanner { icon: "ask", explanation: None, ..ResultBanner::pending(request.lang) }
+            .titled(request.t("银行已确认", "Confirmed by your bank")),
+        "refused" | "lapsed" => ResultBanner::bad(
+            request.t("绑定未成功", "Card not linked"),
+            binding.refused_because.as_deref().map(|code| p.label(code).to_owned()),
         ),
-        _ => CameOut::open(visit.lang).titled(visit.t("等待银行确认", "Waiting for your bank")),
+        _ => ResultBanner::pending(request.lang).titled(request.t("等待银行确认", "Waiting for your bank")),
     };
-    let bank = BANKS.iter().find(|(code, ..)| *code == asked.bank);
-    let bank = bank.map_or(asked.bank.as_str(), |(_, zh, en)| visit.t(*zh, *en)).to_owned();
+    let bank = BANKS.iter().find(|(code, ..)| *code == binding.bank);
+    let bank = bank.map_or(binding.bank.as_str(), |(_, zh, en)| request.t(*zh, *en)).to_owned();
     let facts = vec![
-        (visit.t("银行", "Bank"), bank),
-        (visit.t("卡号", "Card number"), format!("**** {}", asked.card_last_four)),
+        (request.t("银行", "Bank"), bank),
+        (request.t("卡号", "Card number"), format!("**** {}", binding.card_last_four)),
     ];
-    let asks_code = asked.status == "bound";
-    let (next, next_name) = ("/accounts", visit.t("返回", "Back"));
-    let came = Came { p, result, status: asked.status, amount: None, facts, next, next_name, asks_code };
-    Ok(came.shown(&visit, StatusCode::OK))
+    let needs_code = binding.status == "bound";
+    let (next, next_name) = ("/accounts", request.t("返回", "Back"));
+    let page = ResultPage { p, result, status: binding.status, amount: None, facts, next, next_name, needs_code };
+    Ok(page.respond(&request, StatusCode::OK))
 }
 
-pub(super) async fn confirm(visit: Visit) -> Shown {
-    let number = visit.must_be_subscriber()?.to_string();
-    let form = &visit.form;
+pub(super) async fn confirm(request: PageRequest) -> PageResult {
+    let number = request.require_subscriber()?.to_string();
+    let form = &request.form;
     let done = async {
         let password = form.get("payment_password");
         let body = json!({ "msisdn": number, "code": form.get("code"), "payment_password": password });
-        visit.api().post::<Anything>(&["bindings", "confirm"], &visit.request_key(&number)?, Some(&body)).await
+        request
+            .api()
+            .post::<IgnoredBody>(&["bindings", "confirm"], &request.idempotency_key(&number)?, Some(&body))
+            .await
     };
     match done.await {
-        Ok(Anything {}) => Ok(visit.goes_to("/accounts")),
-        Err(why) => {
-            let (p, status) = visit.page_with(visit.t("绑定银行卡", "Link a bank card"), "/accounts", Some(&why));
-            let result = CameOut { mark: "ask", why: None, ..CameOut::open(visit.lang) }
-                .titled(visit.t("银行已确认", "Confirmed by your bank"));
-            let (next, next_name) = ("/accounts", visit.t("返回", "Back"));
+        Ok(IgnoredBody {}) => Ok(request.redirect("/accounts")),
+        Err(problem) => {
+            let (p, status) =
+                request.layout_with_error(request.t("绑定银行卡", "Link a bank card"), "/accounts", Some(&problem));
+            let result = ResultBanner { icon: "ask", explanation: None, ..ResultBanner::pending(request.lang) }
+                .titled(request.t("银行已确认", "Confirmed by your bank"));
+            let (next, next_name) = ("/accounts", request.t("返回", "Back"));
             let status_name = "bound".to_owned();
-            let came = Came {
+            let page = ResultPage {
                 p,
                 result,
                 status: status_name,
@@ -107,9 +111,9 @@ pub(super) async fn confirm(visit: Visit) -> Shown {
                 facts: Vec::new(),
                 next,
                 next_name,
-                asks_code: true,
+                needs_code: true,
             };
-            Ok(came.shown(&visit, status))
+            Ok(page.respond(&request, status))
         }
     }
 }

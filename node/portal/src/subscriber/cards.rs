@@ -2,17 +2,17 @@
 
 use axum::response::Response;
 
-use super::order::{page, reveal as have_shown};
-use crate::visit::Visit;
+use super::order::{render, reveal as reveal_cards};
+use crate::request::PageRequest;
 
-pub(super) async fn reveal(visit: Visit) -> Response {
-    let own = match visit.own_order().await {
-        Ok(own) if own.proved => own,
-        Ok(_) => return visit.nowhere(),
+pub(super) async fn reveal(request: PageRequest) -> Response {
+    let own = match request.own_order().await {
+        Ok(own) if own.authenticated => own,
+        Ok(_) => return request.not_found(),
         Err(response) => return response,
     };
-    match have_shown(&visit, &own.order.order_id, own.msisdn).await {
-        Ok(_) => visit.goes_to(&format!("/orders/{}", own.order.order_id)),
-        Err(why) => page(&visit, own, Some(&why)).await,
+    match reveal_cards(&request, &own.order.order_id, own.msisdn).await {
+        Ok(_) => request.redirect(&format!("/orders/{}", own.order.order_id)),
+        Err(problem) => render(&request, own, Some(&problem)).await,
     }
 }

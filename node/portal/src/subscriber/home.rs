@@ -5,18 +5,18 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
 
-use crate::page::Page;
+use crate::layout::Layout;
 use crate::paging::Paged;
-use crate::view::{Account, Catalogue, Goods};
-use crate::visit::Visit;
+use crate::request::PageRequest;
+use crate::view::{Account, Catalogue, CatalogueItem};
 
 /// Products on one page; a search is offered when there are more.
 const ROWS: usize = 30;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/home.html")]
-struct Shown {
-    p: Page,
+struct HomePage {
+    p: Layout,
     /// The subscriber's number; empty while it is not known.
     number: String,
     /// Said in every link, when the number did not sign in.
@@ -24,8 +24,8 @@ struct Shown {
     /// The virtual account of whoever has signed in.
     wallet: Option<Account>,
     /// The home province of a visitor.
-    visits_from: Option<String>,
-    goods: Paged<Goods>,
+    roaming_from: Option<String>,
+    products: Paged<CatalogueItem>,
     /// There are more products than one page has.
     many: bool,
     /// Search words, as typed; empty for all products.
@@ -33,7 +33,7 @@ struct Shown {
     complete: bool,
 }
 
-impl Visit {
+impl PageRequest {
     /// Number whose products are shown: the signed-in subscriber's, or the one given.
     pub(super) fn number(&self) -> String {
         self.subscriber().map_or_else(|| self.query.number("number"), |msisdn| msisdn.to_string())
@@ -53,30 +53,30 @@ impl Visit {
     }
 }
 
-pub(super) async fn show(visit: Visit) -> Response {
-    let (number, guest) = (visit.number(), visit.subscriber().is_none());
-    let found = if number.is_empty() { None } else { Some(visit.catalogue(&number, false).await) };
-    let (catalogue, why) = match found {
+pub(super) async fn show(request: PageRequest) -> Response {
+    let (number, guest) = (request.number(), request.subscriber().is_none());
+    let found = if number.is_empty() { None } else { Some(request.catalogue(&number, false).await) };
+    let (catalogue, problem) = match found {
         Some(Ok(catalogue)) => (Some(catalogue), None),
-        Some(Err(why)) => (None, Some(why)),
+        Some(Err(problem)) => (None, Some(problem)),
         None => (None, None),
     };
     // Goods are shown although the account can not be, and the other way round.
-    let (wallet, why) = match visit.wallet().await {
-        Ok(wallet) => (wallet, why),
-        Err(of_wallet) => (None, why.or(Some(of_wallet))),
+    let (wallet, problem) = match request.wallet().await {
+        Ok(wallet) => (wallet, problem),
+        Err(of_wallet) => (None, problem.or(Some(of_wallet))),
     };
-    let title = if guest { visit.t("商品", "Shop") } else { visit.t("首页", "Home") };
-    let (p, status) = visit.page_with(title, "/", why.as_ref());
-    let here = visit.portal.context.province.to_string();
+    let title = if guest { request.t("商品", "Shop") } else { request.t("首页", "Home") };
+    let (p, status) = request.layout_with_error(title, "/", problem.as_ref());
+    let here = request.portal.context.province.to_string();
     let home = catalogue.as_ref().map(|catalogue| &catalogue.home_province).filter(|home| **home != here);
-    let visits_from = home.map(|home| visit.province_name(home));
+    let roaming_from = home.map(|home| request.province_name(home));
     let complete = catalogue.as_ref().is_none_or(|catalogue| catalogue.complete);
-    let goods = catalogue.map(|catalogue| catalogue.products).unwrap_or_default();
-    let many = goods.len() > ROWS;
-    let wanted = goods.into_iter().filter(|goods| visit.is_wanted(&[&goods.title, &goods.sp_name])).collect();
-    let goods = visit.paged("/", wanted, ROWS);
-    let q = visit.query.get("q").to_owned();
-    let status = if guest || p.trouble.is_none() { status } else { StatusCode::OK };
-    visit.shows(status, &Shown { p, number, guest, wallet, visits_from, goods, many, q, complete })
+    let products = catalogue.map(|catalogue| catalogue.products).unwrap_or_default();
+    let many = products.len() > ROWS;
+    let wanted = products.into_iter().filter(|item| request.matches_search(&[&item.title, &item.sp_name])).collect();
+    let products = request.paged("/", wanted, ROWS);
+    let q = request.query.get("q").to_owned();
+    let status = if guest || p.error.is_none() { status } else { StatusCode::OK };
+    request.render(status, &HomePage { p, number, guest, wallet, roaming_from, products, many, q, complete })
 }

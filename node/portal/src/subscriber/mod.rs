@@ -7,30 +7,30 @@ use crate::routes::{BOTH, GET, POST, Pages};
 mod accounts;
 mod bind;
 mod buy;
-mod came_out;
 mod cards;
 mod confirm;
-mod goods;
 mod home;
 mod open;
 mod order;
 mod orders;
 mod password;
 mod pay_code;
+mod product;
 mod receipt;
+mod result;
 pub(crate) mod sign_in;
+mod sms;
 mod statement;
-mod texts;
 mod top_up;
 mod transfer;
 
 pub(crate) fn pages() -> Pages {
     vec![
         ("/", get(home::show), GET),
-        ("/sign-in", get(sign_in::show).post(sign_in::judge), BOTH),
-        ("/sign-out", post(sign_in::end), POST),
+        ("/sign-in", get(sign_in::show).post(sign_in::submit), BOTH),
+        ("/sign-out", post(sign_in::sign_out), POST),
         ("/open", get(open::show).post(open::open), BOTH),
-        ("/goods/{id}", get(goods::show), GET),
+        ("/goods/{id}", get(product::show), GET),
         ("/goods/{id}/buy", post(buy::place), POST),
         ("/orders", get(orders::show), GET),
         ("/orders/{id}", get(order::show), GET),
@@ -41,7 +41,7 @@ pub(crate) fn pages() -> Pages {
         ("/accounts/{id}", get(statement::show), GET),
         ("/accounts/{id}/limits", post(accounts::set_limits), POST),
         ("/accounts/{id}/freeze", post(accounts::freeze), POST),
-        ("/accounts/{id}/thaw", post(accounts::thaw), POST),
+        ("/accounts/{id}/thaw", post(accounts::unfreeze), POST),
         ("/accounts/{id}/close", post(accounts::close), POST),
         ("/password", get(password::show).post(password::change), BOTH),
         ("/pay-code", get(pay_code::show).post(pay_code::issue), BOTH),
@@ -49,9 +49,9 @@ pub(crate) fn pages() -> Pages {
         ("/top-ups/{id}", get(top_up::result), GET),
         ("/transfer", get(transfer::show).post(transfer::make), BOTH),
         ("/transfers/{id}", get(transfer::result), GET),
-        ("/bind", get(bind::show).post(bind::ask), BOTH),
+        ("/bind", get(bind::show).post(bind::submit), BOTH),
         ("/bind/confirm", post(bind::confirm), POST),
         ("/bindings/{id}", get(bind::result), GET),
-        ("/texts", get(texts::show), GET),
+        ("/texts", get(sms::show), GET),
     ]
 }

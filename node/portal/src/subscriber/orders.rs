@@ -9,9 +9,9 @@ use futures::future::join_all;
 use mpss_channels::http::{ApiProblem, encoded};
 use mpss_domain::Msisdn;
 
-use crate::page::Page;
+use crate::layout::Layout;
+use crate::request::{PageRequest, PageResult};
 use crate::view::{Entry, Order, Statement};
-use crate::visit::{Shown, Visit};
 
 /// Orders on one page.
 const ROWS: usize = 20;
@@ -21,47 +21,48 @@ const LINES: &str = "100";
 #[derive(Template)]
 #[template(path = "portal/subscriber/orders.html")]
 struct Orders {
-    p: Page,
+    p: Layout,
     orders: Vec<Order>,
     /// Address of the orders before these.
     earlier: Option<String>,
 }
 
-impl Visit {
+impl PageRequest {
     /// Orders by id. One that can not be shown now, because its province does not answer, is missing.
-    pub(super) async fn orders_named(&self, ids: BTreeSet<&str>) -> BTreeMap<String, Order> {
+    pub(super) async fn orders_by_id(&self, ids: BTreeSet<&str>) -> BTreeMap<String, Order> {
         let api = self.api();
-        let asked = ids.into_iter().map(|id| {
+        let requests = ids.into_iter().map(|id| {
             let api = api.clone();
             async move { api.get::<Order>(&["orders", id], &[]).await.ok() }
         });
-        let found = join_all(asked).await.into_iter().flatten();
+        let found = join_all(requests).await.into_iter().flatten();
         found.map(|order| (order.order_id.clone(), order)).collect()
     }
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    let msisdn = visit.must_be_subscriber()?;
-    let before = visit.query.said("before");
-    let (purchases, earlier) = visit.told(purchases(&visit, msisdn, before).await)?;
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let msisdn = request.require_subscriber()?;
+    let before = request.query.non_empty("before");
+    let (purchases, earlier) = request.or_error_page(purchases(&request, msisdn, before).await)?;
     let ids: Vec<&str> = purchases.iter().filter_map(Entry::order).collect();
-    let mut found = visit.orders_named(ids.iter().copied().collect()).await;
+    let mut found = request.orders_by_id(ids.iter().copied().collect()).await;
     let orders = ids.iter().filter_map(|id| found.remove(*id)).collect();
     let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at)));
-    Ok(visit.shows(StatusCode::OK, &Orders { p: visit.page(visit.t("订单", "Orders"), "/orders"), orders, earlier }))
+    Ok(request
+        .render(StatusCode::OK, &Orders { p: request.layout(request.t("订单", "Orders"), "/orders"), orders, earlier }))
 }
 
 /// The newest purchases from all accounts before a time, and the time to go on before.
 async fn purchases(
-    visit: &Visit,
+    request: &PageRequest,
     msisdn: Msisdn,
     before: Option<&str>,
 ) -> Result<(Vec<Entry>, Option<String>), ApiProblem> {
     let (mut found, mut seen_to) = (Vec::new(), None::<String>);
-    for account in visit.accounts_of(msisdn).await? {
-        let mut asked = vec![("limit", LINES)];
-        asked.extend(before.map(|before| ("to", before)));
-        let page: Statement = visit.api().get(&["accounts", &account.account_id, "statement"], &asked).await?;
+    for account in request.accounts_of(msisdn).await? {
+        let mut query = vec![("limit", LINES)];
+        query.extend(before.map(|before| ("to", before)));
+        let page: Statement = request.api().get(&["accounts", &account.account_id, "statement"], &query).await?;
         // Of an account with more lines, what is older than these is not known yet.
         let oldest = page.entries.first().filter(|_| page.next_cursor.is_some()).map(|entry| entry.at.clone());
         seen_to = seen_to.max(oldest);

@@ -3,27 +3,27 @@
 use axum::response::Response;
 use serde_json::json;
 
-use super::order::page;
-use crate::view::Anything;
-use crate::visit::Visit;
+use super::order::render;
+use crate::request::PageRequest;
+use crate::view::IgnoredBody;
 
-pub(super) async fn record(visit: Visit) -> Response {
-    let own = match visit.own_order().await {
-        Ok(own) if own.proved => own,
-        Ok(_) => return visit.nowhere(),
+pub(super) async fn record(request: PageRequest) -> Response {
+    let own = match request.own_order().await {
+        Ok(own) if own.authenticated => own,
+        Ok(_) => return request.not_found(),
         Err(response) => return response,
     };
     let number = own.msisdn.to_string();
     let done = async {
-        let key = visit.request_key(&number)?;
+        let key = request.idempotency_key(&number)?;
         let body = json!({ "msisdn": number });
-        visit
+        request
             .api_of_buyer(own.msisdn)
-            .post::<Anything>(&["orders", &own.order.order_id, "receipt"], &key, Some(&body))
+            .post::<IgnoredBody>(&["orders", &own.order.order_id, "receipt"], &key, Some(&body))
             .await
     };
     match done.await {
-        Ok(Anything {}) => visit.goes_to(&format!("/orders/{}", own.order.order_id)),
-        Err(why) => page(&visit, own, Some(&why)).await,
+        Ok(IgnoredBody {}) => request.redirect(&format!("/orders/{}", own.order.order_id)),
+        Err(problem) => render(&request, own, Some(&problem)).await,
     }
 }

@@ -3,9 +3,9 @@
 use askama::Template;
 use mpss_channels::http::{ApiProblem, encoded};
 
-use crate::page::Page;
+use crate::layout::Layout;
+use crate::request::{PageRequest, PageResult};
 use crate::view::{Account, Entry, Statement};
-use crate::visit::{Shown, Visit};
 
 /// Lines on one page.
 const LINES: &str = "20";
@@ -14,8 +14,8 @@ const DAY_MS: u64 = 86_400_000;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/statement.html")]
-struct Lines {
-    p: Page,
+struct StatementPage {
+    p: Layout,
     account: Account,
     lines: Vec<Line>,
     from: String,
@@ -33,33 +33,33 @@ struct Line {
     with: Option<String>,
 }
 
-pub(super) async fn show(visit: Visit) -> Shown {
-    let msisdn = visit.must_be_subscriber()?;
-    let own = visit.told(visit.accounts_of(msisdn).await)?;
-    let Some(account) = own.into_iter().find(|account| account.account_id == visit.id()) else {
-        return Ok(visit.nowhere());
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let msisdn = request.require_subscriber()?;
+    let own = request.or_error_page(request.accounts_of(msisdn).await)?;
+    let Some(account) = own.into_iter().find(|account| account.account_id == request.id()) else {
+        return Ok(request.not_found());
     };
-    let (from, until) = (visit.query.get("from").to_owned(), visit.query.get("until").to_owned());
-    let (statement, why) = match lines(&visit, &account.account_id).await {
+    let (from, until) = (request.query.get("from").to_owned(), request.query.get("until").to_owned());
+    let (statement, problem) = match lines(&request, &account.account_id).await {
         Ok(statement) => (statement, None),
-        Err(why) => (Statement { entries: Vec::new(), next_cursor: None }, Some(why)),
+        Err(problem) => (Statement { entries: Vec::new(), next_cursor: None }, Some(problem)),
     };
     let path = format!("/accounts/{}", account.account_id);
-    let (p, status) = visit.page_with(visit.t("交易明细", "Transactions"), &path, why.as_ref());
+    let (p, status) = request.layout_with_error(request.t("交易明细", "Transactions"), &path, problem.as_ref());
     let earlier = statement.next_cursor.as_ref().map(|cursor| {
         let days = [("from", &from), ("until", &until)].map(|(name, day)| format!("{name}={}", encoded(day)));
         format!("{path}?{}&{}&cursor={}", days[0], days[1], encoded(cursor))
     });
-    let lines = named(&visit, statement.entries).await;
-    Ok(visit.shows(status, &Lines { p, account, lines, from, until, earlier }))
+    let lines = with_titles(&request, statement.entries).await;
+    Ok(request.render(status, &StatementPage { p, account, lines, from, until, earlier }))
 }
 
 /// The entries with their names, the newest first.
-async fn named(visit: &Visit, entries: Vec<Entry>) -> Vec<Line> {
-    let orders = visit.orders_named(entries.iter().filter_map(Entry::order).collect()).await;
+async fn with_titles(request: &PageRequest, entries: Vec<Entry>) -> Vec<Line> {
+    let orders = request.orders_by_id(entries.iter().filter_map(Entry::order).collect()).await;
     let named = entries.into_iter().rev().map(|entry| {
         let product = entry.order().and_then(|id| orders.get(id)).map(|order| &order.product);
-        let kind = || crate::words::named(visit.lang, &entry.kind).to_owned();
+        let kind = || crate::labels::label(request.lang, &entry.kind).to_owned();
         let title = product.map_or_else(kind, |product| product.title.clone());
         let with = product.map(|product| product.sp_name.clone()).or_else(|| entry.counterparty.clone());
         Line { title, with: with.filter(|with| !with.is_empty()), entry }
@@ -67,9 +67,9 @@ async fn named(visit: &Visit, entries: Vec<Entry>) -> Vec<Line> {
     named.collect()
 }
 
-async fn lines(visit: &Visit, account: &str) -> Result<Statement, ApiProblem> {
+async fn lines(request: &PageRequest, account: &str) -> Result<Statement, ApiProblem> {
     let day = |name: &'static str| {
-        let text = visit.query.said(name)?;
+        let text = request.query.non_empty(name)?;
         Some(mpss_channels::intake::field::time(name, &format!("{text}T00:00:00+08:00")))
     };
     let from = day("from").transpose()?.map(|time| time.to_string());
@@ -78,6 +78,6 @@ async fn lines(visit: &Visit, account: &str) -> Result<Statement, ApiProblem> {
     let mut query = vec![("limit", LINES)];
     query.extend(from.as_deref().map(|from| ("from", from)));
     query.extend(until.as_deref().map(|until| ("to", until)));
-    query.extend(visit.query.said("cursor").map(|cursor| ("cursor", cursor)));
-    visit.api().get(&["accounts", account, "statement"], &query).await
+    query.extend(request.query.non_empty("cursor").map(|cursor| ("cursor", cursor)));
+    request.api().get(&["accounts", account, "statement"], &query).await
 }

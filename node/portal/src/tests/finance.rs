@@ -7,13 +7,13 @@ use mpss_domain::accounting::terms::{Agreement, Authority};
 use mpss_domain::staff::Actor;
 use mpss_domain::{BusinessDay, DifferenceId, OrderId};
 
-use super::people::{PASSWORD, signs_in};
+use super::staff::{PASSWORD, sign_in};
 use super::*;
 
 const MULTIPART: &str = "multipart/form-data; boundary=cut";
 
 /// A merchant that sold three things of 1.00 yesterday. Its file counts, and from 2.00 on it takes two people.
-struct Books {
+struct Fixture {
     site: Site,
     with: Counterparty,
     day: BusinessDay,
@@ -21,9 +21,9 @@ struct Books {
     _actors: Tree,
 }
 
-impl Books {
+impl Fixture {
     async fn open() -> Self {
-        let (site, sp) = people::site().await;
+        let (site, sp) = staff::site().await;
         let actors = site.trial.actors().await;
         // To one in the morning, so that no midnight falls into a test.
         let to_next_day =
@@ -46,7 +46,7 @@ impl Books {
         site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
         let (mut buyer, mut orders) = (site.signed_in(1).await, Vec::new());
         for _ in 0..3 {
-            let id = buyer.buys(product).await.rsplit('/').next().unwrap().parse().unwrap();
+            let id = buyer.buy(product).await.rsplit('/').next().unwrap().parse().unwrap();
             site.trial
                 .until("it is delivered", |state| (state.order(id)?.status.name() == "delivered").then_some(()))
                 .await;
@@ -56,8 +56,8 @@ impl Books {
         Self { site, with, day, orders, _actors: actors }
     }
 
-    fn read<R>(&self, look: impl FnOnce(&State) -> R) -> R {
-        self.site.trial.context.replica.read(look)
+    fn read<R>(&self, read: impl FnOnce(&State) -> R) -> R {
+        self.site.trial.context.replica.read(read)
     }
 
     /// The merchant's file, with these amounts in fen for the three orders.
@@ -71,9 +71,9 @@ impl Books {
     }
 
     /// Has a file matched in which the second order is 3.50 and the third 0.70; gives the run's page and the differences.
-    async fn differing(&self, maker: &mut Browser<'_>) -> (String, Vec<DifferenceId>) {
+    async fn upload_mismatched_file(&self, maker: &mut Browser<'_>) -> (String, Vec<DifferenceId>) {
         let fields = [("counterparty", &*self.with.to_string()), ("day", &self.day.to_string())];
-        let taken = maker.uploads("/finance", "/finance/upload", &fields, &self.file([100, 350, 70])).await;
+        let taken = maker.upload("/finance", "/finance/upload", &fields, &self.file([100, 350, 70])).await;
         assert!(taken.location.starts_with("/finance/runs/X"), "{}", taken.text);
         (taken.location, self.differences().await)
     }
@@ -104,14 +104,14 @@ impl Site {
         let mut checker = self.person("lan").await;
         let waiting = checker.get("/finance/approvals").await;
         let decision = [("id", &*waiting.field("id")), ("decision", "approve")];
-        let approved = checker.fills("/finance/approvals", "/finance/approvals/terms", &decision).await;
+        let approved = checker.submit("/finance/approvals", "/finance/approvals/terms", &decision).await;
         assert_eq!(approved.location, "/finance/approvals", "{}", approved.text);
         waiting.text
     }
 
     async fn person(&self, name: &str) -> Browser<'_> {
         let mut browser = self.browser();
-        assert_eq!(signs_in(&mut browser, name, PASSWORD).await.status, StatusCode::SEE_OTHER);
+        assert_eq!(sign_in(&mut browser, name, PASSWORD).await.status, StatusCode::SEE_OTHER);
         browser
     }
 }
@@ -125,148 +125,152 @@ fn multipart(fields: &[(&str, &str)]) -> String {
 
 impl Browser<'_> {
     /// Fills in a form of `page` that has a file, and sends it.
-    async fn uploads(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> Seen {
+    async fn upload(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> PageResponse {
         let shown = self.get(page).await;
         let hidden = [("form_token", &*shown.field("form_token")), ("request_id", &shown.field("request_id"))];
-        self.sends("POST", path, Some((MULTIPART, multipart(&[&hidden, fields, &[("file", file)]].concat()).into())))
+        self.send("POST", path, Some((MULTIPART, multipart(&[&hidden, fields, &[("file", file)]].concat()).into())))
             .await
     }
 
     /// The text of a page that is there, and has each of `parts`.
-    async fn reads(&mut self, path: &str, parts: &[&str]) -> String {
-        let seen = self.get(path).await;
-        assert_eq!(seen.status, StatusCode::OK, "{path}: {}", seen.text);
-        parts.iter().for_each(|part| assert!(seen.text.contains(part), "{path} lacks {part}: {}", seen.text));
-        seen.text
+    async fn assert_contains(&mut self, path: &str, parts: &[&str]) -> String {
+        let response = self.get(path).await;
+        assert_eq!(response.status, StatusCode::OK, "{path}: {}", response.text);
+        parts.iter().for_each(|part| assert!(response.text.contains(part), "{path} lacks {part}: {}", response.text));
+        response.text
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_difference_is_shown_from_both_sides_and_decided_by_two_people() {
-    let books = Box::pin(Books::open()).await;
-    let (mut maker, mut checker) = (books.site.person("mei").await, books.site.person("lan").await);
-    let (run, differences) = books.differing(&mut maker).await;
-    maker.reads(&run, &["Amount mismatch", "¥2.20"]).await;
-    assert_eq!(maker.reads(&format!("{run}/theirs"), &[]).await, books.file([100, 350, 70]));
-    maker.reads("/finance", &["2 unresolved", "Resolve differences"]).await;
+async fn difference_shows_both_sides_and_resolution_needs_checker() {
+    let fixture = Box::pin(Fixture::open()).await;
+    let (mut maker, mut checker) = (fixture.site.person("mei").await, fixture.site.person("lan").await);
+    let (run, differences) = fixture.upload_mismatched_file(&mut maker).await;
+    maker.assert_contains(&run, &["Amount mismatch", "¥2.20"]).await;
+    assert_eq!(maker.assert_contains(&format!("{run}/theirs"), &[]).await, fixture.file([100, 350, 70]));
+    maker.assert_contains("/finance", &["2 unresolved", "Resolve differences"]).await;
 
     let page = format!("/finance/differences/{}", differences[0]);
-    let marked = ["<mark class=\"sum\">¥1.00</mark>", "<mark class=\"sum\">¥3.50</mark>", "value=\"write_off\""];
-    let shown = maker.reads(&page, &marked).await;
+    let highlighted = ["<mark class=\"sum\">¥1.00</mark>", "<mark class=\"sum\">¥3.50</mark>", "value=\"write_off\""];
+    let shown = maker.assert_contains(&page, &highlighted).await;
     assert_eq!(shown.matches("<mark").count(), 2, "the amounts alone differ");
     assert!(
         !shown.contains("value=\"give_back\"") && !shown.contains("value=\"explain\""),
         "only ways that are possible"
     );
     assert!(shown.contains(&local(1).masked()) && !shown.contains(&local(1).to_string()), "{shown}");
-    maker.reads(&format!("/finance/differences/orders/{}", books.orders[1]), &["Completed"]).await;
+    maker.assert_contains(&format!("/finance/differences/orders/{}", fixture.orders[1]), &["Completed"]).await;
 
     let form = maker.get(&page).await;
     let (token, id) = (form.field("form_token"), form.field("request_id"));
     let sent = [("form_token", &*token), ("request_id", &id), ("way", "write_off"), ("note", "a typing error")];
     let (adjustment, again) = (maker.post(&page, &sent).await.location, maker.post(&page, &sent).await.location);
-    assert_eq!((books.read(|state| state.adjustments().count()), &again), (1, &adjustment), "sent twice, made once");
-    assert!(!maker.reads(&adjustment, &["Withdraw"]).await.contains("value=\"approve\""));
-    let refused = maker.fills(&adjustment, &adjustment, &[("decision", "approve")]).await;
+    assert_eq!((fixture.read(|state| state.adjustments().count()), &again), (1, &adjustment), "sent twice, made once");
+    assert!(!maker.assert_contains(&adjustment, &["Withdraw"]).await.contains("value=\"approve\""));
+    let refused = maker.submit(&adjustment, &adjustment, &[("decision", "approve")]).await;
     assert!(refused.text.contains("data-code=\"decided_by_maker\""), "{}", refused.text);
-    maker.reads("/finance", &["Submitted by me"]).await;
-    assert_eq!(books.suspense(), -220);
+    maker.assert_contains("/finance", &["Submitted by me"]).await;
+    assert_eq!(fixture.suspense(), -220);
 
-    checker.reads("/finance/approvals", &["Approve: ¥2.50"]).await;
+    checker.assert_contains("/finance/approvals", &["Approve: ¥2.50"]).await;
     let decision = [("id", adjustment.rsplit('/').next().unwrap()), ("decision", "approve")];
-    checker.fills("/finance/approvals", "/finance/approvals/adjustments", &decision).await;
-    assert_eq!(books.suspense(), 30);
+    checker.submit("/finance/approvals", "/finance/approvals/adjustments", &decision).await;
+    assert_eq!(fixture.suspense(), 30);
     let reversal =
-        maker.fills(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await.location;
-    checker.fills(&reversal, &reversal, &[("decision", "approve")]).await;
-    assert_eq!(books.suspense(), -220);
+        maker.submit(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await.location;
+    checker.submit(&reversal, &reversal, &[("decision", "approve")]).await;
+    assert_eq!(fixture.suspense(), -220);
 }
 
 #[tokio::test(start_paused = true)]
-async fn differences_go_out_and_come_back_as_a_file_with_a_result_for_each_line() {
-    let books = Box::pin(Books::open()).await;
-    let mut maker = books.site.person("mei").await;
-    books.differing(&mut maker).await;
-    let empty = maker.reads("/finance/differences.csv?class=amount_differs&status=all", &[]).await;
+async fn difference_csv_import_reports_each_row() {
+    let fixture = Box::pin(Fixture::open()).await;
+    let mut maker = fixture.site.person("mei").await;
+    fixture.upload_mismatched_file(&mut maker).await;
+    let empty = maker.assert_contains("/finance/differences.csv?class=amount_differs&status=all", &[]).await;
     let mut rows = csv::Reader::from_reader(empty.as_bytes());
     let column = rows.headers().unwrap().iter().position(|head| head == "difference_id").unwrap();
     let filled = rows.records().map(|row| format!("{},claim,by the contract\n", &row.unwrap()[column]));
     let filled = format!("difference_id,way,note\n{}", filled.collect::<String>());
 
     // Of the two items, only the debit can be claimed.
-    let result = maker.uploads("/finance/differences", "/finance/differences/upload", &[], &filled).await;
+    let result = maker.upload("/finance/differences", "/finance/differences/upload", &[], &filled).await;
     assert!(
         result.text.contains("badge good\">Posted") && result.text.contains("badge bad\">Rejected"),
         "{}",
         result.text
     );
-    maker.reads("/finance/suspense", &["claimed, due", "Latest: ", "¥2.20"]).await;
+    maker.assert_contains("/finance/suspense", &["claimed, due", "Latest: ", "¥2.20"]).await;
     maker
-        .fills("/finance/differences", "/finance/differences", &[("way", "write_off")])
+        .submit("/finance/differences", "/finance/differences", &[("way", "write_off")])
         .await
-        .says(400, "missing_field");
+        .assert_error(400, "missing_field");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_needs_the_token_of_its_form_and_a_check_keeps_nothing() {
-    let books = Box::pin(Books::open()).await;
-    let (mut maker, file) = (books.site.person("mei").await, books.file([100; 3]));
+async fn upload_needs_csrf_token_and_validation_stores_nothing() {
+    let fixture = Box::pin(Fixture::open()).await;
+    let (mut maker, file) = (fixture.site.person("mei").await, fixture.file([100; 3]));
     let (with, day, token) =
-        (books.with.to_string(), books.day.to_string(), maker.get("/finance").await.field("form_token"));
+        (fixture.with.to_string(), fixture.day.to_string(), maker.get("/finance").await.field("form_token"));
     let fields = [("counterparty", &*with), ("day", &day)];
     for (before, after) in [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token))] {
         let form = multipart(&[&[before][..], &fields, &[("request_id", "r"), ("file", &file), after]].concat());
-        maker.sends("POST", "/finance/upload", Some((MULTIPART, form.into()))).await.says(403, "form_not_ours");
+        maker.send("POST", "/finance/upload", Some((MULTIPART, form.into()))).await.assert_error(403, "form_not_ours");
     }
     let endless = futures::stream::repeat_with(|| std::io::Result::Ok("no boundary ever comes"));
     maker
-        .sends("POST", "/finance/upload", Some((MULTIPART, Body::from_stream(endless))))
+        .send("POST", "/finance/upload", Some((MULTIPART, Body::from_stream(endless))))
         .await
-        .says(403, "form_not_ours");
+        .assert_error(403, "form_not_ours");
 
     let checked =
-        maker.uploads("/finance", "/finance/upload", &[&fields[..], &[("check", "true")]].concat(), &file).await;
+        maker.upload("/finance", "/finance/upload", &[&fields[..], &[("check", "true")]].concat(), &file).await;
     assert!(checked.text.contains("Records read: 3"), "{}", checked.text);
-    let cut_off = maker.uploads("/finance", "/finance/upload", &fields, &file[..file.len() - 30]).await;
+    let cut_off = maker.upload("/finance", "/finance/upload", &fields, &file[..file.len() - 30]).await;
     assert!(cut_off.text.contains("data-code=\"file_incomplete\""), "{}", cut_off.text);
-    assert!(books.read(|state| state.runs().all(|run| run.files.is_empty())));
+    assert!(fixture.read(|state| state.runs().all(|run| run.files.is_empty())));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_merchant_sees_its_payout_down_to_the_order_and_nobody_elses() {
-    let books = Box::pin(Books::open()).await;
-    let (mut maker, mut merchant) = (books.site.person("mei").await, books.site.person("sam").await);
-    merchant.reads("/sp/settlement", &["Next payout</span><b><span class=\"sum\">¥3.00"]).await;
-    maker.reads("/finance/settlements", &["Ready to settle"]).await;
-    let standing = format!("/finance/settlements/with/{}", encoded(&books.with.to_string()));
-    let statement = maker.fills(&standing, &standing, &[("upto_day", &books.day.to_string())]).await.location;
-    books.site.person("lan").await.fills(&statement, &statement, &[("decision", "approve")]).await;
-    maker.reads("/finance/settlements", &["No usable account"]).await;
+async fn merchant_sees_only_own_settlements() {
+    let fixture = Box::pin(Fixture::open()).await;
+    let (mut maker, mut merchant) = (fixture.site.person("mei").await, fixture.site.person("sam").await);
+    merchant.assert_contains("/sp/settlement", &["Next payout</span><b><span class=\"sum\">¥3.00"]).await;
+    maker.assert_contains("/finance/settlements", &["Ready to settle"]).await;
+    let balance = format!("/finance/settlements/with/{}", encoded(&fixture.with.to_string()));
+    let statement = maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await.location;
+    fixture.site.person("lan").await.submit(&statement, &statement, &[("decision", "approve")]).await;
+    maker.assert_contains("/finance/settlements", &["No usable account"]).await;
 
     let own = statement.replace("/finance/settlements", "/sp/settlement");
-    merchant.reads("/sp/settlement", &[&own, "Approved"]).await;
-    let shown = merchant.reads(&own, &["tea &#60;b&#62;", &format!("/sp/orders/{}", books.orders[2])]).await;
+    merchant.assert_contains("/sp/settlement", &[&own, "Approved"]).await;
+    let shown =
+        merchant.assert_contains(&own, &["tea &#60;b&#62;", &format!("/sp/orders/{}", fixture.orders[2])]).await;
     assert!(!shown.contains("/finance") && !shown.contains(">mei<"), "nothing of the staff's: {shown}");
-    merchant.reads(&format!("{own}/file"), &[&books.orders[0].to_string()]).await;
-    let day = books.day.to_string();
-    merchant.uploads("/sp/settlement", "/sp/settlement/upload", &[("day", &day)], &books.file([100, 100, 99])).await;
-    books.differences().await;
-    merchant.reads("/sp/settlement", &["Differences to review", "¥0.99"]).await;
+    merchant.assert_contains(&format!("{own}/file"), &[&fixture.orders[0].to_string()]).await;
+    let day = fixture.day.to_string();
+    merchant.upload("/sp/settlement", "/sp/settlement/upload", &[("day", &day)], &fixture.file([100, 100, 99])).await;
+    fixture.differences().await;
+    merchant.assert_contains("/sp/settlement", &["Differences to review", "¥0.99"]).await;
 
-    books.site.agree(Agreement::usual(Counterparty::agent("agent"), books.day)).await;
+    fixture.site.agree(Agreement::usual(Counterparty::agent("agent"), fixture.day)).await;
     let others =
-        maker.fills(&standing, "/finance/settlements/with/agent%3Aagent", &[("upto_day", &day)]).await.location;
-    maker.reads(&others, &["= Receivable", "¥50.00"]).await;
+        maker.submit(&balance, "/finance/settlements/with/agent%3Aagent", &[("upto_day", &day)]).await.location;
+    maker.assert_contains(&others, &["= Receivable", "¥50.00"]).await;
     for end in ["", "/file"] {
-        merchant.get(&(others.replace("/finance/settlements", "/sp/settlement") + end)).await.says(404, "not_found");
+        merchant
+            .get(&(others.replace("/finance/settlements", "/sp/settlement") + end))
+            .await
+            .assert_error(404, "not_found");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
-    let books = Box::pin(Books::open()).await;
-    let (run, differences) = books.differing(&mut books.site.person("mei").await).await;
-    let (mut auditor, with) = (books.site.person("shen").await, encoded(&books.with.to_string()));
+async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
+    let fixture = Box::pin(Fixture::open()).await;
+    let (run, differences) = fixture.upload_mismatched_file(&mut fixture.site.person("mei").await).await;
+    let (mut auditor, with) = (fixture.site.person("shen").await, encoded(&fixture.with.to_string()));
     let lists = [
         "",
         "/differences",
@@ -281,7 +285,7 @@ async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
     ];
     let single = [
         format!("/differences/{}", differences[0]),
-        format!("/days/{}", books.day),
+        format!("/days/{}", fixture.day),
         format!("/terms/{with}"),
         format!("/settlements/with/{with}"),
     ];
@@ -290,12 +294,12 @@ async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
     for (language, word) in [("en", "Suspense"), ("zh", "挂账")] {
         auditor.language = language;
         for page in &pages {
-            let text = auditor.reads(page, &[word]).await;
+            let text = auditor.assert_contains(page, &[word]).await;
             assert!(!text.contains("method=\"post\" action=\"/finance"), "{page} has a form: {text}");
         }
     }
-    auditor.reads("/finance/reports/file?report=trial-balance", &["suspense"]).await;
-    auditor.get(&format!("{run}/theirs")).await.says(404, "not_found");
+    auditor.assert_contains("/finance/reports/file?report=trial-balance", &["suspense"]).await;
+    auditor.get(&format!("{run}/theirs")).await.assert_error(404, "not_found");
 
     let token = auditor.get("/finance").await.field("form_token");
     for (path, ..) in
@@ -304,18 +308,18 @@ async fn finance_acts_an_auditor_reads_and_nobody_else_finds_the_pages() {
         let path = path.replace("{id}", &differences[1].to_string());
         let fields =
             [("form_token", &*token), ("request_id", "r"), ("way", "write_off"), ("note", "mine"), ("file", "")];
-        let seen = match path.ends_with("/upload") {
-            true => auditor.sends("POST", &path, Some((MULTIPART, multipart(&fields).into()))).await,
+        let response = match path.ends_with("/upload") {
+            true => auditor.send("POST", &path, Some((MULTIPART, multipart(&fields).into()))).await,
             false => auditor.post(&path, &fields).await,
         };
-        seen.says(404, "not_found");
+        response.assert_error(404, "not_found");
     }
-    assert_eq!(books.suspense(), -220);
+    assert_eq!(fixture.suspense(), -220);
 
-    let (mut reviewer, mut merchant) = (books.site.person("rita").await, books.site.person("sam").await);
+    let (mut reviewer, mut merchant) = (fixture.site.person("rita").await, fixture.site.person("sam").await);
     for page in &pages {
-        books.site.browser().get(page).await.says(401, "not_signed_in");
-        reviewer.get(page).await.says(404, "not_found");
-        merchant.get(page).await.says(404, "not_found");
+        fixture.site.browser().get(page).await.assert_error(401, "not_signed_in");
+        reviewer.get(page).await.assert_error(404, "not_found");
+        merchant.get(page).await.assert_error(404, "not_found");
     }
 }

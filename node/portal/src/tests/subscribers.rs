@@ -8,16 +8,16 @@ async fn five_wrong_passwords_lock_the_number() {
     site.trial.open(local(1), Money::yuan(50)).await;
     let mut browser = site.browser();
     for _ in 0..5 {
-        browser.signs_in(local(1), "000001").await.says(422, "wrong_password");
+        browser.sign_in(local(1), "000001").await.assert_error(422, "wrong_password");
     }
-    browser.signs_in(local(1), RIGHT).await.says(429, "password_locked");
+    browser.sign_in(local(1), RIGHT).await.assert_error(429, "password_locked");
     // Who is a subscriber is not told.
-    browser.signs_in(local(2), RIGHT).await.says(422, "wrong_password");
+    browser.sign_in(local(2), RIGHT).await.assert_error(422, "wrong_password");
     assert_eq!(browser.get("/accounts").await.status, StatusCode::UNAUTHORIZED);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_form_that_is_sent_twice_buys_once() {
+async fn resubmitted_checkout_creates_one_order() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
@@ -39,36 +39,44 @@ async fn a_form_that_is_sent_twice_buys_once() {
     assert!(balance.contains("48.00"), "{balance}");
     // Back to the form, and another quantity: the first order stands, and the page says so.
     let other = form.map(|(name, value)| (name, if name == "quantity" { "3" } else { value }));
-    let told = browser.post(&path, &other).await;
-    told.says(422, "duplicate_request");
-    assert!(told.text.contains("This form was already submitted") && told.field("request_id") != id, "{}", told.text);
+    let rejected = browser.post(&path, &other).await;
+    rejected.assert_error(422, "duplicate_request");
+    assert!(
+        rejected.text.contains("This form was already submitted") && rejected.field("request_id") != id,
+        "{}",
+        rejected.text
+    );
     assert_eq!(site.orders(), 1);
     // A page that is loaded again is another form.
-    browser.buys(product).await;
+    browser.buy(product).await;
     assert_eq!(site.orders(), 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refusal_is_said_beside_its_field_and_keeps_what_was_filled_in() {
+async fn checkout_error_marks_field_and_keeps_input() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
     let (page, path) = (format!("/goods/{product}"), format!("/goods/{product}/buy"));
     let wrong = [("quantity", "3"), ("how", "password"), ("payment_password", "864207")];
-    let seen = browser.fills(&page, &path, &wrong).await;
-    seen.says(422, "wrong_password");
-    assert!(seen.text.contains("id=\"payment_password-wrong\"") && seen.text.contains("value=\"3\""), "{}", seen.text);
-    assert!(!seen.text.contains("864207"), "a password is never shown again");
+    let response = browser.submit(&page, &path, &wrong).await;
+    response.assert_error(422, "wrong_password");
+    assert!(
+        response.text.contains("id=\"payment_password-wrong\"") && response.text.contains("value=\"3\""),
+        "{}",
+        response.text
+    );
+    assert!(!response.text.contains("864207"), "a password is never shown again");
     let much = [("quantity", "60"), ("how", "password"), ("payment_password", RIGHT)];
-    browser.fills(&page, &path, &much).await.says(422, "insufficient_funds");
+    browser.submit(&page, &path, &much).await.assert_error(422, "insufficient_funds");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_anothers_is_not_found() {
+async fn foreign_record_returns_404() {
     let site = Site::open().await;
     let product = site.trial.product_for(Application::Ticketing, Scope::Local).await;
     let mut owner = site.signed_in(1).await;
-    let order = owner.buys(product).await;
+    let order = owner.buy(product).await;
     assert_eq!(owner.get(&order).await.status, StatusCode::OK);
     let account = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let account = account.into_iter().flatten().next().unwrap();
@@ -76,82 +84,83 @@ async fn what_is_anothers_is_not_found() {
     assert_eq!(owner.get(&statement).await.status, StatusCode::OK);
     let mut other = site.signed_in(2).await;
     for path in [order.as_str(), statement.as_str()] {
-        other.get(path).await.says(404, "not_found");
+        other.get(path).await.assert_error(404, "not_found");
         site.browser().get(path).await;
     }
     assert_eq!(site.browser().get(&order).await.status, StatusCode::NOT_FOUND);
     let before = site.trial.commands();
     for path in [format!("{order}/cards"), format!("{order}/confirm"), format!("{statement}/freeze")] {
-        let seen = other.fills("/accounts", &path, &[("payment_password", RIGHT), ("code", "123456")]).await;
-        seen.says(404, "not_found");
+        let response = other.submit("/accounts", &path, &[("payment_password", RIGHT), ("code", "123456")]).await;
+        response.assert_error(404, "not_found");
     }
     assert_eq!(site.trial.commands(), before, "nothing moved");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_visitor_buys_without_a_session_and_signs_in_at_home() {
+async fn roaming_subscriber_buys_as_guest_but_cannot_sign_in() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Roaming).await;
     let (number, mut browser) = (visitor(1).to_string(), site.browser());
-    browser.signs_in(visitor(1), RIGHT).await.says(422, "not_home");
+    browser.sign_in(visitor(1), RIGHT).await.assert_error(422, "not_home");
     let catalogue = browser.get(&format!("/?number={number}")).await;
     assert!(catalogue.text.contains(&product.to_string()) && catalogue.text.contains("Sichuan"), "{}", catalogue.text);
     let page = format!("/goods/{product}?number={number}");
     let form = [("msisdn", number.as_str()), ("how", "password"), ("payment_password", RIGHT)];
-    let seen = browser.fills(&page, &format!("/goods/{product}/buy"), &form).await;
-    assert_eq!(seen.status, StatusCode::SEE_OTHER, "{}", seen.text);
-    assert_eq!(browser.get(&seen.location).await.status, StatusCode::OK);
-    assert_eq!(site.browser().get(&seen.location).await.status, StatusCode::NOT_FOUND, "another browser");
-    browser.get("/accounts").await.says(401, "not_signed_in");
+    let response = browser.submit(&page, &format!("/goods/{product}/buy"), &form).await;
+    assert_eq!(response.status, StatusCode::SEE_OTHER, "{}", response.text);
+    assert_eq!(browser.get(&response.location).await.status, StatusCode::OK);
+    assert_eq!(site.browser().get(&response.location).await.status, StatusCode::NOT_FOUND, "another browser");
+    browser.get("/accounts").await.assert_error(401, "not_signed_in");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_account_is_frozen_and_thawed_with_the_password() {
+async fn account_is_frozen_and_unfrozen_with_password() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
     let account = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let account = account.into_iter().flatten().next().unwrap();
     let freeze = format!("/accounts/{account}/freeze");
-    browser.fills("/accounts", &freeze, &[("payment_password", "000001")]).await.says(422, "wrong_password");
-    let frozen = browser.fills("/accounts", &freeze, &[("payment_password", RIGHT), ("thaw_on", "2099-01-02")]).await;
+    browser.submit("/accounts", &freeze, &[("payment_password", "000001")]).await.assert_error(422, "wrong_password");
+    let frozen = browser.submit("/accounts", &freeze, &[("payment_password", RIGHT), ("thaw_on", "2099-01-02")]).await;
     assert_eq!(frozen.location, "/accounts", "{}", frozen.text);
     assert!(browser.get("/accounts").await.text.contains("2099-01-02 00:00:00"));
-    let thawed = browser.fills("/accounts", &format!("/accounts/{account}/thaw"), &[("payment_password", RIGHT)]).await;
-    assert_eq!(thawed.location, "/accounts", "{}", thawed.text);
+    let unfrozen =
+        browser.submit("/accounts", &format!("/accounts/{account}/thaw"), &[("payment_password", RIGHT)]).await;
+    assert_eq!(unfrozen.location, "/accounts", "{}", unfrozen.text);
     assert!(browser.get("/accounts").await.text.contains("Active"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_frozen_account_is_shown_as_frozen_and_no_other_is_charged_in_its_place() {
+async fn frozen_account_is_disabled_at_checkout_without_fallback() {
     let site = Site::open().await;
     let product = site.trial.product_for(Application::Ticketing, Scope::Local).await;
     let mut browser = site.signed_in(1).await;
     let account = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let account = account.into_iter().flatten().next().unwrap();
-    browser.fills("/accounts", &format!("/accounts/{account}/freeze"), &[("payment_password", RIGHT)]).await;
+    browser.submit("/accounts", &format!("/accounts/{account}/freeze"), &[("payment_password", RIGHT)]).await;
     let page = browser.get(&format!("/goods/{product}")).await.text;
     let choice = page.split("<label").find(|part| part.contains("value=\"virtual\"")).expect("the account is there");
     assert!(choice.contains("disabled") && choice.contains("Frozen"), "{choice}");
     let chosen = page.lines().any(|line| line.contains("name=\"account_kind\"") && line.contains("checked"));
     assert!(!chosen, "nothing is chosen in its place: {page}");
     let form = [("how", "password"), ("payment_password", RIGHT), ("account_kind", "virtual")];
-    let seen = browser.fills(&format!("/goods/{product}"), &format!("/goods/{product}/buy"), &form).await;
-    assert!(seen.status != StatusCode::SEE_OTHER && seen.text.contains("account_frozen"), "{}", seen.text);
+    let response = browser.submit(&format!("/goods/{product}"), &format!("/goods/{product}/buy"), &form).await;
+    assert!(response.status != StatusCode::SEE_OTHER && response.text.contains("account_frozen"), "{}", response.text);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_link_elsewhere_and_a_reloaded_answer_lead_to_the_page() {
+async fn cross_site_link_and_reloaded_post_target_reach_the_page() {
     let site = Site::open().await;
     let order = "/orders/O20261223000000000-44-00000";
     let mut guest = site.browser();
-    guest.get(order).await.says(404, "not_signed_in");
-    guest.get("/orders/nothing").await.says(404, "not_found");
+    guest.get(order).await.assert_error(404, "not_signed_in");
+    guest.get("/orders/nothing").await.assert_error(404, "not_found");
     let reloaded = guest.get("/goods/P1/buy").await;
     assert_eq!((reloaded.status, reloaded.location.as_str()), (StatusCode::SEE_OTHER, "/goods/P1"));
 
     // Browsers send no sessions with a link on another site: the page opens itself once more, and with them.
     let mut browser = site.signed_in(1).await;
-    browser.elsewhere = true;
+    browser.cross_site = true;
     let linked = browser.get("/?lang=en").await;
     assert_eq!((linked.status, linked.set_cookies.len()), (StatusCode::OK, 0), "an open form stays good");
     assert!(linked.text.contains("content=\"0;url=/?lang=en\""), "{}", linked.text);
@@ -159,17 +168,17 @@ async fn a_link_elsewhere_and_a_reloaded_answer_lead_to_the_page() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_comes_by_a_link_is_asked_for_a_number() {
+async fn product_page_prompts_guest_for_number() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
     let mut browser = site.browser();
-    let asked = browser.get(&format!("/goods/{product}")).await;
-    assert_eq!(asked.status, StatusCode::OK);
+    let prompt = browser.get(&format!("/goods/{product}")).await;
+    assert_eq!(prompt.status, StatusCode::OK);
     for (typed, status) in [("110", StatusCode::UNPROCESSABLE_ENTITY), (&local(1).to_string(), StatusCode::OK)] {
-        let seen = browser.get(&format!("/goods/{product}?number={typed}")).await;
-        assert_eq!(seen.status, status, "{typed}: {}", seen.text);
+        let response = browser.get(&format!("/goods/{product}?number={typed}")).await;
+        assert_eq!(response.status, status, "{typed}: {}", response.text);
         let action = format!("action=\"/goods/{product}\"");
-        assert_eq!(seen.text.contains(&action), typed == "110", "a field to type one");
+        assert_eq!(response.text.contains(&action), typed == "110", "a field to type one");
     }
-    assert!(asked.text.contains("name=\"number\""), "{}", asked.text);
+    assert!(prompt.text.contains("name=\"number\""), "{}", prompt.text);
 }

@@ -5,7 +5,7 @@ use mpss_gateways::sp::{BillAnswer, BillStatus};
 use super::*;
 
 #[tokio::test(start_paused = true)]
-async fn a_bill_is_looked_up_before_it_is_paid() {
+async fn bill_is_looked_up_before_payment() {
     let site = Site::open().await;
     let product = site.trial.product_for(Application::BillPayment, Scope::Local).await;
     let answer = |status, amount: &str| BillAnswer {
@@ -20,25 +20,25 @@ async fn a_bill_is_looked_up_before_it_is_paid() {
     site.trial.sps.bills.lock().extend(bills.map(|(number, bill)| (number.to_owned(), bill)));
     let mut browser = site.signed_in(1).await;
     let page = format!("/goods/{product}");
-    let asked = browser.get(&page).await.text;
-    assert!(asked.contains("name=\"bill\"") && !asked.contains("payment_password"), "{asked}");
+    let prompt = browser.get(&page).await.text;
+    assert!(prompt.contains("name=\"bill\"") && !prompt.contains("payment_password"), "{prompt}");
     let refused =
         [("E-2", "bill_paid"), ("E-3", "bill_not_found"), ("E%203", "invalid_id"), ("E-4", "amount_out_of_range")];
     for (number, code) in refused {
-        browser.get(&format!("{page}?bill={number}")).await.says(422, code);
+        browser.get(&format!("{page}?bill={number}")).await.assert_error(422, code);
     }
     let found = browser.get(&format!("{page}?bill=E-1")).await.text;
     for shown in ["李*", "2026-10", "¥0.50"] {
         assert!(found.contains(shown), "{shown}: {found}");
     }
     let form = [("bill_number", "E-1"), ("bill_amount", "0.50"), ("payment_password", RIGHT)];
-    let paid = browser.fills(&format!("{page}?bill=E-1"), &format!("{page}/buy"), &form).await;
+    let paid = browser.submit(&format!("{page}?bill=E-1"), &format!("{page}/buy"), &form).await;
     assert_eq!(paid.status, StatusCode::SEE_OTHER, "{}", paid.text);
     assert!(browser.get(&paid.location).await.text.contains("¥0.50"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn orders_and_entries_are_named_by_what_was_bought() {
+async fn orders_and_statement_show_product_titles() {
     let site = Site::open().await;
     let (one, other) = (site.trial.product(Scope::Local).await, site.sp("seller two").await);
     let second = site.upload(other, "second thing", "lucy").await;
@@ -47,9 +47,9 @@ async fn orders_and_entries_are_named_by_what_was_bought() {
     site.trial.propose(Verb::PublishProduct(command::PublishProduct { product: second })).await;
     let mut browser = site.signed_in(1).await;
     assert!(browser.get("/orders").await.text.contains("No orders yet"));
-    let first = browser.buys(one).await;
+    let first = browser.buy(one).await;
     site.trial.later(1_000).await;
-    let last = browser.buys(second).await;
+    let last = browser.buy(second).await;
     let orders = browser.get("/orders").await.text;
     let place = |path: &str| orders.find(path).unwrap_or_else(|| panic!("{path}: {orders}"));
     assert!(place(&last) < place(&first), "the newest first");
@@ -62,104 +62,104 @@ async fn orders_and_entries_are_named_by_what_was_bought() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn older_orders_are_on_the_next_pages() {
+async fn order_pagination_reaches_every_order() {
     let site = Site::open_with(|settings| settings.door.subscriber_requests_per_second = 0).await;
     let product = site.trial.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
     let mut bought = std::collections::BTreeSet::new();
     for _ in 0..23 {
-        bought.insert(browser.buys(product).await);
+        bought.insert(browser.buy(product).await);
     }
-    let (mut seen, mut next) = (std::collections::BTreeSet::new(), Some("/orders".to_owned()));
+    let (mut listed, mut next) = (std::collections::BTreeSet::new(), Some("/orders".to_owned()));
     while let Some(page) = next {
         let text = browser.get(&page).await.text;
-        seen.extend(bought.iter().filter(|path| text.contains(path.as_str())).cloned());
+        listed.extend(bought.iter().filter(|path| text.contains(path.as_str())).cloned());
         let link = text.find("rel=\"next\"").map(|at| &text[..at]);
         next = link.map(|before| before.rsplit("href=\"").next().unwrap().split('"').next().unwrap().to_owned());
     }
-    assert_eq!(seen, bought);
+    assert_eq!(listed, bought);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_transfer_is_a_question_first() {
+async fn transfer_requires_confirmation() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
     site.trial.open(local(2), Money::yuan(1)).await;
     let payee = local(2).to_string();
     let before = site.trial.commands();
     for (number, amount, code) in [("110", "1", "invalid_msisdn"), (&payee, "much", "invalid_amount")] {
-        browser.get(&format!("/transfer?payee_msisdn={number}&amount={amount}")).await.says(422, code);
+        browser.get(&format!("/transfer?payee_msisdn={number}&amount={amount}")).await.assert_error(422, code);
     }
     let page = format!("/transfer?payee_msisdn={payee}&amount=20");
-    let asked = browser.get(&page).await.text;
-    assert!(asked.contains(&payee) && asked.contains("Guangdong") && asked.contains("¥20.00"), "{asked}");
+    let prompt = browser.get(&page).await.text;
+    assert!(prompt.contains(&payee) && prompt.contains("Guangdong") && prompt.contains("¥20.00"), "{prompt}");
     assert_eq!(site.trial.commands(), before, "nothing moved");
     let form = |password| [("payee_msisdn", payee.as_str()), ("amount", "20"), ("payment_password", password)];
-    browser.fills(&page, "/transfer", &form("000001")).await.says(422, "wrong_password");
-    let made = browser.fills(&page, "/transfer", &form(RIGHT)).await;
+    browser.submit(&page, "/transfer", &form("000001")).await.assert_error(422, "wrong_password");
+    let made = browser.submit(&page, "/transfer", &form(RIGHT)).await;
     assert_eq!(made.status, StatusCode::SEE_OTHER, "{}", made.text);
     assert!(browser.get(&made.location).await.text.contains("data-status=\"completed\""));
     assert!(browser.get("/").await.text.contains("¥30.00"));
-    site.signed_in(3).await.get(&made.location).await.says(404, "not_found");
+    site.signed_in(3).await.get(&made.location).await.assert_error(404, "not_found");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_password_ends_every_session_but_this_one() {
+async fn password_change_revokes_other_sessions() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
-    let mut elsewhere = site.browser();
-    elsewhere.signs_in(local(1), RIGHT).await;
+    let mut other_browser = site.browser();
+    other_browser.sign_in(local(1), RIGHT).await;
     let form = |again| [("payment_password", RIGHT), ("new_payment_password", "480213"), ("again", again)];
-    browser.fills("/password", "/password", &form("480214")).await.says(422, "passwords_differ");
-    let changed = browser.fills("/password", "/password", &form("480213")).await;
+    browser.submit("/password", "/password", &form("480214")).await.assert_error(422, "passwords_differ");
+    let changed = browser.submit("/password", "/password", &form("480213")).await;
     assert_eq!(changed.location, "/accounts", "{}", changed.text);
     assert_eq!(browser.get("/accounts").await.status, StatusCode::OK);
-    elsewhere.get("/accounts").await.says(401, "not_signed_in");
-    assert_eq!(elsewhere.signs_in(local(1), "480213").await.status, StatusCode::SEE_OTHER);
+    other_browser.get("/accounts").await.assert_error(401, "not_signed_in");
+    assert_eq!(other_browser.sign_in(local(1), "480213").await.status, StatusCode::SEE_OTHER);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_payment_code_is_a_picture_and_digits() {
+async fn payment_code_is_shown_as_qr_code() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
     let form = [("amount", "10.00"), ("payment_password", RIGHT)];
-    let seen = browser.fills("/pay-code", "/pay-code", &form).await;
-    assert_eq!(seen.status, StatusCode::OK, "{}", seen.text);
-    assert!(seen.text.contains("<svg viewBox=\"0 0 ") && seen.text.contains("¥10.00"), "{}", seen.text);
-    assert_eq!(seen.cache, "no-store");
-    browser.fills("/pay-code", "/pay-code", &[("amount", "10.00")]).await.says(400, "invalid_password");
+    let response = browser.submit("/pay-code", "/pay-code", &form).await;
+    assert_eq!(response.status, StatusCode::OK, "{}", response.text);
+    assert!(response.text.contains("<svg viewBox=\"0 0 ") && response.text.contains("¥10.00"), "{}", response.text);
+    assert_eq!(response.cache, "no-store");
+    browser.submit("/pay-code", "/pay-code", &[("amount", "10.00")]).await.assert_error(400, "invalid_password");
 }
 
 #[tokio::test(start_paused = true)]
 async fn accounts_are_opened_limited_and_closed() {
     let site = Site::open().await;
     assert!(site.browser().get("/open").await.text.contains("sms:11888?body=OPEN"), "a text proves whose number it is");
-    site.browser().fills("/sign-in", "/open", &[("kind", "virtual")]).await.says(401, "not_signed_in");
+    site.browser().submit("/sign-in", "/open", &[("kind", "virtual")]).await.assert_error(401, "not_signed_in");
     site.trial.open(local(1), Money::yuan(2)).await;
     let mut browser = site.browser();
-    browser.signs_in(local(1), RIGHT).await;
+    browser.sign_in(local(1), RIGHT).await;
     // No ISMP is connected to this province.
     let form = [("kind", "communication"), ("payment_password", RIGHT)];
-    browser.fills("/open", "/open", &form).await.says(422, "account_kind_unsupported");
+    browser.submit("/open", "/open", &form).await.assert_error(422, "account_kind_unsupported");
     let accounts = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let wallet = accounts.into_iter().flatten().next();
     let path = |account: Option<mpss_domain::AccountId>, action| format!("/accounts/{}/{action}", account.unwrap());
     let limits = [("per_payment_limit", "1.50"), ("daily_limit", "2"), ("payment_password", RIGHT)];
-    let limited = browser.fills("/accounts", &path(wallet, "limits"), &limits).await;
+    let limited = browser.submit("/accounts", &path(wallet, "limits"), &limits).await;
     assert_eq!(limited.location, "/accounts", "{}", limited.text);
     assert!(browser.get("/accounts").await.text.contains("¥1.50"));
     let right = [("payment_password", RIGHT)];
-    browser.fills("/accounts", &path(wallet, "close"), &right).await.says(422, "balance_remains");
+    browser.submit("/accounts", &path(wallet, "close"), &right).await.assert_error(422, "balance_remains");
     let payee = local(2).to_string();
     site.trial.open(local(2), Money::yuan(1)).await;
     for _ in 0..2 {
         let form = [("payee_msisdn", payee.as_str()), ("amount", "1"), ("payment_password", RIGHT)];
-        let made = browser.fills(&format!("/transfer?payee_msisdn={payee}&amount=1"), "/transfer", &form).await;
+        let made = browser.submit(&format!("/transfer?payee_msisdn={payee}&amount=1"), "/transfer", &form).await;
         assert_eq!(made.status, StatusCode::SEE_OTHER, "{}", made.text);
     }
-    let closed = browser.fills("/accounts", &path(wallet, "close"), &right).await;
+    let closed = browser.submit("/accounts", &path(wallet, "close"), &right).await;
     assert_eq!(closed.location, "/accounts", "{}", closed.text);
     assert!(browser.get("/accounts").await.text.contains("Closed"));
-    let opened = browser.fills("/open", "/open", &[("kind", "virtual"), ("payment_password", RIGHT)]).await;
+    let opened = browser.submit("/open", "/open", &[("kind", "virtual"), ("payment_password", RIGHT)]).await;
     assert_eq!(opened.location, "/accounts", "{}", opened.text);
 }

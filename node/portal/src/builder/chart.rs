@@ -6,7 +6,7 @@ use askama::filters::HtmlSafe;
 use mpss_domain::{BusinessDay, Money};
 
 use super::{Cell, Table};
-use crate::table::Lang;
+use crate::lang::Lang;
 
 /// Top and height of the area between the axes, in pixels.
 const TOP: i128 = 26;
@@ -16,8 +16,8 @@ const STEPS: i128 = 4;
 
 /// Bars of one amount for each day, and a line of a second one.
 #[derive(Template)]
-#[template(path = "portal/sheet/plot.html")]
-pub(crate) struct Plot {
+#[template(path = "portal/builder/chart.html")]
+pub(crate) struct Chart {
     /// What it shows, for those who can not see it.
     summary: String,
     unit: &'static str,
@@ -33,7 +33,7 @@ pub(crate) struct Plot {
     table: Table,
 }
 
-impl HtmlSafe for Plot {}
+impl HtmlSafe for Chart {}
 
 /// One day.
 struct Column {
@@ -58,7 +58,7 @@ struct Axis {
 }
 
 impl Axis {
-    fn over(amounts: impl Iterator<Item = i128>) -> Self {
+    fn spanning(amounts: impl Iterator<Item = i128>) -> Self {
         let (low, high) = amounts.fold((0, 0), |(low, high), fen| (fen.min(low), fen.max(high)));
         let mut round = (2..).flat_map(|power| [1, 2, 5].map(|first| first * 10_i128.pow(power)));
         let step = round.find(|step| step * STEPS >= high - low).expect("steps grow without end");
@@ -80,11 +80,11 @@ impl Axis {
     }
 }
 
-impl Plot {
+impl Chart {
     /// One or two series, each with its name and an amount for every day from `first` on; `None` where none is known.
     pub(crate) fn by_day(lang: Lang, first: BusinessDay, series: &[(&'static str, Vec<Option<Money>>)]) -> Self {
         let fen = |money: Money| i128::from(money.as_fen());
-        let axis = Axis::over(series.iter().flat_map(|(_, all)| all.iter().flatten().copied().map(fen)));
+        let axis = Axis::spanning(series.iter().flat_map(|(_, all)| all.iter().flatten().copied().map(fen)));
         let (unit_fen, unit) = axis.unit(lang);
         let names: Vec<_> = series.iter().map(|(name, _)| *name).collect();
         let days = series.first().map_or(0, |(_, all)| all.len());
@@ -92,33 +92,33 @@ impl Plot {
             let part = tenths * 1_000 / days.max(1);
             format!("{}.{:02}%", part / 100, part % 100)
         };
-        let amount = |of: usize, place: usize| series.get(of).and_then(|(_, all)| *all.get(place)?);
+        let amount = |of: usize, index: usize| series.get(of).and_then(|(_, all)| *all.get(index)?);
 
         let mut table = Table::new([lang.t("日期", "Date")].into_iter().chain(names.iter().copied()));
         let (mut columns, mut newest) = (Vec::new(), None);
-        for (place, day) in (first.0..).map(BusinessDay).take(days).enumerate() {
+        for (index, day) in (first.0..).map(BusinessDay).take(days).enumerate() {
             let cells: Vec<_> =
-                (0..names.len()).map(|of| amount(of, place).map_or_else(Cell::default, Cell::money)).collect();
+                (0..names.len()).map(|of| amount(of, index).map_or_else(Cell::default, Cell::money)).collect();
             let known = names.iter().zip(&cells).filter(|(_, cell)| !cell.is_empty());
-            let known: Vec<_> = known.map(|(name, cell)| format!("{name} {}", cell.words())).collect();
+            let known: Vec<_> = known.map(|(name, cell)| format!("{name} {}", cell.plain_text())).collect();
             let title = format!("{day} {}", known.join(", "));
             if !known.is_empty() {
                 newest = Some(title.clone());
                 table.row([Cell::day(day)].into_iter().chain(cells));
             }
-            let (back, dot) = (days - 1 - place, |place| amount(1, place).map(|money| axis.y(fen(money))));
+            let (back, dot) = (days - 1 - index, |index| amount(1, index).map(|money| axis.y(fen(money))));
             let class = if back.is_multiple_of(14) || days <= 14 { "" } else { "minor" };
             columns.push(Column {
-                left: at(place * 10 + 1),
-                middle: at(place * 10 + 5),
+                left: at(index * 10 + 1),
+                middle: at(index * 10 + 5),
                 label: back.is_multiple_of(7).then(|| (day.to_string().split_off(5), class)),
                 title,
-                bar: amount(0, place).map(|money| {
+                bar: amount(0, index).map(|money| {
                     let (end, zero) = (axis.y(fen(money)), axis.y(0));
                     (end.min(zero), (end - zero).abs().max(1))
                 }),
-                dot: dot(place),
-                from: place.checked_sub(1).and_then(|before| Some((at(before * 10 + 5), dot(before)?))),
+                dot: dot(index),
+                from: index.checked_sub(1).and_then(|before| Some((at(before * 10 + 5), dot(before)?))),
             });
         }
 
@@ -146,8 +146,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_axis_has_zero_and_every_amount_on_it_in_round_steps() {
-        let axis = |amounts: &[i128]| Axis::over(amounts.iter().copied());
+    fn axis_spans_zero_and_all_amounts_in_round_steps() {
+        let axis = |amounts: &[i128]| Axis::spanning(amounts.iter().copied());
         assert_eq!(axis(&[]), Axis { low: 0, high: 100, step: 100 });
         assert_eq!(axis(&[1_701, -1_299]), Axis { low: -2_000, high: 2_000, step: 1_000 });
         assert_eq!(axis(&[-50]), Axis { low: -100, high: 0, step: 100 });
@@ -156,12 +156,12 @@ mod tests {
     }
 
     #[test]
-    fn a_debit_hangs_below_the_axis_and_an_unknown_day_has_no_bar() {
+    fn negative_bar_is_below_axis_and_missing_day_has_none() {
         let amounts = vec![Some(Money::yuan(20_000)), None, Some(Money::yuan(-20_000))];
-        let plot = Plot::by_day(Lang::Chinese, BusinessDay(20_000), &[("余额", amounts)]);
-        let bars: Vec<_> = plot.columns.iter().map(|column| column.bar).collect();
-        assert_eq!(bars, [Some((TOP, HEIGHT / 2)), None, Some((plot.zero, HEIGHT / 2))]);
-        assert_eq!((plot.unit, plot.ticks[0].1.as_str()), ("万元", "-2"));
-        assert!(plot.summary.ends_with("-¥20,000.00"), "{}", plot.summary);
+        let chart = Chart::by_day(Lang::Chinese, BusinessDay(20_000), &[("余额", amounts)]);
+        let bars: Vec<_> = chart.columns.iter().map(|column| column.bar).collect();
+        assert_eq!(bars, [Some((TOP, HEIGHT / 2)), None, Some((chart.zero, HEIGHT / 2))]);
+        assert_eq!((chart.unit, chart.ticks[0].1.as_str()), ("万元", "-2"));
+        assert!(chart.summary.ends_with("-¥20,000.00"), "{}", chart.summary);
     }
 }

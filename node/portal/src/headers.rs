@@ -8,7 +8,7 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use mpss_channels::intake::problem::PROBLEM_JSON;
 
-use super::page::Bare;
+use super::layout::BilingualError;
 
 /// Nothing but pages, our stylesheet and forms that come back here; nobody's frame.
 const POLICY: HeaderValue = HeaderValue::from_static(
@@ -27,8 +27,11 @@ static ALWAYS: [(HeaderName, HeaderValue); 4] = [
 
 /// Adds them; and what the guard answers in place of a page is said as a page.
 pub(crate) async fn with_headers(response: Response) -> Response {
-    let mut response =
-        if response.headers().get(CONTENT_TYPE) == Some(&PROBLEM_JSON) { bare(response.status()) } else { response };
+    let mut response = if response.headers().get(CONTENT_TYPE) == Some(&PROBLEM_JSON) {
+        bilingual_error(response.status())
+    } else {
+        response
+    };
     let headers = response.headers_mut();
     for (name, value) in &ALWAYS {
         headers.insert(name, value.clone());
@@ -39,7 +42,7 @@ pub(crate) async fn with_headers(response: Response) -> Response {
 }
 
 /// A page where nobody knows who asks, in both languages.
-fn bare(status: StatusCode) -> Response {
+fn bilingual_error(status: StatusCode) -> Response {
     let (zh, en) = match status {
         StatusCode::GATEWAY_TIMEOUT => (
             "结果未知，请稍后查询，请勿重复提交。",
@@ -50,6 +53,6 @@ fn bare(status: StatusCode) -> Response {
         }
         _ => ("系统错误，请稍后再试。", "System error. Please try again later."),
     };
-    let page = askama::Template::render(&Bare { zh, en }).unwrap_or_default();
+    let page = askama::Template::render(&BilingualError { zh, en }).unwrap_or_default();
     (status, Html(page)).into_response()
 }

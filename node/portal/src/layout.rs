@@ -9,10 +9,10 @@ use mpss_channels::http::ApiProblem;
 use mpss_domain::Refusal;
 use sha2::{Digest, Sha256};
 
+use super::labels::{Tone, error_text, label};
+use super::lang::Lang;
 use super::portal::Site;
-use super::table::Lang;
-use super::words::{Tone, error, named};
-use crate::routes::{TODAY, WAITING};
+use crate::routes::{OVERVIEW, PENDING_APPROVALS};
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
@@ -24,17 +24,17 @@ static STYLE_PATH: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// Data shared by all pages.
-pub(crate) struct Page {
+pub(crate) struct Layout {
     pub(crate) lang: Lang,
     pub(crate) title: String,
     /// Name of the portal's province.
     pub(crate) province: String,
     /// A page of the desk or of SPs.
-    pub(crate) is_people: bool,
+    pub(crate) is_staff: bool,
     pub(crate) is_reviewer: bool,
     pub(crate) is_sp: bool,
     /// Has the role of finance or of an auditor.
-    pub(crate) keeps_books: bool,
+    pub(crate) is_finance_user: bool,
     /// The finance pages that they may read, with their names.
     pub(crate) finance: Vec<(&'static str, &'static str)>,
     pub(crate) site: Site,
@@ -50,27 +50,27 @@ pub(crate) struct Page {
     /// The page is to be looked at again by itself.
     pub(crate) refresh: bool,
     /// The error to show, if any.
-    pub(crate) trouble: Option<Trouble>,
+    pub(crate) error: Option<FormError>,
 }
 
 /// An entry of the navigation.
-pub(crate) struct Way {
+pub(crate) struct NavItem {
     pub(crate) path: &'static str,
     pub(crate) name: &'static str,
-    pub(crate) is_here: bool,
+    pub(crate) is_current: bool,
 }
 
-impl Page {
+impl Layout {
     /// Shorthand for [`Lang::t`] in the language of the request.
     pub(crate) fn t<T>(&self, zh: T, en: T) -> T {
         self.lang.t(zh, en)
     }
 
     /// The navigation of whoever looks at the page.
-    pub(crate) fn ways(&self) -> Vec<Way> {
+    pub(crate) fn nav_items(&self) -> Vec<NavItem> {
         let is_at_finance =
-            !self.finance.is_empty() && (self.here.starts_with(TODAY) || self.keeps_books && !self.is_reviewer);
-        let mut all = match (self.is_reviewer, self.is_sp, self.is_people, self.who.is_some()) {
+            !self.finance.is_empty() && (self.here.starts_with(OVERVIEW) || self.is_finance_user && !self.is_reviewer);
+        let mut all = match (self.is_reviewer, self.is_sp, self.is_staff, self.who.is_some()) {
             _ if is_at_finance => self.finance.clone(),
             (true, ..) => vec![
                 ("/desk", self.t("商品审核", "Product review")),
@@ -99,19 +99,19 @@ impl Page {
             ],
         };
         if self.site == Site::Staff && self.who.is_some() {
-            all.push((WAITING, self.t("待复核", "Pending approvals")));
+            all.push((PENDING_APPROVALS, self.t("待复核", "Pending approvals")));
         }
         if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
             all.push((path, self.t("财务", "Finance")));
         }
         let leads = |path: &str| self.here == path || self.here.starts_with(&format!("{path}/"));
         let here = all.iter().map(|(path, _)| *path).filter(|path| leads(path)).max_by_key(|path| path.len());
-        all.into_iter().map(|(path, name)| Way { path, name, is_here: here == Some(path) }).collect()
+        all.into_iter().map(|(path, name)| NavItem { path, name, is_current: here == Some(path) }).collect()
     }
 
     /// The first page of the area.
     pub(crate) fn first(&self) -> &'static str {
-        self.ways().first().map_or("/", |way| way.path)
+        self.nav_items().first().map_or("/", |item| item.path)
     }
 
     #[expect(clippy::unused_self, reason = "templates ask the page")]
@@ -120,8 +120,8 @@ impl Page {
     }
 
     /// The label of an interface term, in the page's language.
-    pub(crate) fn named<'a>(&self, word: &'a str) -> &'a str {
-        named(self.lang, word)
+    pub(crate) fn label<'a>(&self, value: &'a str) -> &'a str {
+        label(self.lang, value)
     }
 
     /// Colour of a status.
@@ -131,13 +131,13 @@ impl Page {
     }
 
     /// The error that concerns a field.
-    pub(crate) fn wrong(&self, field: &str) -> Option<&Trouble> {
-        self.trouble.as_ref().filter(|trouble| trouble.field == field)
+    pub(crate) fn field_error(&self, field: &str) -> Option<&FormError> {
+        self.error.as_ref().filter(|error| error.field == field)
     }
 
     /// What a refusal means, from its stable name.
-    pub(crate) fn because(&self, code: &str) -> String {
-        if let Some(text) = error(self.lang, code, "") {
+    pub(crate) fn error_message(&self, code: &str) -> String {
+        if let Some(text) = error_text(self.lang, code, "") {
             return text.to_owned();
         }
         let known = Refusal::LIST.iter().find(|known| known.code == code);
@@ -158,14 +158,14 @@ impl Page {
 
     /// A moment, in China's time, to the second.
     #[expect(clippy::unused_self, reason = "templates ask the page")]
-    pub(crate) fn when(&self, time: &str) -> String {
-        moment(time, 19)
+    pub(crate) fn datetime(&self, time: &str) -> String {
+        china_time(time, 19)
     }
 
     /// The same to the minute.
     #[expect(clippy::unused_self, reason = "templates ask the page")]
-    pub(crate) fn minute(&self, time: &str) -> String {
-        moment(time, 16)
+    pub(crate) fn datetime_short(&self, time: &str) -> String {
+        china_time(time, 16)
     }
 
     /// A QR code of `text`, as an image that is part of the page; nothing when it is too long for one.
@@ -198,7 +198,7 @@ impl Page {
 
     /// An icon that turns while something is under way.
     #[expect(clippy::unused_self, reason = "templates ask the page")]
-    pub(crate) fn turns(&self, icon: &str) -> bool {
+    pub(crate) fn spins(&self, icon: &str) -> bool {
         icon == "wait"
     }
 }
@@ -212,8 +212,8 @@ pub(crate) fn yuan(amount: &str) -> String {
     let (sign, amount) = amount.strip_prefix('-').map_or(("", amount), |amount| ("-", amount));
     let (whole, places) = amount.split_once('.').unwrap_or((amount, "00"));
     let mut grouped = String::with_capacity(amount.len() + 4);
-    for (place, digit) in whole.chars().enumerate() {
-        if place > 0 && (whole.len() - place).is_multiple_of(3) {
+    for (index, digit) in whole.chars().enumerate() {
+        if index > 0 && (whole.len() - index).is_multiple_of(3) {
             grouped.push(',');
         }
         grouped.push(digit);
@@ -221,7 +221,7 @@ pub(crate) fn yuan(amount: &str) -> String {
     format!("{sign}¥{grouped}.{places}")
 }
 
-pub(crate) fn moment(time: &str, chars: usize) -> String {
+pub(crate) fn china_time(time: &str, chars: usize) -> String {
     let Ok(time) = mpss_channels::intake::field::time("time", time) else { return time.to_owned() };
     let mut text = time.plus_ms(EIGHT_HOURS_MS).to_string().replace('T', " ");
     text.truncate(chars);
@@ -229,26 +229,28 @@ pub(crate) fn moment(time: &str, chars: usize) -> String {
 }
 
 /// HTTP status of a page that shows this error, or none.
-pub(crate) fn status_of(why: Option<&ApiProblem>) -> StatusCode {
-    why.map_or(StatusCode::OK, |why| StatusCode::from_u16(why.status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY))
+pub(crate) fn status_of(problem: Option<&ApiProblem>) -> StatusCode {
+    problem.map_or(StatusCode::OK, |problem| {
+        StatusCode::from_u16(problem.status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY)
+    })
 }
 
 /// An error to show above a form and beside its field.
 #[derive(Debug, Clone)]
-pub(crate) struct Trouble {
+pub(crate) struct FormError {
     /// The field to blame; empty for none.
     pub(crate) field: String,
     pub(crate) text: String,
     pub(crate) code: String,
 }
 
-impl Trouble {
+impl FormError {
     pub(crate) fn new(field: &str, text: &str, code: &str) -> Self {
         Self { field: field.to_owned(), text: text.to_owned(), code: code.to_owned() }
     }
 
-    pub(crate) fn of(why: &ApiProblem, lang: Lang) -> Self {
-        let usual = match why.code.as_str() {
+    pub(crate) fn of(problem: &ApiProblem, lang: Lang) -> Self {
+        let usual = match problem.code.as_str() {
             "wrong_password" | "password_locked" | "password_changed" => "payment_password",
             "unknown_number" | "foreign_operator" => "msisdn",
             "insufficient_funds"
@@ -260,35 +262,36 @@ impl Trouble {
             "confirmation_not_found" | "wrong_code" => "code",
             _ => "",
         };
-        let field = why.field.clone().unwrap_or_else(|| usual.to_owned());
-        let text = error(lang, &why.code, &field).unwrap_or_else(|| lang.t(&why.detail_zh, &why.detail));
-        Self { field, text: sentence(text), code: why.code.clone() }
+        let field = problem.field.clone().unwrap_or_else(|| usual.to_owned());
+        let text =
+            error_text(lang, &problem.code, &field).unwrap_or_else(|| lang.t(&problem.detail_zh, &problem.detail));
+        Self { field, text: sentence(text), code: problem.code.clone() }
     }
 }
 
 /// How something came out, as the top of a page shows it.
-pub(crate) struct CameOut {
+pub(crate) struct ResultBanner {
     /// Colour: `good`, `bad`, or none while it is open.
     pub(crate) tone: &'static str,
     /// Name of the icon.
-    pub(crate) mark: &'static str,
+    pub(crate) icon: &'static str,
     pub(crate) title: String,
     /// Reason of a failure, as a sentence; `None` when there is none to give.
-    pub(crate) why: Option<String>,
+    pub(crate) explanation: Option<String>,
 }
 
-impl CameOut {
+impl ResultBanner {
     pub(crate) fn good(title: &str) -> Self {
-        Self { tone: "good", mark: "check", title: title.to_owned(), why: None }
+        Self { tone: "good", icon: "check", title: title.to_owned(), explanation: None }
     }
 
-    pub(crate) fn bad(title: &str, why: Option<String>) -> Self {
-        Self { tone: "bad", mark: "cross", title: title.to_owned(), why }
+    pub(crate) fn bad(title: &str, explanation: Option<String>) -> Self {
+        Self { tone: "bad", icon: "cross", title: title.to_owned(), explanation }
     }
 
     /// Not done, with the money back.
-    pub(crate) fn returned(title: &str, why: Option<String>) -> Self {
-        Self { tone: "", mark: "back", title: title.to_owned(), why }
+    pub(crate) fn returned(title: &str, explanation: Option<String>) -> Self {
+        Self { tone: "", icon: "back", title: title.to_owned(), explanation }
     }
 
     /// The same with another title.
@@ -297,9 +300,10 @@ impl CameOut {
     }
 
     /// Under way: the page looks again by itself.
-    pub(crate) fn open(lang: Lang) -> Self {
-        let why = Some(lang.t("处理中，本页会自动刷新。", "Processing. This page refreshes automatically.").to_owned());
-        Self { tone: "", mark: "wait", title: lang.t("处理中", "Processing").to_owned(), why }
+    pub(crate) fn pending(lang: Lang) -> Self {
+        let explanation =
+            Some(lang.t("处理中，本页会自动刷新。", "Processing. This page refreshes automatically.").to_owned());
+        Self { tone: "", icon: "wait", title: lang.t("处理中", "Processing").to_owned(), explanation }
     }
 }
 
@@ -314,15 +318,15 @@ pub(crate) struct Message {
 /// A page that says one thing.
 #[derive(Template)]
 #[template(path = "portal/message.html")]
-pub(crate) struct Plain {
-    pub(crate) p: Page,
+pub(crate) struct MessagePage {
+    pub(crate) p: Layout,
     pub(crate) message: Message,
 }
 
 /// A page where nothing is known of who asks.
 #[derive(Template)]
-#[template(path = "portal/bare.html")]
-pub(crate) struct Bare {
+#[template(path = "portal/bilingual_error.html")]
+pub(crate) struct BilingualError {
     pub(crate) zh: &'static str,
     pub(crate) en: &'static str,
 }
@@ -332,7 +336,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_are_written_as_people_read_them() {
+    fn amounts_get_currency_sign_and_grouping() {
         for (amount, read) in [
             ("0.05", "¥0.05"),
             ("999.00", "¥999.00"),

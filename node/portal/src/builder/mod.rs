@@ -8,19 +8,19 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
 
-use crate::page::{Page, Trouble, status_of};
+use crate::layout::{FormError, Layout, status_of};
 use crate::paging::Paged;
-use crate::visit::Visit;
+use crate::request::PageRequest;
 
 mod cell;
+mod chart;
 mod form;
-mod plot;
 
-pub(crate) use crate::words::Tone;
+pub(crate) use crate::labels::Tone;
 pub(crate) use cell::{Cell, Table};
+pub(crate) use chart::Chart;
 use form::FormHtml;
 pub(crate) use form::{Field, Form};
-pub(crate) use plot::Plot;
 
 /// Rows of a list on one page; a form can name each of them.
 pub(crate) const ROWS: usize = 50;
@@ -35,7 +35,7 @@ enum Block {
     /// Things to do or to know, each with what stands at its end.
     List(Vec<(Cell, Cell)>),
     Table(Table),
-    Plot(Box<Plot>),
+    Chart(Box<Chart>),
     Form(Box<Form>),
     Links(Vec<Cell>),
     /// Its label, and how much of how much is done when that is known.
@@ -63,30 +63,30 @@ pub(crate) struct Tab {
 }
 
 #[derive(Template)]
-#[template(path = "portal/sheet/sheet.html")]
-struct Drawn<'a> {
-    p: Page,
+#[template(path = "portal/builder/page.html")]
+struct PageHtml<'a> {
+    p: Layout,
     blocks: Vec<Block>,
     request_path: &'a str,
 }
 
-impl Drawn<'_> {
+impl PageHtml<'_> {
     fn form_html<'a>(&'a self, form: &'a Form) -> FormHtml<'a> {
         FormHtml { p: &self.p, form, request_path: self.request_path }
     }
 }
 
 /// A page being put together.
-pub(crate) struct Sheet<'a> {
-    visit: &'a Visit,
-    pub(crate) page: Page,
+pub(crate) struct PageBuilder<'a> {
+    request: &'a PageRequest,
+    pub(crate) layout: Layout,
     blocks: Vec<Block>,
 }
 
-impl<'a> Sheet<'a> {
+impl<'a> PageBuilder<'a> {
     /// An empty page that can be asked for again at `path`.
-    pub(crate) fn new(visit: &'a Visit, title: &str, path: &str) -> Self {
-        Self { visit, page: visit.page(title, path), blocks: Vec::new() }
+    pub(crate) fn new(request: &'a PageRequest, title: &str, path: &str) -> Self {
+        Self { request, layout: request.layout(title, path), blocks: Vec::new() }
     }
 
     /// Adds a card with the element id `id` around the blocks that `content` adds.
@@ -122,7 +122,7 @@ impl<'a> Sheet<'a> {
 
     /// Returns a table cell that holds the forms for one row.
     pub(crate) fn actions(&self, forms: &[Form]) -> Cell {
-        let html = |form| FormHtml { p: &self.page, form, request_path: &self.visit.path }.to_string();
+        let html = |form| FormHtml { p: &self.layout, form, request_path: &self.request.path }.to_string();
         Cell::forms(forms.iter().map(html).collect())
     }
 
@@ -146,7 +146,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// Says that there is nothing to show.
-    pub(crate) fn nothing(&mut self, text: &str) {
+    pub(crate) fn empty_state(&mut self, text: &str) {
         self.blocks.push(Block::Text("card nothing", text.to_owned()));
     }
 
@@ -170,8 +170,8 @@ impl<'a> Sheet<'a> {
     }
 
     /// A table, or `nothing` when it has no rows.
-    pub(crate) fn table_or(&mut self, table: Table, nothing: &str) {
-        if table.is_empty() { self.nothing(nothing) } else { self.table(table) }
+    pub(crate) fn table_or(&mut self, table: Table, placeholder: &str) {
+        if table.is_empty() { self.empty_state(placeholder) } else { self.table(table) }
     }
 
     /// A table under its heading; neither when it has no rows.
@@ -182,8 +182,8 @@ impl<'a> Sheet<'a> {
         }
     }
 
-    pub(crate) fn plot(&mut self, plot: Plot) {
-        self.blocks.push(Block::Plot(Box::new(plot)));
+    pub(crate) fn chart(&mut self, chart: Chart) {
+        self.blocks.push(Block::Chart(Box::new(chart)));
     }
 
     pub(crate) fn form(&mut self, form: Form) {
@@ -196,30 +196,30 @@ impl<'a> Sheet<'a> {
 
     /// A bar for work under way; the page is looked at again by itself.
     pub(crate) fn progress(&mut self, label: String, done_of: Option<(u64, u64)>) {
-        self.page.refresh = true;
+        self.layout.refresh = true;
         self.blocks.push(Block::Progress(label, done_of));
     }
 
     /// The part of `items` that the address asks for, and what [`Sheet::pages`] needs.
-    pub(crate) fn part_of<T>(&self, items: Vec<T>) -> (Vec<T>, Paged<()>) {
-        let Paged { items, page, pages, before, after } = self.visit.paged(&self.page.here, items, ROWS);
+    pub(crate) fn paginate<T>(&self, items: Vec<T>) -> (Vec<T>, Paged<()>) {
+        let Paged { items, page, pages, before, after } = self.request.paged(&self.layout.here, items, ROWS);
         (items, Paged { items: Vec::new(), page, pages, before, after })
     }
 
     /// Links to the other parts of a long list.
-    pub(crate) fn pages(&mut self, paged: Paged<()>) {
+    pub(crate) fn pagination(&mut self, paged: Paged<()>) {
         self.blocks.push(Block::Pages(paged));
     }
 
     /// The page as the answer, with what was refused above it.
-    pub(crate) fn shown(self, why: Option<&ApiProblem>) -> Response {
-        let trouble = why.map(|why| Trouble::of(why, self.visit.lang));
-        self.shown_with(status_of(why), trouble)
+    pub(crate) fn render(self, problem: Option<&ApiProblem>) -> Response {
+        let error = problem.map(|problem| FormError::of(problem, self.request.lang));
+        self.render_with(status_of(problem), error)
     }
 
     /// Renders the page with `status`, and with `trouble` above it and beside its field.
-    pub(crate) fn shown_with(self, status: StatusCode, trouble: Option<Trouble>) -> Response {
-        let p = Page { refresh: self.page.refresh && trouble.is_none(), trouble, ..self.page };
-        self.visit.shows(status, &Drawn { p, blocks: self.blocks, request_path: &self.visit.path })
+    pub(crate) fn render_with(self, status: StatusCode, error: Option<FormError>) -> Response {
+        let p = Layout { refresh: self.layout.refresh && error.is_none(), error, ..self.layout };
+        self.request.render(status, &PageHtml { p, blocks: self.blocks, request_path: &self.request.path })
     }
 }

@@ -20,11 +20,11 @@ use mpss_domain::Msisdn;
 use mpss_domain::staff::Rights;
 
 use super::form::Fields;
-use super::page::{Message, Page, Plain, Trouble, status_of};
+use super::lang::Lang;
+use super::layout::{FormError, Layout, Message, MessagePage, status_of};
 use super::portal::{Portal, PortalParts, Site};
-use super::routes::WAYS;
-use super::session::{Session, Who as SignedIn, drawn_id};
-use super::table::Lang;
+use super::routes::FINANCE_NAV;
+use super::session::{Identity, Session, random_id};
 use super::upload::{self, Upload};
 
 /// The field of a form that says which page it is from.
@@ -38,7 +38,7 @@ const RENEW: u64 = 10;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Area {
     Subscribers,
-    People,
+    Staff,
 }
 
 /// Cookies of the portals.
@@ -47,30 +47,30 @@ enum Cookie {
     Guest,
     Subscriber,
     Buyer,
-    Person,
+    Staff,
 }
 
 /// A page, or the one that says why there is none.
-pub(crate) type Shown = Result<Response, Refused>;
+pub(crate) type PageResult = Result<Response, ErrorPage>;
 
 /// A page in place of the one that was asked for.
 #[derive(Debug)]
-pub(crate) struct Refused(Box<Response>);
+pub(crate) struct ErrorPage(Box<Response>);
 
-impl IntoResponse for Refused {
+impl IntoResponse for ErrorPage {
     fn into_response(self) -> Response {
         *self.0
     }
 }
 
-impl std::convert::From<Response> for Refused {
+impl std::convert::From<Response> for ErrorPage {
     fn from(response: Response) -> Self {
         Self(Box::new(response))
     }
 }
 
 /// One request of a browser.
-pub(crate) struct Visit {
+pub(crate) struct PageRequest {
     pub(crate) portal: Portal,
     pub(crate) lang: Lang,
     pub(crate) area: Area,
@@ -84,24 +84,24 @@ pub(crate) struct Visit {
     id: String,
     subscriber: Option<Session>,
     buyer: Option<Session>,
-    person: Option<Session>,
+    staff: Option<Session>,
     /// At the operator's door: the rights of that person now.
     pub(crate) rights: Option<Box<Rights>>,
     guest: Session,
     /// A session was there, and is over.
-    pub(crate) is_over: bool,
+    pub(crate) session_expired: bool,
     /// The browser has sent no cookie at all.
     without_cookies: bool,
     cookies: Vec<HeaderValue>,
 }
 
-impl FromRequest<Portal> for Visit {
+impl FromRequest<Portal> for PageRequest {
     type Rejection = Response;
 
     async fn from_request(request: Request, portal: &Portal) -> Result<Self, Response> {
         let (mut parts, body) = request.into_parts();
-        if let Some(here) = followed_from_elsewhere(&parts) {
-            let page = askama::Template::render(&FromElsewhere { here }).unwrap_or_default();
+        if let Some(here) = cross_site_target(&parts) {
+            let page = askama::Template::render(&CrossSiteReload { here }).unwrap_or_default();
             return Err(Html(page).into_response());
         }
         let params = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
@@ -109,51 +109,50 @@ impl FromRequest<Portal> for Visit {
         // The proxy that writes this header stands before `portal.listen` alone.
         let header = if portal.site == Site::Staff { "" } else { &portal.settings().address_header };
         let address = address_of(&parts.headers, parts.extensions.get::<From>(), header);
-        let mut visit = Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
-        (visit.id, visit.address) = (id, address);
-        let whose = visit.address.bytes().fold(0_u64, |sum, byte| sum.wrapping_mul(131).wrapping_add(byte.into()));
-        if portal.addresses.admit(whose, portal.context.seams.clock.monotonic()).is_err() {
-            return Err(visit.message(
+        let mut request = Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
+        (request.id, request.address) = (id, address);
+        let hash = request.address.bytes().fold(0_u64, |sum, byte| sum.wrapping_mul(131).wrapping_add(byte.into()));
+        if portal.addresses.admit(hash, portal.context.seams.clock.monotonic()).is_err() {
+            return Err(request.message(
                 StatusCode::TOO_MANY_REQUESTS,
-                visit.t("请求过于频繁，请稍后再试。", "Too many requests. Please try again in a moment."),
+                request.t("请求过于频繁，请稍后再试。", "Too many requests. Please try again in a moment."),
                 "too_many_requests",
             ));
         }
         if is_change(&parts.method) {
-            visit.take_form(&parts, body).await?;
+            request.read_form(&parts, body).await?;
         }
-        if let Some(Session { who: SignedIn::Staff { name, begun }, .. }) = &visit.person {
+        if let Some(Session { who: Identity::Staff { name, begun }, .. }) = &request.staff {
             let rights = portal.api.look(|state| rights_in_session(state, name.parse().ok()?, *begun)).await;
-            visit.rights = rights.map_err(|why| visit.refused(&why))?.map(Box::new);
-            if visit.rights.is_none() {
-                visit.is_over = true;
-                visit.set(Cookie::Person, None);
+            request.rights = rights.map_err(|problem| request.error_page(&problem))?.map(Box::new);
+            if request.rights.is_none() {
+                request.session_expired = true;
+                request.set(Cookie::Staff, None);
             }
         }
-        Ok(visit)
+        Ok(request)
     }
 }
 
-impl Visit {
+impl PageRequest {
     fn begin(portal: &Portal, path: &str, query: &str, headers: &HeaderMap) -> Self {
         let query = Fields::read(query);
         let (now, random) = (portal.real_ms(), &*portal.context.seams.random);
-        let mut is_over = false;
+        let mut session_expired = false;
         let mut session = |cookie: Cookie| {
             let name = portal.cookie_name(cookie);
             let found = cookies_of(headers).find(|(known, _)| *known == name);
-            let session = portal.seal.open(&name, found?.1)?;
-            let good = session.is_good(now, portal.settings()) && portal.is_still(&session.who);
-            is_over |= !good;
+            let session = portal.session_keys.decrypt(&name, found?.1)?;
+            let good = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session.who);
+            session_expired |= !good;
             good.then_some(session)
         };
-        let (subscriber, buyer, person) =
-            (session(Cookie::Subscriber), session(Cookie::Buyer), session(Cookie::Person));
+        let (subscriber, buyer, staff) = (session(Cookie::Subscriber), session(Cookie::Buyer), session(Cookie::Staff));
         let guest = session(Cookie::Guest);
-        let asked = query.said("lang").and_then(Lang::named);
-        let lang = asked
+        let requested = query.non_empty("lang").and_then(Lang::parse);
+        let lang = requested
             .or_else(|| {
-                cookies_of(headers).find(|(name, _)| *name == "mpss-lang").and_then(|(_, word)| Lang::named(word))
+                cookies_of(headers).find(|(name, _)| *name == "mpss-lang").and_then(|(_, word)| Lang::parse(word))
             })
             .or_else(|| Lang::accepted(headers.get(ACCEPT_LANGUAGE)?.to_str().ok()?))
             .unwrap_or(Lang::Chinese);
@@ -163,10 +162,10 @@ impl Visit {
             site => site == Site::Staff,
         };
         let new_guest = guest.is_none();
-        let mut visit = Self {
+        let mut request = Self {
             portal: portal.clone(),
             lang,
-            area: if people { Area::People } else { Area::Subscribers },
+            area: if people { Area::Staff } else { Area::Subscribers },
             path: path.to_owned(),
             query,
             form: Fields::default(),
@@ -175,27 +174,27 @@ impl Visit {
             id: String::new(),
             subscriber,
             buyer,
-            person,
+            staff,
             rights: None,
-            guest: guest.unwrap_or_else(|| Session::begin(SignedIn::Guest, now, random)),
-            is_over,
+            guest: guest.unwrap_or_else(|| Session::begin(Identity::Guest, now, random)),
+            session_expired,
             without_cookies: cookies_of(headers).next().is_none(),
             cookies: Vec::new(),
         };
         if new_guest {
-            visit.set(Cookie::Guest, Some(visit.guest.clone()));
+            request.set(Cookie::Guest, Some(request.guest.clone()));
         }
-        if asked.is_some() {
-            visit.set_cookie("mpss-lang", lang.word(), LANGUAGE_S);
+        if requested.is_some() {
+            request.set_cookie("mpss-lang", lang.code(), LANGUAGE_S);
         }
-        visit.renew(now);
-        visit
+        request.renew(now);
+        request
     }
 
     /// Seals sessions anew that were used, so that they do not end while somebody is at it.
     fn renew(&mut self, now: u64) {
         let after = self.portal.settings().idle_ms / RENEW;
-        for cookie in [Cookie::Subscriber, Cookie::Buyer, Cookie::Person, Cookie::Guest] {
+        for cookie in [Cookie::Subscriber, Cookie::Buyer, Cookie::Staff, Cookie::Guest] {
             let Some(session) = self.slot(cookie).filter(|session| now.saturating_sub(session.used_ms) > after) else {
                 continue;
             };
@@ -210,17 +209,17 @@ impl Visit {
             Cookie::Guest => Some(&self.guest),
             Cookie::Subscriber => self.subscriber.as_ref(),
             Cookie::Buyer => self.buyer.as_ref(),
-            Cookie::Person => self.person.as_ref(),
+            Cookie::Staff => self.staff.as_ref(),
         }
     }
 
-    async fn take_form(&mut self, parts: &Parts, body: axum::body::Body) -> Result<(), Response> {
+    async fn read_form(&mut self, parts: &Parts, body: axum::body::Body) -> Result<(), Response> {
         let headers = &parts.headers;
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let media = content_type.split(';').next().unwrap_or_default().trim();
-        let has_file = self.area == Area::People && parts.uri.path().ends_with(upload::PATH_END);
+        let has_file = self.area == Area::Staff && parts.uri.path().ends_with(upload::PATH_END);
         let wanted = if has_file { "multipart/form-data" } else { "application/x-www-form-urlencoded" };
-        if !media.eq_ignore_ascii_case(wanted) || !is_ours(headers) {
+        if !media.eq_ignore_ascii_case(wanted) || !is_same_origin(headers) {
             return Err(self.csrf_rejection());
         }
         if has_file {
@@ -230,7 +229,7 @@ impl Visit {
             }
         } else {
             let read = whole_body(headers, body, &self.portal.body, &*self.portal.context.seams.clock).await;
-            let bytes = read.map_err(|problem| self.refused(&problem.into()))?;
+            let bytes = read.map_err(|problem| self.error_page(&problem.into()))?;
             self.form = Fields::read(&String::from_utf8_lossy(&bytes));
         }
         // Whoever fills in a form was given a cookie with it: trying again would not bring it back.
@@ -244,7 +243,7 @@ impl Visit {
                 "cookies_needed",
             ));
         }
-        if !self.portal.seal.is_form_of(self.session(), self.form.get(TOKEN)) {
+        if !self.portal.session_keys.verify_form_token(self.session(), self.form.get(TOKEN)) {
             return Err(self.csrf_rejection());
         }
         Ok(())
@@ -265,7 +264,7 @@ impl Visit {
     fn session(&self) -> &Session {
         let own = match self.area {
             Area::Subscribers => self.subscriber.as_ref(),
-            Area::People => self.person.as_ref(),
+            Area::Staff => self.staff.as_ref(),
         };
         own.unwrap_or(&self.guest)
     }
@@ -273,10 +272,10 @@ impl Visit {
     /// The public API, asked for whoever is at this page.
     pub(crate) fn api(&self) -> InProcessClient {
         let who = match self.area {
-            Area::People if self.portal.site == Site::Staff => {
+            Area::Staff if self.portal.site == Site::Staff => {
                 self.rights.clone().map(|rights| Who::Staff(rights, String::new()))
             }
-            Area::People => self.person_name().map(|name| Who::Person(name.to_owned())),
+            Area::Staff => self.staff_name().map(|name| Who::Person(name.to_owned())),
             Area::Subscribers => self.subscriber().map(Who::Subscriber),
         };
         let caller = who.map_or(Caller::ANYBODY, |who| Caller::new(who, Proof::Session));
@@ -289,8 +288,8 @@ impl Visit {
     }
 
     /// Stands for this browser, signed in or not.
-    pub(crate) fn browser_mark(&self) -> String {
-        self.portal.seal.form_token(&self.guest)
+    pub(crate) fn browser_id(&self) -> String {
+        self.portal.session_keys.form_token(&self.guest)
     }
 
     /// Shorthand for [`Lang::t`] in the language of the request.
@@ -306,50 +305,50 @@ impl Visit {
     /// The subscriber who has signed in.
     pub(crate) fn subscriber(&self) -> Option<Msisdn> {
         match self.subscriber.as_ref()?.who {
-            SignedIn::Subscriber { msisdn, .. } => Msisdn::new(msisdn),
+            Identity::Subscriber { msisdn, .. } => Msisdn::new(msisdn),
             _ => None,
         }
     }
 
     /// The subscriber who has signed in; else the page that says so.
-    pub(crate) fn must_be_subscriber(&self) -> Result<Msisdn, Refused> {
+    pub(crate) fn require_subscriber(&self) -> Result<Msisdn, ErrorPage> {
         self.subscriber().ok_or_else(|| self.not_signed_in())
     }
 
-    pub(crate) fn not_signed_in(&self) -> Refused {
-        let why = if self.is_over {
+    pub(crate) fn not_signed_in(&self) -> ErrorPage {
+        let text = if self.session_expired {
             self.t("登录已过期，请重新登录。", "Your session has expired. Please sign in again.")
         } else {
             self.t("请先登录。", "Please sign in.")
         };
-        self.message(StatusCode::UNAUTHORIZED, why, "not_signed_in").into()
+        self.message(StatusCode::UNAUTHORIZED, text, "not_signed_in").into()
     }
 
     /// Whoever took this order without a session, and whether the number is surely theirs.
     pub(crate) fn buyer_of(&self, order: &str) -> Option<(Msisdn, bool)> {
         match &self.buyer.as_ref()?.who {
-            SignedIn::Buyer { msisdn, order: taken, proved } if taken == order => {
-                Some((Msisdn::new(*msisdn)?, *proved))
+            Identity::Buyer { msisdn, order: placed, authenticated } if placed == order => {
+                Some((Msisdn::new(*msisdn)?, *authenticated))
             }
             _ => None,
         }
     }
 
     /// The name of whoever has signed in by one.
-    pub(crate) fn person_name(&self) -> Option<&str> {
-        match &self.person.as_ref()?.who {
-            SignedIn::Person { name } | SignedIn::Staff { name, .. } => Some(name),
+    pub(crate) fn staff_name(&self) -> Option<&str> {
+        match &self.staff.as_ref()?.who {
+            Identity::Person { name } | Identity::Staff { name, .. } => Some(name),
             _ => None,
         }
     }
 
     /// Begins a session.
-    pub(crate) fn begin_session(&mut self, who: SignedIn) {
+    pub(crate) fn begin_session(&mut self, who: Identity) {
         let cookie = match who {
-            SignedIn::Guest => Cookie::Guest,
-            SignedIn::Subscriber { .. } => Cookie::Subscriber,
-            SignedIn::Buyer { .. } => Cookie::Buyer,
-            SignedIn::Person { .. } | SignedIn::Staff { .. } => Cookie::Person,
+            Identity::Guest => Cookie::Guest,
+            Identity::Subscriber { .. } => Cookie::Subscriber,
+            Identity::Buyer { .. } => Cookie::Buyer,
+            Identity::Person { .. } | Identity::Staff { .. } => Cookie::Staff,
         };
         let session = Session::begin(who, self.portal.real_ms(), &*self.portal.context.seams.random);
         self.set(cookie, Some(session));
@@ -359,7 +358,7 @@ impl Visit {
     pub(crate) fn end_session(&mut self) {
         let all: &[Cookie] = match self.area {
             Area::Subscribers => &[Cookie::Subscriber, Cookie::Buyer, Cookie::Guest],
-            Area::People => &[Cookie::Person, Cookie::Guest],
+            Area::Staff => &[Cookie::Staff, Cookie::Guest],
         };
         all.iter().for_each(|cookie| self.set(*cookie, None));
     }
@@ -379,7 +378,7 @@ impl Visit {
         let name = self.portal.cookie_name(cookie);
         let (value, age_s) = match &session {
             Some(session) => {
-                let value = self.portal.seal.seal(&name, session, &*self.portal.context.seams.random);
+                let value = self.portal.session_keys.encrypt(&name, session, &*self.portal.context.seams.random);
                 (value, self.portal.settings().session_ms / 1_000)
             }
             None => (String::new(), 0),
@@ -390,54 +389,60 @@ impl Visit {
             (Cookie::Guest, None) => {}
             (Cookie::Subscriber, session) => self.subscriber = session,
             (Cookie::Buyer, session) => self.buyer = session,
-            (Cookie::Person, session) => self.person = session,
+            (Cookie::Staff, session) => self.staff = session,
         }
     }
 
     /// The request id of the form, as `whose`.
-    pub(crate) fn request_key(&self, whose: &str) -> Result<String, ApiProblem> {
+    pub(crate) fn idempotency_key(&self, user: &str) -> Result<String, ApiProblem> {
         let id = self.form.get("request_id");
         if id.is_empty() || id.len() > 64 {
             return Err(EdgeCode::MissingIdempotencyKey.into());
         }
-        Ok(self.portal.seal.request_key(whose, id))
+        Ok(self.portal.session_keys.idempotency_key(user, id))
     }
 
     /// A page's frame: what all pages have. `back` is the path of the page as it can be asked for again.
-    pub(crate) fn page(&self, title: &str, back: &str) -> Page {
+    pub(crate) fn layout(&self, title: &str, back: &str) -> Layout {
         let mut query = form_urlencoded::Serializer::new(String::new());
-        query.extend_pairs(self.query.without("lang")).append_pair("lang", self.lang.other().word());
+        query.extend_pairs(self.query.without("lang")).append_pair("lang", self.lang.other().code());
         let other = format!("{back}?{}", query.finish());
         let who = match self.area {
             Area::Subscribers => self.subscriber().map(|msisdn| msisdn.to_string()),
-            Area::People => self.person_name().map(str::to_owned),
+            Area::Staff => self.staff_name().map(str::to_owned),
         };
-        let finance = WAYS.into_iter().filter(|(_, act, ..)| self.area == Area::People && self.may(*act));
-        Page {
+        let finance =
+            FINANCE_NAV.into_iter().filter(|(_, permission, ..)| self.area == Area::Staff && self.can(*permission));
+        Layout {
             lang: self.lang,
             title: title.to_owned(),
             province: self.province_name(&self.portal.context.province.to_string()),
-            is_people: self.area == Area::People,
+            is_staff: self.area == Area::Staff,
             is_reviewer: self.is_reviewer(),
             is_sp: self.own_sp().is_some(),
-            keeps_books: self.keeps_books(),
+            is_finance_user: self.is_finance_user(),
             finance: finance.map(|(path, _, zh, en)| (path, self.t(zh, en))).collect(),
             site: self.portal.site,
             who,
-            form_token: self.portal.seal.form_token(self.session()),
-            request_id: drawn_id(&*self.portal.context.seams.random),
+            form_token: self.portal.session_keys.form_token(self.session()),
+            request_id: random_id(&*self.portal.context.seams.random),
             other_language: other,
             here: back.to_owned(),
             refresh: false,
-            trouble: None,
+            error: None,
         }
     }
 
     /// The same with an error, and the status that goes with it.
-    pub(crate) fn page_with(&self, title: &str, back: &str, why: Option<&ApiProblem>) -> (Page, StatusCode) {
-        let mut page = self.page(title, back);
-        page.trouble = why.map(|why| Trouble::of(why, self.lang));
-        (page, status_of(why))
+    pub(crate) fn layout_with_error(
+        &self,
+        title: &str,
+        back: &str,
+        problem: Option<&ApiProblem>,
+    ) -> (Layout, StatusCode) {
+        let mut page = self.layout(title, back);
+        page.error = problem.map(|problem| FormError::of(problem, self.lang));
+        (page, status_of(problem))
     }
 
     /// The name of a province, from its code.
@@ -451,7 +456,7 @@ impl Visit {
     }
 
     /// A page as the answer.
-    pub(crate) fn shows(&self, status: StatusCode, page: &impl askama::Template) -> Response {
+    pub(crate) fn render(&self, status: StatusCode, page: &impl askama::Template) -> Response {
         match page.render() {
             Ok(html) => self.with_cookies((status, Html(html)).into_response()),
             Err(error) => {
@@ -462,7 +467,7 @@ impl Visit {
     }
 
     /// Where the browser is to go on after a change, so that reading the page again changes nothing.
-    pub(crate) fn goes_to(&self, path: &str) -> Response {
+    pub(crate) fn redirect(&self, path: &str) -> Response {
         let mut response = StatusCode::SEE_OTHER.into_response();
         let location = HeaderValue::from_str(path).unwrap_or(HeaderValue::from_static("/"));
         response.headers_mut().insert(LOCATION, location);
@@ -478,34 +483,34 @@ impl Visit {
 
     /// A page that says one thing.
     pub(crate) fn message(&self, status: StatusCode, text: &str, code: &str) -> Response {
-        let p = self.page(
+        let p = self.layout(
             self.t("操作未完成", "Request not completed"),
-            if self.area == Area::People { "/people/sign-in" } else { "/" },
+            if self.area == Area::Staff { "/people/sign-in" } else { "/" },
         );
         let next = match (p.who.is_some(), self.area) {
             (true, _) => p.first(),
-            (false, Area::People) => "/people/sign-in",
+            (false, Area::Staff) => "/people/sign-in",
             (false, Area::Subscribers) if code == "not_signed_in" => "/sign-in",
             (false, Area::Subscribers) => "/",
         };
         let next_name = if next.ends_with("sign-in") { self.t("登录", "Sign in") } else { self.t("返回", "Back") };
         let message = Message { text: text.to_owned(), code: code.to_owned(), next, next_name };
-        self.shows(status, &Plain { p, message })
+        self.render(status, &MessagePage { p, message })
     }
 
     /// A page that says why something is not done.
-    pub(crate) fn refused(&self, why: &ApiProblem) -> Response {
-        let status = StatusCode::from_u16(why.status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY);
-        self.message(status, self.t(&why.detail_zh, &why.detail), &why.code)
+    pub(crate) fn error_page(&self, problem: &ApiProblem) -> Response {
+        let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY);
+        self.message(status, self.t(&problem.detail_zh, &problem.detail), &problem.code)
     }
 
     /// What the API has answered, or the page that says why not.
-    pub(crate) fn told<T>(&self, answer: Result<T, ApiProblem>) -> Result<T, Refused> {
-        answer.map_err(|why| self.refused(&why).into())
+    pub(crate) fn or_error_page<T>(&self, result: Result<T, ApiProblem>) -> Result<T, ErrorPage> {
+        result.map_err(|problem| self.error_page(&problem).into())
     }
 
     /// There is no such page, or it is somebody else's.
-    pub(crate) fn nowhere(&self) -> Response {
+    pub(crate) fn not_found(&self) -> Response {
         self.message(StatusCode::NOT_FOUND, self.t("页面不存在。", "Page not found."), "not_found")
     }
 }
@@ -518,8 +523,8 @@ impl PortalParts {
             Cookie::Guest => "guest",
             Cookie::Subscriber => "subscriber",
             Cookie::Buyer => "buyer",
-            Cookie::Person if self.site == Site::Staff => "staff",
-            Cookie::Person => "person",
+            Cookie::Staff if self.site == Site::Staff => "staff",
+            Cookie::Staff => "person",
         };
         format!("{prefix}mpss-{}-{what}", self.context.province)
     }
@@ -529,13 +534,13 @@ impl PortalParts {
     }
 
     /// Is this still who it was? A new payment password, and a person who is taken out of the settings, end their sessions.
-    fn is_still(&self, who: &SignedIn) -> bool {
+    fn is_unrevoked(&self, who: &Identity) -> bool {
         match who {
-            SignedIn::Guest | SignedIn::Buyer { .. } => true,
-            SignedIn::Person { name } => self.site == Site::Everybody && self.person(name).is_some(),
+            Identity::Guest | Identity::Buyer { .. } => true,
+            Identity::Person { name } => self.site == Site::Everybody && self.staff(name).is_some(),
             // The state is asked as well, once the request has passed the rate limit.
-            SignedIn::Staff { .. } => self.site == Site::Staff,
-            SignedIn::Subscriber { msisdn, password } => {
+            Identity::Staff { .. } => self.site == Site::Staff,
+            Identity::Subscriber { msisdn, password } => {
                 let Some(msisdn) = Msisdn::new(*msisdn) else { return false };
                 self.context.replica.read(|state| {
                     // A replica that has not heard of the password yet is behind; the session is as new as the password.
@@ -555,22 +560,23 @@ fn cookies_of(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
 /// The page that a link on somebody else's leads to. A browser sends no sessions of ours with it, so whoever has signed in would
 /// look like a stranger, and a guest's open form would be lost: the page is opened once more, by ourselves.
 #[derive(askama::Template)]
-#[template(path = "portal/from_elsewhere.html")]
-struct FromElsewhere<'a> {
+#[template(path = "portal/cross_site_reload.html")]
+struct CrossSiteReload<'a> {
     here: &'a str,
 }
 
 /// The address, when a link on somebody else's page was followed and no session came with it.
-fn followed_from_elsewhere(parts: &Parts) -> Option<&str> {
-    let says = |name: &str, value: &str| parts.headers.get(name).is_some_and(|said| said == value);
-    let is_followed =
-        parts.method == Method::GET && says("sec-fetch-site", "cross-site") && says("sec-fetch-mode", "navigate");
+fn cross_site_target(parts: &Parts) -> Option<&str> {
+    let header_is = |name: &str, value: &str| parts.headers.get(name).is_some_and(|actual| actual == value);
+    let is_followed = parts.method == Method::GET
+        && header_is("sec-fetch-site", "cross-site")
+        && header_is("sec-fetch-mode", "navigate");
     let here = parts.uri.path_and_query()?.as_str();
     // Two slashes in front would be the address of another host.
     (is_followed && cookies_of(&parts.headers).next().is_none() && !here.starts_with("//")).then_some(here)
 }
 
-fn is_ours(headers: &HeaderMap) -> bool {
+fn is_same_origin(headers: &HeaderMap) -> bool {
     let Some(origin) = headers.get(ORIGIN) else { return true };
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
     let origin = origin.to_str().ok().and_then(|origin| Some(origin.split_once("://")?.1));
@@ -582,7 +588,7 @@ fn address_of(headers: &HeaderMap, from: Option<&From>, header: &str) -> String 
     if header.is_empty() {
         return from.map_or_else(|| "unknown".to_owned(), |from| from.0.to_string());
     }
-    let said = headers.get_all(header).iter().next_back().and_then(|value| value.to_str().ok());
-    let last = said.and_then(|said| said.rsplit(',').next()).and_then(|last| last.trim().parse::<IpAddr>().ok());
+    let actual = headers.get_all(header).iter().next_back().and_then(|value| value.to_str().ok());
+    let last = actual.and_then(|actual| actual.rsplit(',').next()).and_then(|last| last.trim().parse::<IpAddr>().ok());
     last.map_or_else(|| "unknown".to_owned(), |address| address.to_string())
 }

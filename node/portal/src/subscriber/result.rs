@@ -4,14 +4,14 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use crate::page::{CameOut, Page};
-use crate::visit::Visit;
+use crate::layout::{Layout, ResultBanner};
+use crate::request::PageRequest;
 
 #[derive(Template)]
-#[template(path = "portal/subscriber/came_out.html")]
-pub(super) struct Came {
-    pub(super) p: Page,
-    pub(super) result: CameOut,
+#[template(path = "portal/subscriber/result.html")]
+pub(super) struct ResultPage {
+    pub(super) p: Layout,
+    pub(super) result: ResultBanner,
     /// Stable name of how it stands.
     pub(super) status: String,
     /// In yuan, once it is known.
@@ -21,13 +21,13 @@ pub(super) struct Came {
     pub(super) next: &'static str,
     pub(super) next_name: &'static str,
     /// A code was sent by text and is asked for here.
-    pub(super) asks_code: bool,
+    pub(super) needs_code: bool,
 }
 
-impl Came {
+impl ResultPage {
     /// Shows it; while it is open the page looks again by itself.
-    pub(super) fn shown(mut self, visit: &Visit, status: StatusCode) -> Response {
-        self.p.refresh = self.result.mark == "wait" && self.p.trouble.is_none();
-        visit.shows(status, &self)
+    pub(super) fn respond(mut self, request: &PageRequest, status: StatusCode) -> Response {
+        self.p.refresh = self.result.icon == "wait" && self.p.error.is_none();
+        request.render(status, &self)
     }
 }

@@ -10,28 +10,28 @@ use mpss_domain::accounting::reconciliation::{Class, RunStatus};
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::accounting::terms::Authority;
 
-use crate::sheet::{Cell, Tone};
-use crate::table::Lang;
+use crate::builder::{Cell, Tone};
+use crate::lang::Lang;
 
 /// Something that has a name in both languages.
-pub(crate) trait Named: Copy {
+pub(crate) trait Labelled: Copy {
     /// Chinese, English, colour.
-    fn names(self) -> (&'static str, &'static str, Tone);
+    fn labels(self) -> (&'static str, &'static str, Tone);
 
-    fn called(self, lang: Lang) -> &'static str {
-        let (zh, en, _) = self.names();
+    fn label(self, lang: Lang) -> &'static str {
+        let (zh, en, _) = self.labels();
         lang.t(zh, en)
     }
 
     fn badge(self, lang: Lang) -> Cell {
-        Cell::badge(self.called(lang), self.names().2)
+        Cell::badge(self.label(lang), self.labels().2)
     }
 }
 
 macro_rules! named {
     ($($of:ident { $($variant:ident $zh:literal $en:literal $($tone:ident)?;)* })*) => {$(
-        impl Named for $of {
-            fn names(self) -> (&'static str, &'static str, Tone) {
+        impl Labelled for $of {
+            fn labels(self) -> (&'static str, &'static str, Tone) {
                 match self {
                     $(Self::$variant => ($zh, $en, [$(Tone::$tone,)? Tone::Plain][0]),)*
                 }
@@ -192,8 +192,8 @@ pub(super) fn consequence(way: Way, lang: Lang) -> &'static str {
 }
 
 /// The name of an account of the books, by the part before its colon.
-pub(super) fn account(word: &str, lang: Lang) -> &str {
-    let (zh, en) = match word {
+pub(super) fn account(kind: &str, lang: Lang) -> &str {
+    let (zh, en) = match kind {
         "wallets" => ("用户钱包余额", "Subscriber wallets"),
         "sp_payable" => ("应付商户款", "Merchant payables"),
         "sp_reserve" => ("商户风险准备金", "Merchant reserve"),

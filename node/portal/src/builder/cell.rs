@@ -5,26 +5,26 @@ use askama::filters::HtmlSafe;
 use mpss_core::amount::YuanSum;
 use mpss_domain::{BusinessDay, LogTime, Money};
 
-use crate::page::{moment, yuan};
-use crate::table::Lang;
-use crate::words::{Tone, named};
+use crate::labels::{Tone, label};
+use crate::lang::Lang;
+use crate::layout::{china_time, yuan};
 
 /// One value as a page shows it.
 #[derive(Debug, Clone, Default, Template)]
-#[template(path = "portal/sheet/cell.html")]
+#[template(path = "portal/builder/cell.html")]
 pub(crate) struct Cell {
     text: String,
     link: Option<String>,
     /// Small print under it.
-    below: String,
+    caption: String,
     badge: Option<Tone>,
     /// A number: it stands at the right.
     is_number: bool,
     /// Never broken over lines.
-    is_whole: bool,
-    is_marked: bool,
+    is_nowrap: bool,
+    is_highlighted: bool,
     /// The id for which it has a box to tick.
-    pick: Option<String>,
+    checkbox: Option<String>,
     /// HTML of the forms that apply to this row.
     forms: String,
 }
@@ -42,7 +42,7 @@ impl Cell {
     }
 
     pub(crate) fn count(count: impl ToString) -> Self {
-        Self { is_number: true, is_whole: true, ..Self::text(count) }
+        Self { is_number: true, is_nowrap: true, ..Self::text(count) }
     }
 
     /// An amount in fen, shown in yuan.
@@ -60,7 +60,7 @@ impl Cell {
     }
 
     pub(crate) fn day(day: BusinessDay) -> Self {
-        Self { is_whole: true, ..Self::text(day) }
+        Self { is_nowrap: true, ..Self::text(day) }
     }
 
     /// A moment in China's time, to the second.
@@ -74,7 +74,7 @@ impl Cell {
 
     /// A badge for a status as the API spells it.
     pub(crate) fn status(lang: Lang, status: &str) -> Self {
-        Self::badge(named(lang, status), Tone::of(status))
+        Self::badge(label(lang, status), Tone::of(status))
     }
 
     /// An amount in yuan as the API spells it.
@@ -84,7 +84,7 @@ impl Cell {
 
     /// An RFC 3339 timestamp, shown in China Standard Time.
     pub(crate) fn timestamp(time: &str) -> Self {
-        Self::text(moment(time, 19))
+        Self::text(china_time(time, 19))
     }
 
     /// Rendered forms; `html` is written without escaping.
@@ -92,39 +92,39 @@ impl Cell {
         Self { forms: html, ..Self::default() }
     }
 
-    pub(crate) fn to(self, link: impl Into<String>) -> Self {
+    pub(crate) fn link(self, link: impl Into<String>) -> Self {
         Self { link: Some(link.into()), ..self }
     }
 
-    pub(crate) fn over(self, below: impl ToString) -> Self {
-        Self { below: below.to_string(), ..self }
+    pub(crate) fn caption(self, caption: impl ToString) -> Self {
+        Self { caption: caption.to_string(), ..self }
     }
 
     /// Made to stand out, when `is_marked`.
-    pub(crate) fn marked(self, is_marked: bool) -> Self {
-        Self { is_marked, ..self }
+    pub(crate) fn highlighted(self, is_highlighted: bool) -> Self {
+        Self { is_highlighted, ..self }
     }
 
     /// With a box that sends `id` in the field `id` of its form.
-    pub(crate) fn picked_as(self, id: impl ToString) -> Self {
-        Self { pick: Some(id.to_string()), ..self }
+    pub(crate) fn selectable(self, id: impl ToString) -> Self {
+        Self { checkbox: Some(id.to_string()), ..self }
     }
 
     /// What it says, to stand in a sentence.
-    pub(crate) fn words(&self) -> String {
+    pub(crate) fn plain_text(&self) -> String {
         self.text.clone()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.text.is_empty() && self.below.is_empty() && self.forms.is_empty()
+        self.text.is_empty() && self.caption.is_empty() && self.forms.is_empty()
     }
 }
 
 /// A table. On a narrow screen each row becomes a card, with the heads beside its values.
 #[derive(Debug, Default, Template)]
-#[template(path = "portal/sheet/table.html")]
+#[template(path = "portal/builder/table.html")]
 pub(crate) struct Table {
-    heads: Vec<String>,
+    headings: Vec<String>,
     rows: Vec<Vec<Cell>>,
     /// Its last row is the sum of the others.
     has_total: bool,
@@ -135,8 +135,8 @@ pub(crate) struct Table {
 impl HtmlSafe for Table {}
 
 impl Table {
-    pub(crate) fn new(heads: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        Self { heads: heads.into_iter().map(Into::into).collect(), ..Self::default() }
+    pub(crate) fn new(headings: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        Self { headings: headings.into_iter().map(Into::into).collect(), ..Self::default() }
     }
 
     /// For two or three columns that are read against each other.
@@ -162,11 +162,11 @@ impl Table {
 
     /// Each head, and whether its column is of numbers.
     fn columns(&self) -> Vec<(&str, bool)> {
-        let is_number = |place| self.rows.iter().any(|row| row.get(place).is_some_and(|cell: &Cell| cell.is_number));
-        self.heads
+        let is_number = |index| self.rows.iter().any(|row| row.get(index).is_some_and(|cell: &Cell| cell.is_number));
+        self.headings
             .iter()
             .enumerate()
-            .map(|(place, head)| (head.as_str(), !self.stays_wide && is_number(place)))
+            .map(|(index, head)| (head.as_str(), !self.stays_wide && is_number(index)))
             .collect()
     }
 }

@@ -12,15 +12,15 @@ use mpss_domain::{BusinessDay, LogTime, Refusal, SpId, State};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::routes::WAYS;
-use crate::sheet::{Cell, Sheet};
-use crate::table::Lang;
-use crate::view::Anything;
-use crate::visit::{Refused, Shown, Visit};
+use crate::builder::{Cell, PageBuilder};
+use crate::lang::Lang;
+use crate::request::{ErrorPage, PageRequest, PageResult};
+use crate::routes::FINANCE_NAV;
+use crate::view::IgnoredBody;
 
 /// Somebody at a page about accounts.
-pub(crate) struct Desk<'a> {
-    pub(crate) visit: &'a Visit,
+pub(crate) struct Console<'a> {
+    pub(crate) request: &'a PageRequest,
     pub(crate) lang: Lang,
     /// The name that they have signed in by.
     pub(crate) name: String,
@@ -28,15 +28,15 @@ pub(crate) struct Desk<'a> {
     pub(crate) state: State,
 }
 
-impl<'a> Desk<'a> {
+impl<'a> Console<'a> {
     /// For somebody who may begin `act`; to anybody else there is no such page.
-    pub(crate) async fn open(visit: &'a Visit, act: Act) -> Result<Self, Refused> {
-        let name = visit.person_name().ok_or_else(|| visit.not_signed_in())?.to_owned();
-        if !visit.may(act) {
-            return Err(visit.nowhere().into());
+    pub(crate) async fn open(request: &'a PageRequest, permission: Act) -> Result<Self, ErrorPage> {
+        let name = request.staff_name().ok_or_else(|| request.not_signed_in())?.to_owned();
+        if !request.can(permission) {
+            return Err(request.not_found().into());
         }
-        let state = visit.told(visit.portal.api.look(State::clone).await)?;
-        Ok(Self { visit, lang: visit.lang, name, state })
+        let state = request.or_error_page(request.portal.api.look(State::clone).await)?;
+        Ok(Self { request, lang: request.lang, name, state })
     }
 
     /// Shorthand for [`Lang::t`] in the language of the request.
@@ -44,18 +44,18 @@ impl<'a> Desk<'a> {
         self.lang.t(zh, en)
     }
 
-    pub(crate) fn sheet(&self, title: &str, path: &str) -> Sheet<'a> {
-        Sheet::new(self.visit, title, path)
+    pub(crate) fn page(&self, title: &str, path: &str) -> PageBuilder<'a> {
+        PageBuilder::new(self.request, title, path)
     }
 
     /// The page that the navigation has at `path`, under the same name.
-    pub(super) fn main_sheet(&self, path: &str) -> Sheet<'a> {
-        let way = WAYS.into_iter().find(|(known, ..)| *known == path);
-        self.sheet(way.map_or("", |(.., zh, en)| self.t(zh, en)), path)
+    pub(super) fn nav_page(&self, path: &str) -> PageBuilder<'a> {
+        let item = FINANCE_NAV.into_iter().find(|(known, ..)| *known == path);
+        self.page(item.map_or("", |(.., zh, en)| self.t(zh, en)), path)
     }
 
     pub(crate) fn now(&self) -> LogTime {
-        LogTime(self.visit.portal.now_ms())
+        LogTime(self.request.portal.now_ms())
     }
 
     /// The day that is open.
@@ -69,12 +69,12 @@ impl<'a> Desk<'a> {
     }
 
     /// What the id in the path names.
-    pub(crate) fn named<'s, I: FromStr, T>(
+    pub(crate) fn lookup<'s, I: FromStr, T>(
         &'s self,
         find: impl FnOnce(&'s State, I) -> Option<T>,
-    ) -> Result<T, Refused> {
-        let found = self.visit.id().parse().ok().and_then(|id| find(&self.state, id));
-        found.ok_or_else(|| self.visit.nowhere().into())
+    ) -> Result<T, ErrorPage> {
+        let found = self.request.id().parse().ok().and_then(|id| find(&self.state, id));
+        found.ok_or_else(|| self.request.not_found().into())
     }
 
     /// True when whoever asks is the maker `by`.
@@ -90,7 +90,7 @@ impl<'a> Desk<'a> {
     pub(crate) fn party(&self, party: &Counterparty) -> String {
         let (zh, en) = match party {
             Counterparty::Sp(sp) => return self.sp_name(*sp),
-            Counterparty::Province(province) => return self.visit.province_name(&province.to_string()),
+            Counterparty::Province(province) => return self.request.province_name(&province.to_string()),
             Counterparty::Agent(name) => return format!("{} {name}", self.t("代理点", "Agent")),
             Counterparty::Bank => ("银行", "Bank"),
             Counterparty::Ismp => ("ISMP（话费）", "ISMP (phone bill)"),
@@ -107,49 +107,49 @@ impl<'a> Desk<'a> {
 
     /// Its name, as a link to its page below `pages`.
     pub(super) fn party_at(&self, pages: &str, party: &Counterparty) -> Cell {
-        Cell::text(self.party(party)).to(format!("{pages}/{}", encoded(&party.to_string())))
+        Cell::text(self.party(party)).link(format!("{pages}/{}", encoded(&party.to_string())))
     }
 
     /// The request id of the form for what it does at `path`: one form may do several things, each once.
     pub(super) fn key(&self, path: &[&str]) -> Result<String, ApiProblem> {
-        self.visit.request_key(&format!("{} {}", self.name, path.join("/")))
+        self.request.idempotency_key(&format!("{} {}", self.name, path.join("/")))
     }
 
     /// Has the API do something in their name, once for the form that was sent.
     pub(super) async fn change<T: DeserializeOwned>(&self, path: &[&str], mut body: Value) -> Result<T, ApiProblem> {
         body["by"] = self.name.as_str().into();
-        self.visit.api().post(path, &self.key(path)?, Some(&body)).await
+        self.request.api().post(path, &self.key(path)?, Some(&body)).await
     }
 
     /// Passes on the form's decision about one of `of`.
     pub(super) async fn decide(&self, of: &str, id: &str) -> Result<(), ApiProblem> {
-        let body = json!({ "decision": self.visit.form.get("decision") });
-        self.change(&[of, id, "decision"], body).await.map(|Anything {}| ())
+        let body = json!({ "decision": self.request.form.get("decision") });
+        self.change(&[of, id, "decision"], body).await.map(|IgnoredBody {}| ())
     }
 
     /// A file of the API, for the browser to save as `name`.
-    pub(crate) async fn download(&self, path: &[&str], query: &[(&str, &str)], name: &str) -> Shown {
-        let file = self.visit.told(self.visit.api().download(path, query).await)?;
-        Ok(self.saved_as(file, name))
+    pub(crate) async fn download(&self, path: &[&str], query: &[(&str, &str)], name: &str) -> PageResult {
+        let file = self.request.or_error_page(self.request.api().download(path, query).await)?;
+        Ok(self.attachment(file, name))
     }
 
     /// `file`, for the browser to save as `name`.
-    pub(super) fn saved_as(&self, mut file: Response, name: &str) -> Response {
+    pub(super) fn attachment(&self, mut file: Response, name: &str) -> Response {
         let plain = name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter), "_");
         let disposition = HeaderValue::try_from(format!("attachment; filename=\"{plain}\""));
         file.headers_mut().insert(CONTENT_DISPOSITION, disposition.expect("the name is plain ASCII"));
         file.headers_mut().remove(CACHE_CONTROL);
-        self.visit.with_cookies(file)
+        self.request.with_cookies(file)
     }
 }
 
 /// A refusal as the API would give it.
-pub(super) fn problem(refusal: Refusal) -> ApiProblem {
+pub(super) fn refusal_problem(refusal: Refusal) -> ApiProblem {
     mpss_channels::intake::Problem::refused(refusal).into()
 }
 
 /// The ids that a form has picked; at least one.
-pub(super) fn picked(visit: &Visit) -> Result<Vec<&str>, ApiProblem> {
+pub(super) fn selected_ids(request: &PageRequest) -> Result<Vec<&str>, ApiProblem> {
     let none = || ApiProblem {
         status: 400,
         code: "missing_field".to_owned(),
@@ -157,5 +157,5 @@ pub(super) fn picked(visit: &Visit) -> Result<Vec<&str>, ApiProblem> {
         detail_zh: "请至少勾选一项。".to_owned(),
         field: Some("id".to_owned()),
     };
-    Some(visit.form.all("id")).filter(|ids| !ids.is_empty()).ok_or_else(none)
+    Some(request.form.all("id")).filter(|ids| !ids.is_empty()).ok_or_else(none)
 }

@@ -9,9 +9,9 @@ pub(crate) enum Lang {
 
 impl Lang {
     /// The language that a word such as `zh-CN` or `en` names.
-    pub(crate) fn named(word: &str) -> Option<Self> {
-        let word = word.trim().to_ascii_lowercase();
-        match word.split(['-', '_']).next() {
+    pub(crate) fn parse(code: &str) -> Option<Self> {
+        let code = code.trim().to_ascii_lowercase();
+        match code.split(['-', '_']).next() {
             Some("zh") => Some(Self::Chinese),
             Some("en") => Some(Self::English),
             _ => None,
@@ -20,7 +20,7 @@ impl Lang {
 
     /// The first language of `Accept-Language` that we speak. Browsers put the preferred one first.
     pub(crate) fn accepted(header: &str) -> Option<Self> {
-        header.split(',').take(16).find_map(|part| Self::named(part.split(';').next().unwrap_or_default()))
+        header.split(',').take(16).find_map(|part| Self::parse(part.split(';').next().unwrap_or_default()))
     }
 
     /// For `lang="…"`.
@@ -32,7 +32,7 @@ impl Lang {
     }
 
     /// For `?lang=…` and the cookie.
-    pub(crate) const fn word(self) -> &'static str {
+    pub(crate) const fn code(self) -> &'static str {
         match self {
             Self::Chinese => "zh",
             Self::English => "en",
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_language_is_the_first_one_that_is_spoken() {
+    fn first_supported_language_is_chosen() {
         for (header, lang) in [
             ("zh-CN,zh;q=0.9,en;q=0.8", Some(Lang::Chinese)),
             ("fr-FR, en-GB;q=0.7, zh", Some(Lang::English)),

@@ -4,9 +4,9 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 
 use super::Table;
-use crate::page::Page;
-use crate::table::Lang;
-use crate::visit::Visit;
+use crate::lang::Lang;
+use crate::layout::Layout;
+use crate::request::PageRequest;
 
 /// How a field is filled in.
 enum Input {
@@ -15,11 +15,11 @@ enum Input {
     /// A QR code with this content. The field's value is printed below it and submitted as a hidden field.
     QrCode(String),
     File,
-    Tick,
+    Checkbox,
     /// Value and label of each option.
-    Choice(Vec<(String, String)>),
+    Select(Vec<(String, String)>),
     /// Value, label and explanation of each; all are in sight.
-    Ways(Vec<(&'static str, &'static str, &'static str)>),
+    Radio(Vec<(&'static str, &'static str, &'static str)>),
 }
 
 /// A field with its label.
@@ -59,8 +59,8 @@ impl Field {
         Self::input(name, label, "type=date")
     }
 
-    pub(crate) fn tick(name: &'static str, label: &'static str) -> Self {
-        Self::new(name, label, Input::Tick)
+    pub(crate) fn checkbox(name: &'static str, label: &'static str) -> Self {
+        Self::new(name, label, Input::Checkbox)
     }
 
     /// It has to be the last field of its form: the others are read before the file is passed on.
@@ -68,24 +68,24 @@ impl Field {
         Self::new(crate::upload::FILE, label, Input::File).required()
     }
 
-    pub(crate) fn choice(
+    pub(crate) fn select(
         name: &'static str,
         label: &'static str,
         options: impl IntoIterator<Item = (impl ToString, impl ToString)>,
     ) -> Self {
         let options = options.into_iter().map(|(value, label)| (value.to_string(), label.to_string()));
-        Self::new(name, label, Input::Choice(options.collect()))
+        Self::new(name, label, Input::Select(options.collect()))
     }
 
-    pub(crate) fn ways(
+    pub(crate) fn radio(
         name: &'static str,
         label: &'static str,
-        ways: Vec<(&'static str, &'static str, &'static str)>,
+        options: Vec<(&'static str, &'static str, &'static str)>,
     ) -> Self {
-        Self::new(name, label, Input::Ways(ways))
+        Self::new(name, label, Input::Radio(options))
     }
 
-    pub(crate) fn filled(self, value: impl ToString) -> Self {
+    pub(crate) fn value(self, value: impl ToString) -> Self {
         Self { value: value.to_string(), ..self }
     }
 
@@ -110,14 +110,14 @@ struct Button {
 pub(crate) struct Form {
     action: String,
     /// False for one that only asks.
-    changes: bool,
+    is_post: bool,
     /// Rows that it is about, above its fields.
     table: Option<Table>,
     hidden: Vec<(&'static str, String)>,
     fields: Vec<Field>,
     buttons: Vec<Button>,
     /// For what can not be undone: the words that open the form, and what it will do.
-    question: Option<(&'static str, String)>,
+    confirmation: Option<(&'static str, String)>,
     /// Fields are stacked, not side by side.
     is_vertical: bool,
 }
@@ -125,7 +125,7 @@ pub(crate) struct Form {
 impl Form {
     /// A form that changes something.
     pub(crate) fn post(action: impl Into<String>) -> Self {
-        Self { action: action.into(), changes: true, ..Self::default() }
+        Self { action: action.into(), is_post: true, ..Self::default() }
     }
 
     /// A form that asks for a page or a file.
@@ -134,16 +134,16 @@ impl Form {
     }
 
     /// A search form, filled with the current query `q`.
-    pub(crate) fn search(visit: &Visit, action: &str, label: &'static str) -> Self {
-        let query = Field::input("q", label, "type=search maxlength=64").filled(visit.query.get("q"));
-        Self::get(action).field(query).button(visit.t("搜索", "Search"))
+    pub(crate) fn search(request: &PageRequest, action: &str, label: &'static str) -> Self {
+        let query = Field::input("q", label, "type=search maxlength=64").value(request.query.get("q"));
+        Self::get(action).field(query).button(request.t("搜索", "Search"))
     }
 
     /// A collapsed form that submits `decision=reject` with a required `reason`.
     pub(crate) fn rejection(lang: Lang, action: &str) -> Self {
         let (label, reason) =
             (lang.t("驳回", "Reject"), Field::text("reason", lang.t("驳回原因", "Reason")).required());
-        Self { question: Some((label, String::new())), ..Self::post(action) }
+        Self { confirmation: Some((label, String::new())), ..Self::post(action) }
             .field(reason)
             .with(label, "danger", "reject")
     }
@@ -153,7 +153,7 @@ impl Form {
         Self { is_vertical: true, ..self }
     }
 
-    pub(crate) fn about(self, table: Table) -> Self {
+    pub(crate) fn with_table(self, table: Table) -> Self {
         Self { table: Some(table), ..self }
     }
 
@@ -168,7 +168,7 @@ impl Form {
     }
 
     pub(crate) fn button(self, label: &str) -> Self {
-        let class = if self.changes { "" } else { "quiet" };
+        let class = if self.is_post { "" } else { "quiet" };
         self.with(label, class, "")
     }
 
@@ -181,8 +181,8 @@ impl Form {
     }
 
     /// Hidden behind `opener` until it is wanted, and sent by a button of the same words.
-    pub(crate) fn asking(self, opener: &'static str, consequence: &str) -> Self {
-        Self { question: Some((opener, consequence.to_owned())), ..self }.with(opener, "danger", "")
+    pub(crate) fn confirm(self, opener: &'static str, consequence: &str) -> Self {
+        Self { confirmation: Some((opener, consequence.to_owned())), ..self }.with(opener, "danger", "")
     }
 
     fn with(mut self, label: &str, class: &'static str, decision: &'static str) -> Self {
@@ -201,9 +201,9 @@ impl Form {
 
 /// Renders a form with the CSRF token and request id of its page.
 #[derive(Template)]
-#[template(path = "portal/sheet/form.html")]
+#[template(path = "portal/builder/form.html")]
 pub(super) struct FormHtml<'a> {
-    pub(super) p: &'a Page,
+    pub(super) p: &'a Layout,
     pub(super) form: &'a Form,
     /// Path of the request being handled.
     pub(super) request_path: &'a str,
@@ -214,6 +214,6 @@ impl HtmlSafe for FormHtml<'_> {}
 impl FormHtml<'_> {
     /// Returns true if the page's error results from submitting this form.
     fn has_error(&self) -> bool {
-        self.p.trouble.is_some() && self.form.action.split('?').next() == Some(self.request_path)
+        self.p.error.is_some() && self.form.action.split('?').next() == Some(self.request_path)
     }
 }

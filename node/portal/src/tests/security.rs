@@ -5,7 +5,7 @@ use mpss_domain::command;
 use super::*;
 
 #[tokio::test(start_paused = true)]
-async fn a_form_that_is_not_ours_moves_nothing() {
+async fn forged_form_is_rejected_without_effect() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
@@ -18,12 +18,12 @@ async fn a_form_that_is_not_ours_moves_nothing() {
     let before = site.trial.commands();
     for wrong in ["", &foreign, &token[1..]] {
         let form: Vec<_> = rest.into_iter().chain([("form_token", wrong)]).collect();
-        browser.post(&path, &form).await.says(403, "form_not_ours");
+        browser.post(&path, &form).await.assert_error(403, "form_not_ours");
     }
     let form: Vec<_> = rest.into_iter().chain([("form_token", token.as_str())]).collect();
     for origin in ["http://evil.test", "null", "http://portal.test.evil.test"] {
         browser.origin = Some(origin.to_owned());
-        browser.post(&path, &form).await.says(403, "form_not_ours");
+        browser.post(&path, &form).await.assert_error(403, "form_not_ours");
     }
     assert_eq!(site.trial.commands(), before, "nothing moved");
     // Phones that say nothing of where a form comes from have its token.
@@ -32,13 +32,13 @@ async fn a_form_that_is_not_ours_moves_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cookies_are_for_this_host_and_no_script() {
+async fn cookies_are_host_only_and_http_only() {
     for (secure, prefix) in [(true, "__Host-mpss-44-"), (false, "mpss-44-")] {
         let site = Site::open_with(|settings| settings.portal.cookie_secure = secure).await;
         site.trial.open(local(1), Money::yuan(1)).await;
         let mut browser = site.browser();
-        let seen = browser.signs_in(local(1), RIGHT).await;
-        let cookie = seen.set_cookies.iter().find(|cookie| cookie.contains("subscriber=")).unwrap();
+        let response = browser.sign_in(local(1), RIGHT).await;
+        let cookie = response.set_cookies.iter().find(|cookie| cookie.contains("subscriber=")).unwrap();
         assert!(cookie.starts_with(prefix) && cookie.contains("; Secure") == secure, "{cookie}");
         for flag in ["; HttpOnly", "; SameSite=Strict", "; Path=/"] {
             assert!(cookie.contains(flag), "{cookie}");
@@ -47,21 +47,21 @@ async fn cookies_are_for_this_host_and_no_script() {
         let page = browser.get("/accounts").await;
         assert_eq!(page.cache, "no-store");
         assert!(page.policy.starts_with("default-src 'none'; style-src 'self'"), "{}", page.policy);
-        browser.fills("/accounts", "/sign-out", &[]).await;
-        browser.get("/accounts").await.says(401, "not_signed_in");
+        browser.submit("/accounts", "/sign-out", &[]).await;
+        browser.get("/accounts").await.assert_error(401, "not_signed_in");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_session_ends_by_time_by_another_key_and_by_a_new_password() {
+async fn session_is_invalid_after_timeout_key_change_or_password_change() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
     let (cookie, value) = browser.cookies.iter().find(|(name, _)| name.ends_with("subscriber")).unwrap();
     let (cookie, value) = (cookie.clone(), value.clone());
-    let (seal, settings) = (Seal::new(&[0x8d; 32]), &site.trial.context.settings.portal);
-    let session = seal.open(&cookie, &value).unwrap();
+    let (keys, settings) = (SessionKeys::new(&[0x8d; 32]), &site.trial.context.settings.portal);
+    let session = keys.decrypt(&cookie, &value).unwrap();
     let now = session.used_ms;
-    let who = || Who::Subscriber { msisdn: local(1).number(), password: 1 };
+    let who = || Identity::Subscriber { msisdn: local(1).number(), password: 1 };
     for (used, begun, good) in [
         (now, now, true),
         (now - settings.idle_ms + 5_000, now - settings.idle_ms + 5_000, true),
@@ -70,15 +70,15 @@ async fn a_session_ends_by_time_by_another_key_and_by_a_new_password() {
     ] {
         let mut old = Session::begin(who(), begun, &OsRandom);
         old.used_ms = used;
-        browser.cookies.insert(cookie.clone(), seal.seal(&cookie, &old, &OsRandom));
-        let seen = browser.get("/accounts").await;
-        assert_eq!(seen.status.is_success(), good, "{used} {begun}: {}", seen.text);
+        browser.cookies.insert(cookie.clone(), keys.encrypt(&cookie, &old, &OsRandom));
+        let response = browser.get("/accounts").await;
+        assert_eq!(response.status.is_success(), good, "{used} {begun}: {}", response.text);
     }
-    let forged = Seal::new(&[0x8e; 32]).seal(&cookie, &session, &OsRandom);
-    let moved = seal.seal("mpss-44-guest", &session, &OsRandom);
+    let forged = SessionKeys::new(&[0x8e; 32]).encrypt(&cookie, &session, &OsRandom);
+    let moved = keys.encrypt("mpss-44-guest", &session, &OsRandom);
     for wrong in [forged, moved, value[1..].to_owned(), String::new()] {
         browser.cookies.insert(cookie.clone(), wrong);
-        browser.get("/accounts").await.says(401, "not_signed_in");
+        browser.get("/accounts").await.assert_error(401, "not_signed_in");
     }
     browser.cookies.insert(cookie.clone(), value);
     assert_eq!(browser.get("/accounts").await.status, StatusCode::OK);
@@ -91,11 +91,11 @@ async fn a_session_ends_by_time_by_another_key_and_by_a_new_password() {
         daily_limit: None,
     };
     site.trial.home.change_account(site.trial.request(), change).await.unwrap();
-    browser.get("/accounts").await.says(401, "not_signed_in");
+    browser.get("/accounts").await.assert_error(401, "not_signed_in");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_others_have_written_is_text() {
+async fn user_content_is_escaped() {
     let site = Site::open().await;
     let seller = site.sp("<script>sells").await;
     let product = site.upload(seller, "<script>is sold", "alice").await;
@@ -115,21 +115,21 @@ async fn what_others_have_written_is_text() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pages_are_plain_in_both_languages() {
+async fn pages_have_no_scripts_or_external_resources() {
     let site = Site::open().await;
     let product = site.trial.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
-    let order = browser.buys(product).await;
+    let order = browser.buy(product).await;
     let paths =
         ["/", "/accounts", "/texts", "/sign-in?x", "/nowhere", "/people/sign-in", "/desk", "/sp"].map(str::to_owned);
     for path in paths.into_iter().chain([order, format!("/goods/{product}")]) {
         for (language, tag) in [("zh-CN,zh;q=0.9", "zh-CN"), ("en-GB", "en")] {
             browser.language = language;
-            let seen = browser.get(&path).await;
-            if seen.status == StatusCode::SEE_OTHER {
+            let response = browser.get(&path).await;
+            if response.status == StatusCode::SEE_OTHER {
                 continue;
             }
-            let text = &seen.text;
+            let text = &response.text;
             assert!(text.starts_with("<!DOCTYPE html>") && text.contains(&format!("<html lang=\"{tag}\">")), "{path}");
             assert_eq!(text.matches("<h1>").count(), 1, "{path}");
             for (found, what) in [
@@ -153,7 +153,7 @@ async fn pages_are_plain_in_both_languages() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_language_that_is_chosen_stays() {
+async fn chosen_language_persists() {
     let site = Site::open().await;
     let mut browser = site.browser();
     assert!(browser.get("/?lang=zh").await.text.contains("<html lang=\"zh-CN\">"));
@@ -161,7 +161,7 @@ async fn a_language_that_is_chosen_stays() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_address_can_not_ask_for_ever() {
+async fn requests_are_rate_limited_per_address() {
     let site = Site::open_with(|settings| settings.portal.address_requests_per_second = 1).await;
     let mut browser = site.browser();
     let mut refused = 0;
@@ -172,11 +172,11 @@ async fn one_address_can_not_ask_for_ever() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_browser_without_cookies_is_told_so() {
+async fn form_without_cookies_returns_cookies_needed() {
     let site = Site::open().await;
     let mut browser = site.browser();
     let form = [("form_token", browser.get("/sign-in").await.field("form_token")), ("msisdn", local(1).to_string())];
     let form: Vec<_> = form.iter().map(|(name, value)| (*name, value.as_str())).collect();
     browser.cookies.clear();
-    browser.post("/sign-in", &form).await.says(403, "cookies_needed");
+    browser.post("/sign-in", &form).await.assert_error(403, "cookies_needed");
 }

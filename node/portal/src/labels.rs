@@ -1,6 +1,6 @@
 //! Chinese and English labels for the enum values and error codes of the API.
 
-use super::table::Lang;
+use super::lang::Lang;
 
 /// Colour of a status badge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,12 +32,12 @@ impl Tone {
 }
 
 /// What a word of the interface is called; the word itself when it has no name here.
-pub(crate) fn named(lang: Lang, word: &str) -> &str {
-    let found = NAMES.iter().find(|(known, _, _)| *known == word);
-    found.map_or(word, |(_, zh, en)| lang.t(*zh, *en))
+pub(crate) fn label(lang: Lang, value: &str) -> &str {
+    let found = LABELS.iter().find(|(known, _, _)| *known == value);
+    found.map_or(value, |(_, zh, en)| lang.t(*zh, *en))
 }
 
-const NAMES: &[(&str, &str, &str)] = &[
+const LABELS: &[(&str, &str, &str)] = &[
     // Kinds of account.
     ("virtual", "钱包余额", "Wallet balance"),
     ("communication", "话费账户", "Phone bill"),
@@ -134,7 +134,7 @@ const NAMES: &[(&str, &str, &str)] = &[
 ];
 
 /// What a person is told of an error by its code, where the API's own sentence is written for programs.
-pub(crate) fn error(lang: Lang, code: &str, field: &str) -> Option<&'static str> {
+pub(crate) fn error_text(lang: Lang, code: &str, field: &str) -> Option<&'static str> {
     let found = ERRORS.iter().find(|(known, of, _, _)| *known == code && (of.is_empty() || *of == field));
     found.map(|(_, _, zh, en)| lang.t(*zh, *en))
 }
@@ -172,12 +172,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_word_is_named_once_and_in_both_languages() {
+    fn labels_are_unique_and_bilingual() {
         let mut seen = std::collections::BTreeSet::new();
-        for (word, zh, en) in NAMES {
-            assert!(seen.insert(word), "{word} is named twice");
-            assert!(!zh.is_ascii() && en.is_ascii(), "{word}: {zh} {en}");
+        for (value, zh, en) in LABELS {
+            assert!(seen.insert(value), "{value} is named twice");
+            assert!(!zh.is_ascii() && en.is_ascii(), "{value}: {zh} {en}");
         }
-        assert_eq!(named(Lang::English, "no_such_word"), "no_such_word");
+        assert_eq!(label(Lang::English, "no_such_word"), "no_such_word");
     }
 }

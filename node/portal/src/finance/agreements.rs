@@ -1,0 +1,267 @@
+//! Terms to look at: agreements, fee plans, payout accounts and the accounting policy (accounting 4.1, 5.1). They are changed at
+//! the API, and approved here.
+
+use mpss_channels::http::ActChange;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::balancing::Way;
+use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::accounting::terms::{Authority, Period};
+use mpss_domain::staff::Act;
+use mpss_domain::{Money, SpId};
+use serde_json::Value;
+
+use super::console::Console;
+use super::labels::Labelled;
+use crate::builder::{Cell, PageBuilder, Table};
+use crate::request::{PageRequest, PageResult};
+use crate::routes::AGREEMENTS;
+
+/// The fields of terms as the API names them, in the order in which they are shown.
+const FIELDS: &[(&str, &str, &str)] = &[
+    ("version", "版本", "Version"),
+    ("valid_from", "生效日期", "Valid from"),
+    ("authority", "对账基准", "System of record"),
+    ("layout", "文件格式", "File format"),
+    ("their_cut", "对方日切时间", "Counterparty cut-off time"),
+    ("file_due", "文件时限（次日）", "File deadline (next day)"),
+    ("wait_files", "未达账等待期（文件数）", "Grace period for unmatched records (files)"),
+    ("tolerance_fen", "金额容差", "Tolerance"),
+    ("differences_max_ppm", "差错率上限", "Maximum difference rate"),
+    ("park", "差错自动挂账", "Auto-post differences to suspense"),
+    ("auto_max_fen", "自动处理上限", "Auto-resolution limit"),
+    ("approval_from_fen", "复核起点金额", "Approval threshold"),
+    ("write_off_auto_fen", "自动核销上限", "Auto write-off limit"),
+    ("suspense_days", "挂账期限（天）", "Suspense limit (days)"),
+    ("pays_late_acceptance", "逾期受理仍予结算", "Late acceptances are paid"),
+    ("payer", "付款户名", "Payer name"),
+    ("settle.period", "结算周期", "Settlement period"),
+    ("settle.day", "周期截止日", "Period end day"),
+    ("settle.delay_days", "付款账期（工作日）", "Payment terms (working days)"),
+    ("settle.reserve_ppm", "准备金比例", "Reserve rate"),
+    ("settle.reserve_days", "准备金留存（天）", "Reserve holding period (days)"),
+    ("settle.payout_min_fen", "起付额", "Minimum payout"),
+    ("settle.debt_days", "欠款期限（天）", "Debt limit (days)"),
+    ("refund_fee", "退款手续费", "Fee on refunds"),
+    ("product_id", "商品", "Product"),
+    ("application", "业务类型", "Product type"),
+    ("ppm", "比例", "Rate"),
+    ("upto_fen", "当月累计至", "Monthly volume up to"),
+    ("fixed_fen", "每笔固定费用", "Fixed fee per order"),
+    ("min_fen", "每笔最低", "Minimum fee"),
+    ("max_fen", "每笔封顶", "Maximum fee"),
+    ("sp_id", "商户", "Merchant"),
+    ("rules", "规则", "Rule"),
+    ("tiers", "档", "Tier"),
+    ("shares", "分成", "Share"),
+    ("name", "户名", "Account holder"),
+    ("bank", "开户行", "Bank"),
+    ("last_four", "账号末四位", "Last four digits"),
+    ("records_max", "话单文件条数上限", "Maximum records per CDR file"),
+    ("bytes_max", "话单文件字节上限", "Maximum bytes per CDR file"),
+    ("open_ms_max", "话单文件时长上限（毫秒）", "Maximum CDR file duration (ms)"),
+    ("holidays", "节假日", "Bank holidays"),
+    ("working_days", "调休工作日", "Weekend working days"),
+    ("net_debit_cap_fen", "省际净应付限额", "Net debit cap"),
+    ("positions_due", "省际头寸时限（次日）", "Position deadline (next day)"),
+];
+
+/// The name of a field; the API's own where it has none.
+pub(super) fn name(console: &Console<'_>, field: &str) -> Cell {
+    if let Some(class) = field.strip_prefix("auto.").and_then(Class::named) {
+        return Cell::text(format!("{}{}", console.t("自动处理：", "Automatic: "), class.label(console.lang)));
+    }
+    let known = |field: &str| {
+        FIELDS.iter().find(|(known, ..)| *known == field).map(|(_, zh, en)| console.t(*zh, *en).to_owned())
+    };
+    // Such as `rules.0.ppm`.
+    let part = |part: &str| match part.parse::<u32>() {
+        Ok(index) => format!("{} ·", u64::from(index) + 1),
+        Err(_) => known(part).unwrap_or_else(|| part.to_owned()),
+    };
+    Cell::text(known(field).unwrap_or_else(|| field.split('.').map(part).collect::<Vec<_>>().join(" ")))
+}
+
+/// The value of a field, in yuan, in per cent or in words.
+pub(super) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
+    let word = match (field, value) {
+        (_, "true") => Some(console.t("是", "Yes")),
+        (_, "false") => Some(console.t("否", "No")),
+        ("settle.period", "daily") => Some(console.t("按日", "Daily")),
+        ("settle.period", "weekly") => Some(console.t("按周", "Weekly")),
+        ("settle.period", "monthly") => Some(console.t("按月", "Monthly")),
+        _ if field.ends_with("sp_id") => {
+            value.parse().ok().and_then(|sp| console.state.sp(sp)).map(|sp| sp.name.as_str())
+        }
+        ("authority", _) => Authority::named(value).map(|authority| authority.label(console.lang)),
+        _ if field.ends_with("refund_fee") => RefundFee::named(value).map(|fee| refund_fee(console, fee)),
+        _ if field.starts_with("auto.") => Way::named(value).map(|way| way.label(console.lang)),
+        _ => None,
+    };
+    match value.parse() {
+        Ok(fen) if field.ends_with("_fen") => Cell::fen(fen),
+        Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
+        _ => Cell::text(word.unwrap_or(value)),
+    }
+}
+
+fn per_cent(ppm: i128) -> String {
+    let text = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
+    format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
+}
+
+fn refund_fee(console: &Console<'_>, fee: RefundFee) -> &'static str {
+    if fee == RefundFee::Returned {
+        console.t("按比例退还", "Returned pro rata")
+    } else {
+        console.t("不退还", "Not returned")
+    }
+}
+
+/// One version of the account that `with` is paid into, without its number.
+pub(super) fn account(console: &Console<'_>, with: &Counterparty, version: u32) -> Option<String> {
+    let (holder, account) = console.state.payout_account(with, version)?;
+    Some(format!("{holder} · {} ****{}", account.bank, account.last_four))
+}
+
+/// Every field of terms that says something.
+fn fields(console: &Console<'_>, terms: &Value) -> Table {
+    let mut all = ActChange::between([&Value::Null, terms]);
+    all.retain(|change| change.field != "counterparty");
+    all.sort_by_key(|change| FIELDS.iter().take_while(|(known, ..)| *known != change.field).count());
+    let mut table = Table::new([console.t("条款", "Term"), console.t("内容", "Value")]).side_by_side();
+    all.iter()
+        .for_each(|change| table.row([name(console, &change.field), value(console, &change.field, &change.after)]));
+    table
+}
+
+pub(super) async fn list(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::AccountingRead).await?;
+    let mut page = console.nav_page(AGREEMENTS);
+    page.hint(console.t(
+        "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），由他人在“财务复核”中复核后生效。",
+        "Agreements, fee plans and payout accounts are submitted through the API (for example PUT /v1/agreements/bank). They take effect once another user approves them under “Approvals”.",
+    ));
+    let sps = console.state.sps().map(|sp| Counterparty::Sp(sp.id));
+    let agreed = console.state.agreements().map(|terms| terms.counterparty.clone());
+    let (parties, paged) =
+        page.paginate(agreed.filter(|with| !matches!(with, Counterparty::Sp(_))).chain(sps).collect());
+    let mut table = Table::new([
+        console.t("签约方", "Counterparty"),
+        console.t("生效日期", "Valid from"),
+        console.t("对账基准", "System of record"),
+        console.t("结算周期", "Settlement period"),
+        console.t("复核起点金额", "Approval threshold"),
+    ]);
+    for with in parties {
+        let terms =
+            console.state.agreement_on(&with, console.today()).or(console.state.agreement_versions(&with).last());
+        let none =
+            || [Cell::text(console.t("未签协议", "No agreement")), Cell::default(), Cell::default(), Cell::default()];
+        let cells = terms.map_or_else(none, |terms| {
+            let days = terms.settle.delay_days;
+            let period = match terms.settle.period {
+                Period::Daily => console.t(format!("按日，T+{days}"), format!("Daily, T+{days}")),
+                Period::Weekly(_) => console.t(format!("按周，T+{days}"), format!("Weekly, T+{days}")),
+                Period::Monthly(_) => console.t(format!("按月，T+{days}"), format!("Monthly, T+{days}")),
+            };
+            let class = if terms.counterparty == with { "" } else { console.t("通用协议", "default agreement") };
+            [
+                Cell::day(terms.valid_from).caption(class),
+                Cell::text(terms.authority.label(console.lang)),
+                Cell::text(period),
+                Cell::money(terms.approval_from),
+            ]
+        });
+        table.row([console.party_at(AGREEMENTS, &with)].into_iter().chain(cells));
+    }
+    page.table_or(table, console.t("暂无协议。", "No agreements yet."));
+    page.pagination(paged);
+    // Whole account numbers are for the payout file alone.
+    let mut policy = console.state.accounting_policy().to_json();
+    policy["custody_account"] = Value::Null;
+    page.section(console.t("账务策略", "Accounting policy"), fields(&console, &policy));
+    Ok(page.render(None))
+}
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::AccountingRead).await?;
+    let (state, today) = (&console.state, console.today());
+    let with = console.lookup(|state, with: Counterparty| state.check_counterparty(&with).is_ok().then_some(with))?;
+    let here = format!("{AGREEMENTS}/{}", mpss_channels::http::encoded(request.id()));
+    let mut page = console.page(&format!("{} · {}", console.t("协议", "Agreements"), console.party(&with)), &here);
+    if let Some(account) = account(&console, &with, state.payout_account_version(&with)) {
+        page.facts(vec![(console.t("收款账户", "Payout account"), Cell::text(account))]);
+    }
+    if let Counterparty::Sp(sp) = with {
+        add_fee_plans(&console, &mut page, sp);
+    }
+    page.heading(console.t("现行协议", "Current agreement"));
+    let now = state.agreement_on(&with, today).map(|terms| fields(&console, &terms.to_json()));
+    page.table_or(now.unwrap_or_default(), console.t("未签协议。", "No agreement."));
+    for terms in state.agreement_versions(&with).iter().filter(|terms| terms.valid_from > today) {
+        let from = terms.valid_from;
+        page.section(
+            &console.t(format!("自 {from} 起的协议"), format!("Agreement from {from}")),
+            fields(&console, &terms.to_json()),
+        );
+    }
+    Ok(page.render(None))
+}
+
+/// A merchant's fee plan in force, and those to come.
+pub(crate) fn add_fee_plans(console: &Console<'_>, page: &mut PageBuilder<'_>, sp: SpId) {
+    page.heading(console.t("现行费率", "Current fees"));
+    match console.state.fee_plan_on(sp, console.today()) {
+        Some(plan) => add_fee_plan(console, page, plan),
+        None => page.empty_state(console.t("不收取手续费。", "No fees are charged.")),
+    }
+    let coming = console.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > console.today());
+    // Of two plans from the same day, one has replaced the other.
+    for from in coming.collect::<std::collections::BTreeSet<_>>() {
+        page.heading(&console.t(format!("自 {from} 起的费率"), format!("Fees from {from}")));
+        console.state.fee_plan_on(sp, from).into_iter().for_each(|plan| add_fee_plan(console, page, plan));
+    }
+}
+
+fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePlan) {
+    let mut table = Table::new([
+        console.t("适用范围", "Applies to"),
+        console.t("费率", "Rate"),
+        console.t("每笔固定费用", "Fixed fee per order"),
+        console.t("每笔最低", "Minimum fee"),
+        console.t("每笔封顶", "Maximum fee"),
+        console.t("退款手续费", "Fee on refunds"),
+    ]);
+    for rule in &plan.rules {
+        let product = rule
+            .product
+            .map(|id| console.state.product(id).map_or(id.to_string(), |product| product.terms().title.clone()));
+        let application =
+            rule.application.map(|application| crate::labels::label(console.lang, application.name()).to_owned());
+        table.row([
+            Cell::text(product.or(application).unwrap_or_else(|| console.t("全部商品", "All products").to_owned())),
+            Cell::text(rate(console, rule)),
+            Cell::money_if_any(rule.fixed),
+            Cell::money_if_any(rule.min),
+            rule.max.map(Cell::money).unwrap_or_default(),
+            Cell::text(refund_fee(console, rule.refund_fee.unwrap_or(plan.refund_fee))),
+        ]);
+    }
+    page.table_or(table, console.t("不收取手续费。", "No fees are charged."));
+    if !plan.shares.is_empty() {
+        let shares =
+            plan.shares.iter().map(|(sp, ppm)| format!("{} {}", console.sp_name(*sp), per_cent((*ppm).into())));
+        let shares = shares.collect::<Vec<_>>().join(" · ");
+        page.hint(&console.t(format!("扣除手续费后分成：{shares}"), format!("Revenue shares after fees: {shares}")));
+    }
+}
+
+fn rate(console: &Console<'_>, rule: &FeeRule) -> String {
+    let tier = |upto: Option<Money>, rate: String| match upto.map(|upto| Cell::money(upto).plain_text()) {
+        Some(upto) => console.t(format!("当月 {upto} 以内 {rate}"), format!("{rate} up to {upto} a month")),
+        None => console.t(format!("超出部分 {rate}"), format!("{rate} beyond")),
+    };
+    let tiers: Vec<_> = rule.tiers.iter().map(|one| tier(one.upto, per_cent(one.ppm.into()))).collect();
+    if tiers.is_empty() { per_cent(rule.ppm.into()) } else { tiers.join(console.t("；", "; ")) }
+}

@@ -1,0 +1,153 @@
+//! The standing of one counterparty, as finance and the merchant itself see it (accounting 5.5); drawing its settlement.
+
+use mpss_channels::http::{ApiProblem, encoded};
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::lines::Party;
+use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
+use mpss_domain::staff::Act;
+use mpss_domain::{BusinessDay, Money};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::console::Console;
+use super::{settlements, statement};
+use crate::builder::{Cell, Field, Form, PageBuilder, Table};
+use crate::request::{PageRequest, PageResult};
+use crate::routes::{AGREEMENTS, BALANCES, SETTLEMENTS};
+
+#[derive(Deserialize)]
+struct SettlementResponse {
+    settlement_id: String,
+}
+
+/// What a merchant owes us.
+pub(super) fn debt(party: &Party) -> Money {
+    if matches!(party.counterparty, Counterparty::Sp(_)) { (-party.carried).max(Money::ZERO) } else { Money::ZERO }
+}
+
+/// The last day of the newest period that is over, or else of the one that is running.
+fn settles_upto(console: &Console<'_>, with: &Counterparty) -> Option<BusinessDay> {
+    let period = console.state.terms_on(with, console.today()).settle.period;
+    let ends: Vec<_> = console.state.unsettled(with).map(|(day, _)| period.end_of(day)).collect();
+    ends.iter().rfind(|end| **end < console.today()).or(ends.first()).copied()
+}
+
+/// The next settlement, as it would be now; `None` while no line waits for one.
+pub(super) fn next(console: &Console<'_>, with: &Counterparty) -> Option<Settlement> {
+    let drawn = console.state.settlements_of(with).last().filter(|row| row.status == SettlementStatus::Drawn);
+    drawn.cloned().or_else(|| console.state.settlement_preview(with, settles_upto(console, with)?))
+}
+
+/// What is paid next and when, what is on its way, pending, reserve and debt.
+pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
+    let (next, party) = (next(console, with), console.state.party(with));
+    let (label, amount) = match &next {
+        Some(next) if next.expected.is_positive() => (console.t("下期应收", "Next receivable"), next.expected),
+        next => (console.t("下期结算金额", "Next payout"), next.as_ref().map_or(Money::ZERO, |next| next.payout)),
+    };
+    let when = next.map(|next| (next.upto_day, next.due_on)).map(|(upto, due)| match upto < console.today() {
+        true => console.t(format!("付款日 {due}"), format!("due on {due}")),
+        false => console.t(format!("截至目前；付款日 {due}"), format!("so far; due on {due}")),
+    });
+    let is_unpaid = |row: &&Settlement| {
+        matches!(row.status, SettlementStatus::Approved | SettlementStatus::Instructed | SettlementStatus::Returned)
+    };
+    let unpaid = console.state.settlements_of(with).filter(is_unpaid).map(|row| row.payout + row.expected).sum();
+    let mut figures = vec![
+        (label, Cell::money(amount).caption(when.unwrap_or_default())),
+        (console.t("已结算，待到账", "Settled, awaiting payment"), Cell::money(unpaid)),
+    ];
+    if let Some(party) = party.filter(|_| matches!(with, Counterparty::Sp(_))) {
+        let since = party.debt_since.map(|day| console.t(format!("自 {day} 起"), format!("since {day}")));
+        figures.extend([
+            (console.t("待交付订单", "Pending delivery"), Cell::money(party.pending)),
+            (console.t("风险准备金", "Reserve"), Cell::money(party.reserve())),
+        ]);
+        if debt(party).is_positive() {
+            figures.push((
+                console.t("欠款", "Debt"),
+                Cell::money(debt(party)).highlighted(true).caption(since.unwrap_or_default()),
+            ));
+        }
+        if party.pool != Money::ZERO {
+            figures.push((console.t("奖池余额", "Prize pool balance"), Cell::money(party.pool)));
+        }
+    }
+    page.figures(figures);
+    if console.state.payout_account_failed(with) {
+        page.warning(console.t(
+            "上一笔出款被银行退回。更换收款账户后才能再次出款。",
+            "The bank returned the last payout. Payouts are on hold until the payout account is changed.",
+        ));
+    }
+}
+
+/// The days that are not settled, the parts of the reserve, and the settlements so far.
+pub(crate) fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
+    let mut days = Table::new([
+        console.t("日期", "Date"),
+        console.t("交易额", "Gross"),
+        console.t("退款与冲正", "Refunds and reversals"),
+        console.t("手续费", "Fees"),
+        console.t("净额", "Net"),
+    ]);
+    for (day, sums) in console.state.unsettled(with) {
+        let amounts = [sums.sales, -sums.back, -sums.fees, sums.sales - sums.back - sums.fees];
+        days.row([Cell::day(day)].into_iter().chain(amounts.map(Cell::money)));
+    }
+    page.section(console.t("未结算交易", "Unsettled"), days);
+
+    let mut reserves = Table::new([console.t("返还日期", "Release date"), console.t("金额", "Amount")]);
+    for (day, amount) in console.state.party(with).iter().flat_map(|party| &party.reserves) {
+        reserves.row([Cell::day(*day), Cell::money(*amount)]);
+    }
+    page.section(console.t("风险准备金", "Reserve"), reserves);
+
+    let mut all: Vec<_> = console.state.settlements_of(with).collect();
+    all.reverse();
+    let (rows, paged) = page.paginate(all);
+    page.heading(console.t("结算单", "Settlements"));
+    page.table_or(statement::table(console, rows), console.t("暂无结算单。", "No settlements yet."));
+    page.pagination(paged);
+}
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    render(&Console::open(&request, Act::AccountingRead).await?, None)
+}
+
+fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
+    let state = &console.state;
+    let with = console.lookup(|state, with: Counterparty| {
+        (with.is_settled() && state.check_counterparty(&with).is_ok()).then_some(with)
+    })?;
+    let id = encoded(&with.to_string());
+    let here = format!("{BALANCES}/{id}");
+    let mut page = console.page(&format!("{} · {}", console.t("结算", "Settlement"), console.party(&with)), &here);
+    add_figures(console, &mut page, &with);
+    page.links(vec![
+        Cell::text(console.t("协议、费率与收款账户", "Agreement, fees and payout account"))
+            .link(format!("{AGREEMENTS}/{id}")),
+    ]);
+    if state.agreement_on(&with, console.today()).is_none() {
+        page.note(console.t("未签订协议，不能结算。", "Settlement requires an agreement with this counterparty."));
+    } else if console.request.can(Act::SettlementMake) && !settlements::has_pending_settlement(console, &with) {
+        let upto = settles_upto(console, &with).unwrap_or(console.today()).min(console.days_ago(1));
+        let day = Field::day("upto_day", console.t("结算截止日（须已日切）", "Settle through (a past business date)"))
+            .value(upto)
+            .required();
+        page.form(Form::post(here).field(day).button(console.t("生成结算单", "Create settlement")));
+    }
+    add_lists(console, &mut page, &with);
+    Ok(page.render(problem))
+}
+
+pub(super) async fn create_settlement(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Act::SettlementMake).await?;
+    match console
+        .change(&["settlements"], json!({ "counterparty": request.id(), "upto_day": request.form.get("upto_day") }))
+        .await
+    {
+        Ok(SettlementResponse { settlement_id }) => Ok(request.redirect(&format!("{SETTLEMENTS}/{settlement_id}"))),
+        Err(problem) => render(&console, Some(&problem)),
+    }
+}

@@ -1,0 +1,203 @@
+//! The day at a glance: is everything in, what is wrong, and what waits for whom.
+
+use std::collections::BTreeSet;
+
+use mpss_channels::http::ApiProblem;
+use mpss_core::accounting::alarms;
+use mpss_domain::BusinessDay;
+use mpss_domain::accounting::balancing::DifferenceStatus;
+use mpss_domain::accounting::reconciliation::RunStatus;
+use mpss_domain::accounting::{Alarm, AlarmCode, Counterparty};
+use mpss_domain::staff::Act;
+
+use super::approvals::PendingApprovals;
+use super::console::Console;
+use super::labels::Labelled;
+use super::{days, payouts, run, settlements, upload};
+use crate::builder::{Cell, PageBuilder, Table, Tone};
+use crate::request::{PageRequest, PageResult};
+use crate::routes::{APPROVALS, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, RUNS, SETTLEMENTS, SUSPENSE};
+
+/// Days in the grid, the open one among them.
+const GRID_DAYS: u32 = 7;
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    Ok(render(&Console::open(&request, Act::AccountingRead).await?, None))
+}
+
+pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axum::response::Response {
+    let (state, today) = (&console.state, console.today());
+    let mut page = console.page(&console.t(format!("工作台 · {today}"), format!("Overview · {today}")), OVERVIEW);
+    upload::explain(console, &mut page, problem);
+    let pending = PendingApprovals::of(state);
+    let payable = payouts::payable(state).map(|row| row.payout).sum();
+    page.figures(vec![
+        (
+            console.t("未平账差错", "Unresolved differences"),
+            Cell::count(state.open_differences().count()).link(DIFFERENCES),
+        ),
+        (console.t("挂账余额", "Suspense balance"), super::suspense::balance(console).link(SUSPENSE)),
+        (console.t("待复核", "Pending approval"), Cell::count(pending.makers().len()).link(APPROVALS)),
+        (console.t("待出款", "Pending payouts"), Cell::money(payable).link(SETTLEMENTS)),
+    ]);
+
+    add_alarms(console, &mut page);
+    add_tasks(console, &mut page, &pending);
+    add_grid(console, &mut page);
+    if console.request.can(Act::ReconUpload) {
+        page.heading(console.t("上传对账文件", "Upload a reconciliation file"));
+        page.form(upload::form(console));
+    }
+    page.render(problem)
+}
+
+/// One line for each cause, with the oldest few of it.
+fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+    let mut all = alarms::holding(&console.request.portal.context);
+    all.sort_by_key(|alarm| (alarm.code, alarm.since));
+    let line = |same: &[Alarm]| {
+        let code = same[0].code;
+        let path = match code {
+            AlarmCode::CdrReceiptMissing | AlarmCode::CdrFileDiffers if console.request.can(Act::CdrRead) => {
+                Some(CDR_FILES)
+            }
+            AlarmCode::SuspenseOld => Some(SUSPENSE),
+            AlarmCode::SpOwes => Some(SETTLEMENTS),
+            AlarmCode::CloseFailed | AlarmCode::ClearingDiffers | AlarmCode::ProvinceExposed => Some(DAYS),
+            AlarmCode::CustodyShort => Some(CUSTODY),
+            _ => None,
+        };
+        let about: Vec<_> = same.iter().take(3).map(|alarm| alarm_subject(console, alarm)).collect();
+        let more = if same.len() > about.len() { " …" } else { "" };
+        let what = Cell::text(code.label(console.lang)).caption(about.join(" · ") + more);
+        (path.into_iter().fold(what, Cell::link), Cell::badge(&same.len().to_string(), Tone::Bad))
+    };
+    if !all.is_empty() {
+        page.heading(console.t("告警", "Alerts"));
+        page.list(all.chunk_by(|one, next| one.code == next.code).map(line).collect());
+    }
+}
+
+/// What an alarm concerns, with counterparties by their names.
+fn alarm_subject(console: &Console<'_>, alarm: &Alarm) -> String {
+    let text = &alarm.about;
+    if alarm.code == AlarmCode::CdrReceiptMissing {
+        return console.t(format!("第 {text} 号文件"), format!("File {text}"));
+    }
+    // Who owes the missing money is on the page that the alarm leads to.
+    let text = text.split_once(';').filter(|_| alarm.code == AlarmCode::CustodyShort).map_or(&**text, |(sum, _)| sum);
+    let named =
+        |word: &str| word.trim_end_matches(':').parse().map_or_else(|_| word.to_owned(), |party| console.party(&party));
+    text.split(' ').map(named).collect::<Vec<_>>().join(" ")
+}
+
+/// What whoever asks can do now, and what waits for somebody else.
+fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, pending: &PendingApprovals<'_>) {
+    let (state, makers) = (&console.state, pending.makers());
+    let own = makers.iter().filter(|by| console.is_maker(by)).count();
+    let undecided =
+        state.open_differences().filter(|row| row.status != DifferenceStatus::Proposed && row.claim_due.is_none());
+    let claims = state.open_differences().filter(|row| row.claim_due.is_some()).count();
+    let due = state.parties().filter(|party| settlements::is_due(console, &party.counterparty)).count();
+    let lines = [
+        (
+            Some(Act::ReconApprove),
+            console.t("复核调账、结算单和协议变更", "Approve adjustments, settlements and agreements"),
+            APPROVALS,
+            makers.len() - own,
+        ),
+        (Some(Act::ReconAdjust), console.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.count()),
+        (Some(Act::SettlementMake), console.t("生成到期的结算单", "Create due settlements"), SETTLEMENTS, due),
+        (
+            Some(Act::PayoutRelease),
+            console.t("向银行发出出款指令", "Send payout instructions to the bank"),
+            SETTLEMENTS,
+            payouts::payable(state).count(),
+        ),
+        (None, console.t("我已提交，等待他人复核", "Submitted by me, pending approval"), APPROVALS, own),
+        (None, console.t("已追讨，等待对方补款", "Claimed, awaiting counterparty payment"), SUSPENSE, claims),
+        (
+            None,
+            console.t("已发出款指令，等待银行对账单", "Payout sent, awaiting bank statement"),
+            SETTLEMENTS,
+            payouts::in_transit(state),
+        ),
+    ];
+    let (mut mine, mut others) = (Vec::new(), Vec::new());
+    for (permission, what, path, count) in lines.into_iter().filter(|(.., count)| *count > 0) {
+        let (list, tone) = if permission.is_some_and(|permission| console.request.can(permission)) {
+            (&mut mine, Tone::Warn)
+        } else {
+            (&mut others, Tone::Plain)
+        };
+        list.push((Cell::text(what).link(path), Cell::badge(&count.to_string(), tone)));
+    }
+
+    if console.request.can(Act::ReconAdjust) {
+        page.heading(console.t("我的待办", "My tasks"));
+        if mine.is_empty() {
+            page.empty_state(console.t("暂无待办事项。", "No pending tasks."))
+        } else {
+            page.list(mine)
+        }
+    }
+    if !others.is_empty() {
+        page.heading(console.t("待他人处理", "Waiting on others"));
+        page.list(others);
+    }
+}
+
+/// Counterparties by days; those with something open come first.
+fn add_grid(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+    let state = &console.state;
+    let requested = console.request.query.get("until").parse().ok();
+    let last = requested.map_or(console.today(), |day: BusinessDay| day.min(console.today()));
+    let oldest = state.days().next().map_or(console.today(), |day| day.cut.day).min(last);
+    let first = BusinessDay(last.0.saturating_sub(GRID_DAYS - 1)).max(oldest);
+    let shown: Vec<_> = (first.0..=last.0).rev().map(BusinessDay).collect();
+
+    let with_runs = state.runs().filter(|run| (first..=last).contains(&run.day)).map(|run| &run.counterparty);
+    // Merchants and agents are many, and most send no file.
+    let active = state.parties().filter(|party| party.newest_day.0 >= first).map(|party| &party.counterparty);
+    let channels = active.filter(|party| party.account().is_some() && party.class().is_none());
+    let mut parties: Vec<_> = with_runs.chain(channels).collect::<BTreeSet<_>>().into_iter().collect();
+    parties.sort_by_cached_key(|party| {
+        let mut runs = shown.iter().filter_map(|day| state.run_of(party, *day));
+        (
+            party.class().is_some(),
+            runs.all(|run| matches!(state.run_status(run), RunStatus::Matched | RunStatus::Closed)),
+        )
+    });
+
+    let (parties, paged) = page.paginate(parties);
+    let headings = shown.iter().map(|day| day.to_string().split_off(5));
+    let mut grid = Table::new([console.t("对账方", "Counterparty").to_owned()].into_iter().chain(headings));
+    let closes = shown.iter().map(|day| days::status(console, *day).link(format!("{DAYS}/{day}")));
+    grid.row([Cell::text(console.t("日终轧账", "Day-end close"))].into_iter().chain(closes));
+    for party in parties {
+        grid.row(
+            [Cell::text(console.party(party))].into_iter().chain(shown.iter().map(|day| cell(console, party, *day))),
+        );
+    }
+    page.heading(console.t("对账与轧账", "Reconciliation and close"));
+    page.table(grid);
+    page.pagination(paged);
+
+    let at = |day: u32| format!("{OVERVIEW}?until={}", BusinessDay(day));
+    let newer =
+        (last < console.today()).then(|| Cell::text(console.t("← 较新", "← Newer")).link(at(last.0 + GRID_DAYS)));
+    let older = (first > oldest).then(|| Cell::text(console.t("更早 →", "Older →")).link(at(first.0 - 1)));
+    page.links(newer.into_iter().chain(older).collect());
+}
+
+fn cell(console: &Console<'_>, party: &Counterparty, day: BusinessDay) -> Cell {
+    let Some(run) = console.state.run_of(party, day) else { return Cell::default() };
+    let open = console.state.differences_of(run.id).filter(|row| !row.status.is_over()).count();
+    let below = match (run.file().map(|file| file.lines), open) {
+        (None, _) => String::new(),
+        (Some(1), 0) => console.t("1 笔", "1 record").to_owned(),
+        (Some(lines), 0) => console.t(format!("{lines} 笔"), format!("{lines} records")),
+        (Some(_), open) => console.t(format!("{open} 笔未平账"), format!("{open} unresolved")),
+    };
+    run::status(console, run).link(format!("{RUNS}/{}", run.id)).caption(below)
+}

@@ -1,0 +1,99 @@
+//! Acts that wait for a second person, each with its consequences.
+
+use mpss_channels::http::{ActBody, ApiProblem};
+use mpss_domain::staff::Act;
+use serde_json::json;
+
+use crate::builder::{Cell, Form, PageBuilder, Table};
+use crate::labels::label;
+use crate::request::{PageRequest, PageResult};
+use crate::routes::PENDING_APPROVALS;
+use crate::view::IgnoredBody;
+
+pub(super) async fn show(request: PageRequest) -> PageResult {
+    render(&request, None).await
+}
+
+async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
+    request.staff_name().ok_or_else(|| request.not_signed_in())?;
+    let after = request.query.non_empty("after").map(|after| ("after", after));
+    let approvals: Vec<ActBody> = request.or_error_page(request.api().get(&["acts"], after.as_slice()).await)?;
+    let decided: Option<ActBody> = match request.query.non_empty("decided") {
+        Some(id) => request.or_error_page(request.api().get(&["acts", id], &[]).await)?,
+        None => None,
+    };
+    let mut page = PageBuilder::new(request, request.t("待复核", "Pending approvals"), PENDING_APPROVALS);
+    if let Some(approval) = decided {
+        let status = label(request.lang, if approval.status == "done" { "approved" } else { &approval.status });
+        page.status(format!("{status} · {} · {}", title(request, &approval), approval.about.join(" · ")));
+        if let Some(code) = approval.approver_code {
+            page.figures(vec![(request.t("激活码", "Activation code"), Cell::text(code))]);
+            page.hint(request.t(
+                "请将此激活码直接告知被邀请人，切勿告知发起人。",
+                "Give this code directly to the invited user, never to the requester.",
+            ));
+        }
+    }
+    if approvals.is_empty() {
+        page.empty_state(request.t("暂无待复核事项。", "Nothing is awaiting approval."));
+    }
+    for approval in &approvals {
+        page.card(&approval.act_id, |page| add_request(request, page, approval));
+    }
+    if let Some(last) = approvals.get(ActBody::PAGE - 1) {
+        page.links(vec![
+            Cell::text(request.t("下一页", "Next")).link(format!("{PENDING_APPROVALS}?after={}", last.act_id)),
+        ]);
+    }
+    Ok(page.render(problem))
+}
+
+fn title<'a>(request: &PageRequest, approval: &'a ActBody) -> &'a str {
+    Act::named(&approval.act).map_or(&approval.act, |act| request.t(act.rule().zh, act.rule().en))
+}
+
+/// Adds one approval request: what it would change, post and send, and the forms to decide it.
+fn add_request(request: &PageRequest, page: &mut PageBuilder<'_>, approval: &ActBody) {
+    page.heading(title(request, approval));
+    let mut facts = vec![
+        (request.t("发起人", "Requested by"), Cell::text(&approval.who)),
+        (request.t("事由", "Reason"), Cell::text(&approval.reason)),
+        (request.t("操作对象", "Subject"), Cell::text(approval.about.join(" · "))),
+    ];
+    for posting in &approval.postings {
+        let side = if posting.amount.starts_with('-') { request.t("贷", "Credit") } else { request.t("借", "Debit") };
+        facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(&posting.account)));
+    }
+    facts.extend(approval.texts.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
+    facts.push((request.t("有效期至", "Expires"), Cell::timestamp(&approval.lapses_at)));
+    facts.push((request.t("申请编号", "Request ID"), Cell::text(&approval.act_id)));
+    page.facts(facts);
+    if !approval.changes.is_empty() {
+        let headings = [request.t("字段", "Field"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];
+        let mut table = Table::new(headings).side_by_side();
+        for change in &approval.changes {
+            table.row([&change.field, &change.before, &change.after].map(Cell::text));
+        }
+        page.table(table);
+    }
+
+    let action = format!("{PENDING_APPROVALS}/{}", approval.act_id);
+    match &approval.refusal {
+        Some(code) => page.refusal(code),
+        None => page.form(Form::post(&action).approving(request.t("通过", "Approve"))),
+    }
+    if approval.refusal.as_deref() != Some("not_permitted") {
+        page.form(Form::rejection(request.lang, &action));
+    }
+}
+
+pub(super) async fn decide(request: PageRequest) -> PageResult {
+    let key =
+        request.or_error_page(request.idempotency_key(request.staff_name().ok_or_else(|| request.not_signed_in())?))?;
+    let body =
+        json!({ "approved": request.form.get("decision") == "approve", "reason": request.form.non_empty("reason") });
+    match request.api().post(&["acts", request.id(), "decision"], &key, Some(&body)).await {
+        Ok(IgnoredBody {}) => Ok(request.redirect(&format!("{PENDING_APPROVALS}?decided={}", request.id()))),
+        Err(problem) => render(&request, Some(&problem)).await,
+    }
+}

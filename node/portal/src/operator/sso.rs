@@ -1,0 +1,66 @@
+//! Company sign-in. Nonce and verifier are derived from the browser's cookie, so any node can finish an attempt, and no
+//! other browser can.
+
+use axum::http::HeaderMap;
+use axum::http::header::HOST;
+use axum::response::Response;
+use mpss_channels::http::ApiProblem;
+use mpss_channels::intake::EdgeCode;
+use mpss_gateways::oidc::{Attempt, OidcError, Provider};
+
+use super::sign_in::{enter, render};
+use crate::request::{PageRequest, PageResult};
+use crate::session::random_id;
+
+pub(super) const BACK: &str = "/operator/company/back";
+
+fn attempt(request: &PageRequest, headers: &HeaderMap, state: String) -> Attempt {
+    let derived = |part: &str| {
+        request.portal.session_keys.idempotency_key(&request.browser_id(), &format!("oidc {part} {state}"))
+    };
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    Attempt {
+        redirect_uri: format!("https://{host}{BACK}"),
+        nonce: derived("nonce"),
+        verifier: derived("a") + &derived("b"),
+        state,
+    }
+}
+
+fn unavailable(error: OidcError) -> ApiProblem {
+    tracing::warn!(%error, "the company's sign-in cannot be used");
+    EdgeCode::Unavailable.into()
+}
+
+async fn provider(request: &PageRequest) -> Result<Provider<'_>, ApiProblem> {
+    let settings = &request.portal.context.settings.operator.oidc;
+    if settings.issuer.is_empty() {
+        return Err(EdgeCode::UnknownRoute.into());
+    }
+    request.portal.api.admit_sign_in(None, &request.address)?;
+    Provider::discover(settings).await.map_err(unavailable)
+}
+
+pub(super) async fn begin(headers: HeaderMap, request: PageRequest) -> Response {
+    let attempt = attempt(&request, &headers, random_id(&*request.portal.context.seams.random));
+    match provider(&request).await.and_then(|provider| provider.page(&attempt).map_err(unavailable)) {
+        Ok(url) => request.redirect(&url),
+        Err(problem) => render(&request, Some(&problem)),
+    }
+}
+
+pub(super) async fn back(headers: HeaderMap, request: PageRequest) -> PageResult {
+    let attempt = attempt(&request, &headers, request.query.get("state").to_owned());
+    let account = request.or_error_page(provider(&request).await)?.account(&attempt, request.query.get("code")).await;
+    let account = account.inspect_err(|error| tracing::warn!(%error, "a company sign-in is refused")).ok();
+    let result = request.portal.api.staff().sign_in_by_company(account.as_deref(), &request.address).await;
+    let result = result.map_err(ApiProblem::from).map_err(|problem| match problem.status {
+        422 => ApiProblem {
+            detail: "This company account is not authorized. Please contact a security officer.".to_owned(),
+            detail_zh: "该企业账号无法登录，请联系安全管理员。".to_owned(),
+            ..problem
+        },
+        _ => problem,
+    });
+    Ok(enter(request, result))
+}

@@ -1,0 +1,183 @@
+//! One product, and the form that buys it.
+
+use askama::Template;
+use axum::http::StatusCode;
+use axum::response::Response;
+use mpss_channels::http::ApiProblem;
+
+use crate::layout::{FormError, Layout, status_of};
+use crate::request::PageRequest;
+use crate::view::{Account, Bill, CatalogueItem, fen};
+
+#[derive(Template)]
+#[template(path = "portal/subscriber/product.html")]
+struct ProductPage {
+    p: Layout,
+    product: CatalogueItem,
+    number: String,
+    /// The number has not signed in.
+    guest: bool,
+    accounts: Vec<AccountOption>,
+    /// The bill that was looked up and is due.
+    bill: Option<Bill>,
+    /// Fields to fill in again after an error.
+    input: CheckoutInput,
+}
+
+/// Asks whose number it is, before goods are shown to somebody who came by a link.
+#[derive(Template)]
+#[template(path = "portal/subscriber/number.html")]
+struct NumberPage {
+    p: Layout,
+    action: String,
+    number: String,
+}
+
+/// An account that the buyer may choose. One that can not pay now is shown as what it is: whoever froze it must not find
+/// another one charged in its place.
+struct AccountOption {
+    kind: String,
+    balance: Option<String>,
+    /// Its status, when it can not pay now.
+    stopped: Option<String>,
+    chosen: bool,
+}
+
+/// Submitted fields; no secret.
+#[derive(Default)]
+pub(super) struct CheckoutInput {
+    quantity: String,
+    bill_number: String,
+    recipient_name: String,
+    recipient_phone: String,
+    recipient_address: String,
+    account_kind: String,
+    by_sms: bool,
+    /// Taken with the form, so that a repetition stays one.
+    request_id: String,
+}
+
+impl CheckoutInput {
+    pub(super) fn of(request: &PageRequest) -> Self {
+        let field = |name: &str| request.form.get(name).to_owned();
+        Self {
+            quantity: field("quantity"),
+            bill_number: field("bill_number"),
+            recipient_name: field("recipient_name"),
+            recipient_phone: field("recipient_phone"),
+            recipient_address: field("recipient_address"),
+            account_kind: field("account_kind"),
+            by_sms: request.form.get("how") == "sms",
+            request_id: String::new(),
+        }
+    }
+}
+
+pub(super) async fn show(request: PageRequest) -> Response {
+    let number = request.number();
+    render(&request, &number, CheckoutInput::default(), None).await
+}
+
+/// The page of a product for `number`; with what was filled in and why it was not taken.
+pub(super) async fn render(
+    request: &PageRequest,
+    number: &str,
+    input: CheckoutInput,
+    problem: Option<&ApiProblem>,
+) -> Response {
+    let guest = request.subscriber().is_none();
+    let number_page = |error: Option<FormError>| {
+        let action = format!("/goods/{}", request.id());
+        let status = if error.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
+        let p = Layout { error, ..request.layout(request.t("商品", "Shop"), &action) };
+        request.render(status, &NumberPage { p, action, number: number.to_owned() })
+    };
+    if guest && number.is_empty() {
+        return number_page(None);
+    }
+    let found = match request.catalogue(number, true).await {
+        Ok(found) => found,
+        Err(problem) => {
+            let error = FormError::of(&problem, request.lang);
+            return if guest && error.field == "msisdn" {
+                number_page(Some(error))
+            } else {
+                request.error_page(&problem)
+            };
+        }
+    };
+    let Some(product) = found.products.into_iter().find(|product| product.product_id == request.id()) else {
+        return match found.hidden.iter().find(|hidden| hidden.product_id == request.id()) {
+            Some(hidden) => {
+                let text = request.t("该商品暂不支持在您当前所在地区购买。", hidden.reason.as_str());
+                request.message(StatusCode::NOT_FOUND, text, &hidden.because)
+            }
+            None => request.not_found(),
+        };
+    };
+    let accounts = if let Some(msisdn) = request.subscriber() {
+        // Without them the purchase still says what is wrong with the account.
+        let accounts = request.accounts_of(msisdn).await.unwrap_or_default();
+        let open = accounts.into_iter().filter(|account| account.status != "closed");
+        let stopped = |status: String| (status != "active").then_some(status);
+        open.map(|Account { kind, balance, status, .. }| (kind, balance, stopped(status))).collect::<Vec<_>>()
+    } else {
+        ["virtual", "communication", "bank"].map(|kind| (kind.to_owned(), None, None)).into()
+    };
+    let mut input = input;
+    if input.bill_number.is_empty() {
+        request.query.get("bill").clone_into(&mut input.bill_number);
+    }
+    let bill = match input.bill_number.as_str() {
+        "" => None,
+        number if product.application == "bill_payment" => Some(due(request, number, &product.price).await),
+        _ => None,
+    };
+    let default = accounts.iter().any(|(kind, ..)| kind == "virtual").then_some("virtual");
+    let default = default.or_else(|| accounts.first().map(|(kind, ..)| kind.as_str())).unwrap_or_default().to_owned();
+    let wanted = if input.account_kind.is_empty() { &default } else { &input.account_kind };
+    let choice = |(kind, balance, stopped)| AccountOption { chosen: kind == *wanted, kind, balance, stopped };
+    let accounts = accounts.into_iter().map(choice).collect();
+    let mut p = request.layout(&product.title, &format!("/goods/{}", product.product_id));
+    if guest {
+        p.other_language =
+            format!("/goods/{}?number={number}&lang={}", product.product_id, request.lang.other().code());
+    }
+    p.error = problem.map(|problem| FormError::of(problem, request.lang));
+    let (bill, status) = match bill {
+        Some(Err(error)) => {
+            p.error = p.error.or(Some(error));
+            (None, StatusCode::UNPROCESSABLE_ENTITY)
+        }
+        Some(Ok(bill)) => (Some(bill), status_of(problem)),
+        None => (None, status_of(problem)),
+    };
+    input.request_id.clone_from(&p.request_id);
+    if input.quantity.is_empty() {
+        "1".clone_into(&mut input.quantity);
+    }
+    request.render(status, &ProductPage { p, product, number: number.to_owned(), guest, accounts, bill, input })
+}
+
+/// The bill with this number, as its SP has it now; or why it can not be paid. `price_max` is the most in yuan that one bill may be.
+async fn due(request: &PageRequest, number: &str, price_max: &str) -> Result<Bill, FormError> {
+    let found = request.api().get::<Bill>(&["products", request.id(), "bill"], &[("number", number)]).await;
+    let bill =
+        found.map_err(|problem| FormError { field: "bill".to_owned(), ..FormError::of(&problem, request.lang) })?;
+    let (text, code) = match bill.status.as_str() {
+        "due" if fen(&bill.amount) <= fen(price_max) => return Ok(bill),
+        "due" => (
+            request.t(
+                "账单金额超过单笔缴费上限，请通过其他方式缴费。",
+                "This bill exceeds the per-payment limit. Please use another payment method.",
+            ),
+            "amount_out_of_range",
+        ),
+        "paid" => (request.t("该账单已缴清。", "This bill has already been paid."), "bill_paid"),
+        "being_paid" => {
+            (request.t("该账单正在支付中。", "A payment for this bill is already in progress."), "bill_being_paid")
+        }
+        _ => (request.t("未查到该账单，请核对账单号。", "Bill not found. Please check the number."), "bill_not_found"),
+    };
+    Err(FormError::new("bill", text, code))
+}
