@@ -3,15 +3,15 @@
 use mpss_domain::{Msisdn, half_width, without_grouping};
 use zeroize::Zeroizing;
 
-/// Fields of one form at most.
+/// Maximum number of fields in a form.
 pub(crate) const FIELDS_MAX: usize = 64;
 
-/// Fields by name; the first of several counts.
+/// Form fields by name. If a name repeats, [`Fields::get`] returns the first value.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Fields(Vec<(String, String)>);
 
 impl Fields {
-    /// Reads a form; what is not percent-encoded UTF-8 is not there.
+    /// Parses a form, skipping fields that are not percent-encoded UTF-8.
     pub(crate) fn read(text: &str) -> Self {
         let pairs = text.split('&').filter(|part| !part.is_empty()).take(FIELDS_MAX);
         Self(
@@ -26,28 +26,28 @@ impl Fields {
         )
     }
 
-    /// A field without the space around it; empty when it is not there.
+    /// Returns the trimmed value of a field; empty if it is absent.
     pub(crate) fn get(&self, name: &str) -> &str {
         self.0.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value.trim())
     }
 
-    /// A subscriber's number, however it is written; what is none stays as it was filled in.
+    /// Returns a field as a normalized phone number, or unchanged if it is not one.
     pub(crate) fn number(&self, name: &str) -> String {
         let given = self.get(name);
         Msisdn::as_written(given).map_or_else(|| given.to_owned(), |number| number.to_string())
     }
 
-    /// A field that says something.
+    /// Returns the trimmed value of a field unless it is empty.
     pub(crate) fn non_empty(&self, name: &str) -> Option<&str> {
         Some(self.get(name)).filter(|text| !text.is_empty())
     }
 
-    /// Every value of a field that stands several times.
+    /// Returns all values of a repeated field.
     pub(crate) fn all(&self, name: &str) -> Vec<&str> {
         self.0.iter().filter(|(known, _)| known == name).map(|(_, value)| value.trim()).collect()
     }
 
-    /// All but `name`, in order.
+    /// Iterates over all fields except `name`, in order.
     pub(crate) fn without<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.0.iter().filter(move |(known, _)| known != name).map(|(name, value)| (name.as_str(), value.as_str()))
     }
@@ -61,25 +61,24 @@ impl FromIterator<(String, String)> for Fields {
 
 impl Drop for Fields {
     fn drop(&mut self) {
-        // Passwords come in forms.
+        // Forms contain passwords.
         for (_, value) in &mut self.0 {
             zeroize::Zeroize::zeroize(value);
         }
     }
 }
 
-/// Fields of digits alone: passwords, PINs, codes, cards, pieces.
+/// Digit-only fields.
 const DIGITS: [&str; 7] =
     ["payment_password", "new_payment_password", "again", "card_pin", "card_number", "code", "quantity"];
-/// Fields of yuan.
+/// Amount fields, in yuan.
 const AMOUNTS: [&str; 3] = ["amount", "per_payment_limit", "daily_limit"];
 
-/// What people type or copy into a field, as the API writes it: full-width digits, groups of digits, a currency sign. What is
-/// anything else stays as it is, and is refused by its field.
+/// Normalizes full-width digits, digit grouping and currency signs. Other input is left for validation to reject.
 fn normalize(name: &str, value: String) -> String {
     if DIGITS.contains(&name) {
         let bilingual_error = Zeroizing::new(without_grouping(&value));
-        // The text says "reply Y123456".
+        // The SMS says "reply Y123456".
         let bilingual_error =
             if name == "code" { bilingual_error.trim_start_matches(['Y', 'y']) } else { &bilingual_error };
         if !bilingual_error.is_empty() && bilingual_error.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -97,7 +96,7 @@ fn normalize(name: &str, value: String) -> String {
     value
 }
 
-/// True for `1,234.50`: a comma anywhere else may mean a decimal point.
+/// Returns true for `1,234.50`. A comma elsewhere could be a decimal separator.
 fn has_thousands(amount: &str) -> bool {
     let whole = amount.split('.').next().unwrap_or_default();
     let mut groups = whole.split(',');

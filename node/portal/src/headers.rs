@@ -10,12 +10,13 @@ use mpss_channels::intake::problem::PROBLEM_JSON;
 
 use super::layout::BilingualError;
 
-/// Nothing but pages, our stylesheet and forms that come back here; nobody's frame.
+/// Allows only same-origin styles, images and form targets, and forbids framing.
 const POLICY: HeaderValue = HeaderValue::from_static(
     "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
 );
 
-/// `no-referrer` would have browsers send `Origin: null` with our own forms; nothing leaves for anywhere else this way.
+/// With `no-referrer`, browsers would send `Origin: null` with same-origin forms. `same-origin` leaks nothing to other
+/// sites.
 const REFERRER: HeaderValue = HeaderValue::from_static("same-origin");
 
 static ALWAYS: [(HeaderName, HeaderValue); 4] = [
@@ -25,7 +26,7 @@ static ALWAYS: [(HeaderName, HeaderValue); 4] = [
     (X_FRAME_OPTIONS, HeaderValue::from_static("DENY")),
 ];
 
-/// Adds them; and what the guard answers in place of a page is said as a page.
+/// Adds the headers, and converts a problem document from the request guard into an HTML page.
 pub(crate) async fn with_headers(response: Response) -> Response {
     let mut response = if response.headers().get(CONTENT_TYPE) == Some(&PROBLEM_JSON) {
         bilingual_error(response.status())
@@ -36,12 +37,12 @@ pub(crate) async fn with_headers(response: Response) -> Response {
     for (name, value) in &ALWAYS {
         headers.insert(name, value.clone());
     }
-    // Pages are personal; the stylesheet has said for itself.
+    // Pages hold personal data. The stylesheet sets its own `Cache-Control`.
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response
 }
 
-/// A page where nobody knows who asks, in both languages.
+/// Renders a bilingual error page, for errors that occur before the language is known.
 fn bilingual_error(status: StatusCode) -> Response {
     let (zh, en) = match status {
         StatusCode::GATEWAY_TIMEOUT => (

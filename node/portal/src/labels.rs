@@ -31,18 +31,18 @@ impl Tone {
     }
 }
 
-/// What a word of the interface is called; the word itself when it has no name here.
+/// Returns the label of an API enum value, or the value itself if it has none.
 pub(crate) fn label(lang: Lang, value: &str) -> &str {
     let found = LABELS.iter().find(|(known, _, _)| *known == value);
     found.map_or(value, |(_, zh, en)| lang.t(*zh, *en))
 }
 
 const LABELS: &[(&str, &str, &str)] = &[
-    // Kinds of account.
+    // Account kinds.
     ("virtual", "钱包余额", "Wallet balance"),
     ("communication", "话费账户", "Phone bill"),
     ("bank", "银行卡", "Bank card"),
-    // Life cycles.
+    // Account and order statuses.
     ("pending", "待确认", "Pending"),
     ("active", "正常", "Active"),
     ("frozen", "已冻结", "Frozen"),
@@ -73,7 +73,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("cards_shown", "已查看卡密", "PIN revealed"),
     ("shipped", "已发货", "Shipped"),
     ("received", "已收货", "Received"),
-    // Goods.
+    // Products.
     ("bill_payment", "缴费", "Bill payment"),
     ("lottery", "彩票", "Lottery"),
     ("card_sale", "购卡", "Prepaid cards"),
@@ -90,7 +90,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("withdrawn", "已下架", "Withdrawn"),
     ("admitted", "已准入", "Approved"),
     ("suspended", "已停用", "Suspended"),
-    // Documents of merchants.
+    // Merchant documents.
     ("business_licence", "营业执照", "Business licence"),
     ("telecom_licence", "增值电信业务经营许可证", "Telecom services licence"),
     ("tax_registration", "税务登记证", "Tax registration"),
@@ -98,7 +98,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("representative_identity", "法定代表人身份证明", "Legal representative's ID"),
     ("trade_permit", "行业许可证", "Trade permit"),
     ("agreement", "合作协议", "Cooperation agreement"),
-    // Statement.
+    // Statement entries.
     ("purchase", "消费", "Purchase"),
     ("clearing", "清算", "Clearing"),
     ("reversal", "撤销退款", "Reversal"),
@@ -113,13 +113,13 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("bank_card", "银行卡", "Bank card"),
     ("recharge_card", "充值卡", "Recharge card"),
     ("not_shipped", "待发货", "Awaiting shipment"),
-    // Reasons of a bank that refuses to bind a card.
+    // Reasons for a declined card binding.
     ("card_unknown", "银行查无此卡。", "The bank has no record of this card."),
     ("not_the_holder", "手机号码与持卡人预留信息不符。", "Your phone number does not match the cardholder's."),
     ("card_unusable", "该卡当前不可用。", "This card is currently unavailable."),
     ("not_offered", "该银行暂不支持此类卡。", "The bank does not support this card type."),
     ("not_said", "银行未说明原因。", "The bank gave no reason."),
-    // Texts and keys.
+    // SMS messages, keys and tickets.
     ("waiting", "等待中", "Pending"),
     ("sending", "发送中", "Sending"),
     ("sent", "已发送", "Sent"),
@@ -133,7 +133,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("checked", "已检票", "Used"),
 ];
 
-/// What a person is told of an error by its code, where the API's own sentence is written for programs.
+/// Returns the end-user message for an error whose API message is written for developers.
 pub(crate) fn error_text(lang: Lang, code: &str, field: &str) -> Option<&'static str> {
     let found = ERRORS.iter().find(|(known, of, _, _)| *known == code && (of.is_empty() || *of == field));
     found.map(|(_, _, zh, en)| lang.t(*zh, *en))

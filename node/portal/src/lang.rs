@@ -1,6 +1,6 @@
 //! Page languages. Every text is written where it is used, as a Chinese and English pair passed to [`Lang::t`].
 
-/// A language of the portals.
+/// A page language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lang {
     Chinese,
@@ -8,7 +8,7 @@ pub(crate) enum Lang {
 }
 
 impl Lang {
-    /// The language that a word such as `zh-CN` or `en` names.
+    /// Parses a language tag such as `zh-CN` or `en`.
     pub(crate) fn parse(code: &str) -> Option<Self> {
         let code = code.trim().to_ascii_lowercase();
         match code.split(['-', '_']).next() {
@@ -18,7 +18,7 @@ impl Lang {
         }
     }
 
-    /// The first language of `Accept-Language` that we speak. Browsers put the preferred one first.
+    /// Returns the first supported language in `Accept-Language`. Browsers list the preferred one first.
     pub(crate) fn accepted(header: &str) -> Option<Self> {
         header.split(',').take(16).find_map(|part| Self::parse(part.split(';').next().unwrap_or_default()))
     }

@@ -1,4 +1,4 @@
-//! Layout shared by all pages, and what templates ask of it: names, amounts, times, colours.
+//! Layout shared by all pages, and formatting helpers for templates.
 
 use std::sync::LazyLock;
 
@@ -17,7 +17,7 @@ use crate::routes::{OVERVIEW, PENDING_APPROVALS};
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
 
-/// Address of the stylesheet: another one when it has changed, so that no browser draws new pages by old rules.
+/// URL of the stylesheet, with a content hash that invalidates browser caches.
 static STYLE_PATH: LazyLock<String> = LazyLock::new(|| {
     let digest = Sha256::digest(STYLE);
     format!("/portal.css?{:02x}{:02x}{:02x}{:02x}", digest[0], digest[1], digest[2], digest[3])
@@ -29,31 +29,31 @@ pub(crate) struct Layout {
     pub(crate) title: String,
     /// Name of the portal's province.
     pub(crate) province: String,
-    /// A page of the desk or of SPs.
+    /// True on staff pages.
     pub(crate) is_staff: bool,
     pub(crate) is_reviewer: bool,
     pub(crate) is_sp: bool,
-    /// Has the role of finance or of an auditor.
+    /// True if the user has the finance or auditor role.
     pub(crate) is_finance_user: bool,
-    /// The finance pages that they may read, with their names.
+    /// Paths and labels of the finance pages that the user may read.
     pub(crate) finance: Vec<(&'static str, &'static str)>,
     pub(crate) site: Site,
     /// Name of the signed-in user.
     pub(crate) who: Option<String>,
     pub(crate) form_token: String,
-    /// The request id of the page's form.
+    /// Random id from which the idempotency key of the page's forms derives.
     pub(crate) request_id: String,
     /// Path of this page.
     pub(crate) here: String,
-    /// This page in the other language.
+    /// URL of this page in the other language.
     pub(crate) other_language: String,
-    /// The page is to be looked at again by itself.
+    /// True if the page reloads itself.
     pub(crate) refresh: bool,
     /// The error to show, if any.
     pub(crate) error: Option<FormError>,
 }
 
-/// An entry of the navigation.
+/// A navigation link.
 pub(crate) struct NavItem {
     pub(crate) path: &'static str,
     pub(crate) name: &'static str,
@@ -66,7 +66,7 @@ impl Layout {
         self.lang.t(zh, en)
     }
 
-    /// The navigation of whoever looks at the page.
+    /// Returns the navigation for the current user.
     pub(crate) fn nav_items(&self) -> Vec<NavItem> {
         let is_at_finance =
             !self.finance.is_empty() && (self.here.starts_with(OVERVIEW) || self.is_finance_user && !self.is_reviewer);
@@ -109,33 +109,33 @@ impl Layout {
         all.into_iter().map(|(path, name)| NavItem { path, name, is_current: here == Some(path) }).collect()
     }
 
-    /// The first page of the area.
+    /// Returns the path of the user's start page.
     pub(crate) fn first(&self) -> &'static str {
         self.nav_items().first().map_or("/", |item| item.path)
     }
 
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn style(&self) -> &'static str {
         &STYLE_PATH
     }
 
-    /// The label of an interface term, in the page's language.
+    /// Returns the label of an API enum value.
     pub(crate) fn label<'a>(&self, value: &'a str) -> &'a str {
         label(self.lang, value)
     }
 
-    /// Colour of a status.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Returns the CSS class of a status.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn tone(&self, status: &str) -> &'static str {
         Tone::of(status).class()
     }
 
-    /// The error that concerns a field.
+    /// Returns the error if it concerns `field`.
     pub(crate) fn field_error(&self, field: &str) -> Option<&FormError> {
         self.error.as_ref().filter(|error| error.field == field)
     }
 
-    /// What a refusal means, from its stable name.
+    /// Returns the message for an error code.
     pub(crate) fn error_message(&self, code: &str) -> String {
         if let Some(text) = error_text(self.lang, code, "") {
             return text.to_owned();
@@ -144,38 +144,38 @@ impl Layout {
         known.map_or_else(|| code.to_owned(), |known| sentence(self.t(known.zh, known.en)))
     }
 
-    /// An amount of the interface, such as `12345.60`, as people read it: `¥12,345.60`.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Formats an API amount such as `12345.60` as `¥12,345.60`.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn yuan(&self, amount: &str) -> String {
         yuan(amount)
     }
 
-    /// A change of a balance, with its sign.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Formats a balance change with its sign.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn change(&self, amount: &str) -> String {
         if amount.starts_with('-') { yuan(amount) } else { format!("+{}", yuan(amount)) }
     }
 
-    /// A moment, in China's time, to the second.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Formats a timestamp in China Standard Time, to the second.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn datetime(&self, time: &str) -> String {
         china_time(time, 19)
     }
 
-    /// The same to the minute.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Formats a timestamp in China Standard Time, to the minute.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn datetime_short(&self, time: &str) -> String {
         china_time(time, 16)
     }
 
-    /// A QR code of `text`, as an image that is part of the page; nothing when it is too long for one.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Returns an inline SVG QR code of `text`; empty if `text` is too long.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn qr(&self, text: &str, label: &str) -> String {
         super::qr::image(text, label)
     }
 
-    /// Outline of an icon, drawn on 24 by 24 units.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Returns the SVG path of an icon on a 24 by 24 grid.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn icon(&self, name: &str) -> &'static str {
         match name {
             "check" => "M5 13l5 5L19 7",
@@ -196,14 +196,14 @@ impl Layout {
         }
     }
 
-    /// An icon that turns while something is under way.
-    #[expect(clippy::unused_self, reason = "templates ask the page")]
+    /// Returns true for the spinner icon.
+    #[expect(clippy::unused_self, reason = "templates call methods of the layout")]
     pub(crate) fn spins(&self, icon: &str) -> bool {
         icon == "wait"
     }
 }
 
-/// With its full stop: texts of phones save it.
+/// Appends the Chinese full stop that messages shared with SMS omit.
 fn sentence(text: &str) -> String {
     if text.is_ascii() || text.ends_with(['。', '！', '？']) { text.to_owned() } else { format!("{text}。") }
 }
@@ -228,7 +228,7 @@ pub(crate) fn china_time(time: &str, chars: usize) -> String {
     text
 }
 
-/// HTTP status of a page that shows this error, or none.
+/// Returns the HTTP status for a page that shows `problem`; 200 without one.
 pub(crate) fn status_of(problem: Option<&ApiProblem>) -> StatusCode {
     problem.map_or(StatusCode::OK, |problem| {
         StatusCode::from_u16(problem.status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY)
@@ -238,7 +238,7 @@ pub(crate) fn status_of(problem: Option<&ApiProblem>) -> StatusCode {
 /// An error to show above a form and beside its field.
 #[derive(Debug, Clone)]
 pub(crate) struct FormError {
-    /// The field to blame; empty for none.
+    /// Name of the invalid field; empty if the error concerns the whole form.
     pub(crate) field: String,
     pub(crate) text: String,
     pub(crate) code: String,
@@ -269,14 +269,14 @@ impl FormError {
     }
 }
 
-/// How something came out, as the top of a page shows it.
+/// The outcome shown at the top of a result page.
 pub(crate) struct ResultBanner {
-    /// Colour: `good`, `bad`, or none while it is open.
+    /// CSS class: `good`, `bad`, or empty.
     pub(crate) tone: &'static str,
     /// Name of the icon.
     pub(crate) icon: &'static str,
     pub(crate) title: String,
-    /// Reason of a failure, as a sentence; `None` when there is none to give.
+    /// Explanation shown below the title.
     pub(crate) explanation: Option<String>,
 }
 
@@ -289,17 +289,17 @@ impl ResultBanner {
         Self { tone: "bad", icon: "cross", title: title.to_owned(), explanation }
     }
 
-    /// Not done, with the money back.
+    /// A failure after which the money was returned.
     pub(crate) fn returned(title: &str, explanation: Option<String>) -> Self {
         Self { tone: "", icon: "back", title: title.to_owned(), explanation }
     }
 
-    /// The same with another title.
+    /// Replaces the title.
     pub(crate) fn titled(self, title: &str) -> Self {
         Self { title: title.to_owned(), ..self }
     }
 
-    /// Under way: the page looks again by itself.
+    /// An operation that is still in progress.
     pub(crate) fn pending(lang: Lang) -> Self {
         let explanation =
             Some(lang.t("处理中，本页会自动刷新。", "Processing. This page refreshes automatically.").to_owned());
@@ -307,7 +307,7 @@ impl ResultBanner {
     }
 }
 
-/// One thing that is said, with its stable code, and where to go on.
+/// An error message with its code and a link to continue.
 pub(crate) struct Message {
     pub(crate) text: String,
     pub(crate) code: String,
@@ -315,7 +315,7 @@ pub(crate) struct Message {
     pub(crate) next_name: &'static str,
 }
 
-/// A page that says one thing.
+/// A page that shows one error message.
 #[derive(Template)]
 #[template(path = "portal/message.html")]
 pub(crate) struct MessagePage {
@@ -323,7 +323,7 @@ pub(crate) struct MessagePage {
     pub(crate) message: Message,
 }
 
-/// A page where nothing is known of who asks.
+/// A bilingual error page that needs no request context.
 #[derive(Template)]
 #[template(path = "portal/bilingual_error.html")]
 pub(crate) struct BilingualError {

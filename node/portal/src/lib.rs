@@ -1,14 +1,13 @@
-//! The portals: pages for subscribers at `/`, for reviewers at `/desk`, for SPs at `/sp`, for finance at `/finance`. They work
-//! without any script, on 240 pixels as on a desk.
+//! Web pages: for subscribers at `/`, reviewers at `/desk`, merchants at `/sp`, finance at `/finance` and all staff at
+//! `/operator`. They need no JavaScript and fit screens from 240 pixels up.
 //!
 //! ```text
-//!  guard ─▶ route ─▶ Visit (language, session, whole form, is the form ours?) ─▶ page ─▶ the public API, in process
-//!                                       └─no: 403, nothing happened               └─▶ answer: HTML, cookies, headers
+//!  guard ─▶ route ─▶ PageRequest (language, session, form, CSRF check) ─▶ handler ─▶ API, in process
+//!                                                          └─▶ 403           └─▶ HTML, cookies, headers
 //! ```
 //!
-//! A page decides nothing about money: it asks the handlers of the public API, in the same process. Who may ask is
-//! decided here: the session says whose, and whatever is shown belongs to whoever the session is of. Design and limits
-//! are in `docs/decisions/0406-portals.md`.
+//! Handlers contain no business rules: they call the API in process, as the session's user, and show only that user's records.
+//! See `docs/decisions/0406-portals.md` for the design and its limits.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -77,7 +76,7 @@ fn pages(site: Site) -> Pages {
     groups.into_iter().flatten().chain([("/portal.css", get(style), GET)]).collect()
 }
 
-/// The pages at `portal.listen`, and what counts their requests; nothing when the settings have no key for sessions.
+/// Builds the router for `portal.listen` and its in-flight counter. Returns `None` if no session key is configured.
 pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
     match context.settings.door.callers {
         Callers::Proved => router_of(Site::Subscribers, context, api.with_access_control()),
@@ -85,7 +84,7 @@ pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFligh
     }
 }
 
-/// The operator's door: its API, and the pages of staff when the settings have a key for sessions.
+/// Builds the router of the operator listener: its API, and the staff pages if a session key is configured.
 pub fn operator_door(context: Context, api: &InProcessClient) -> Router {
     let door = api.door(Door::Operator);
     let Some((pages, _)) = router_of(Site::Staff, context, api.with_access_control()) else { return door };
@@ -144,7 +143,7 @@ async fn not_found(request: request::PageRequest) -> Response {
     request.not_found()
 }
 
-/// The address of a form's answer was loaded again, or kept: the form is on the page above it.
+/// Redirects a GET of a form's POST target (a reload or bookmark) to the parent page.
 async fn redirect_to_form(method: Method, uri: Uri, request: request::PageRequest) -> Response {
     match uri.path().rsplit_once('/') {
         Some((above, _)) if method == Method::GET => request.redirect(if above.is_empty() { "/" } else { above }),

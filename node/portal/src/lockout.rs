@@ -1,5 +1,4 @@
-//! Brute-force protection: wrong passwords for a name or from an address, counted on this node in a table of fixed
-//! size.
+//! Brute-force protection: a fixed-size, per-node table of failed sign-in attempts.
 
 use std::time::Duration;
 
@@ -7,18 +6,18 @@ use mpss_runtime::Random;
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 
-/// Rows kept. Whoever meets another one in a row takes it over with the higher count: a bound that is sometimes too strict,
-/// so that nobody can push a count out by asking for many names.
+/// Number of slots. Colliding keys share a counter, which may lock early but prevents evicting a counter by flooding
+/// the table.
 const ROWS: usize = 16_384;
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Row {
     failures: u32,
-    /// When the count expires, in ms.
+    /// Expiry of the counter on the monotonic clock, in ms.
     until_ms: u64,
 }
 
-/// Counts of wrong passwords.
+/// Failed-attempt counters by key.
 pub(crate) struct Lockout {
     failures_max: u32,
     lock: Duration,
@@ -27,16 +26,16 @@ pub(crate) struct Lockout {
 }
 
 impl Lockout {
-    /// Locks for `lock` after `wrong_max` wrong ones.
+    /// Creates a table that locks a key for `lock` after `failures_max` failures.
     pub(crate) fn new(failures_max: u32, lock: Duration, random: &dyn Random) -> Self {
         let mut seed = [0; 16];
-        // Seeded, so that nobody can choose names that meet somebody's.
+        // The seed prevents attackers from choosing colliding keys.
         random.fill(&mut seed);
         Self { failures_max, lock, seed, rows: Mutex::new(vec![Row::default(); ROWS]) }
     }
 
-    /// Is it locked now? Takes an attempt when it is not: it counts as wrong until it is known to be right, so that many at
-    /// once are not more than many one after the other.
+    /// Starts an attempt, or returns false if `key` is locked. The attempt counts as failed until [`Lockout::release`],
+    /// so concurrent attempts cannot exceed the limit.
     pub(crate) fn begin(&self, key: &str, now: Duration) -> bool {
         let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
         let mut rows = self.rows.lock();
@@ -53,7 +52,7 @@ impl Lockout {
         true
     }
 
-    /// The attempt was not a wrong one.
+    /// Removes the attempt from the failure count.
     pub(crate) fn release(&self, key: &str) {
         let row = &mut self.rows.lock()[self.slot(key)];
         row.failures = row.failures.saturating_sub(1);

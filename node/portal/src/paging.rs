@@ -1,21 +1,21 @@
-//! Long lists: what was searched for, a page at a time.
+//! Search and pagination of lists.
 
 use super::request::PageRequest;
 
 /// One page of a list.
 pub(crate) struct Paged<T> {
     pub(crate) items: Vec<T>,
-    /// Counts from 1.
+    /// Page number, starting at 1.
     pub(crate) page: usize,
     pub(crate) pages: usize,
-    /// Address of the page before this one.
+    /// URL of the previous page.
     pub(crate) before: Option<String>,
-    /// Address of the page after this one.
+    /// URL of the next page.
     pub(crate) after: Option<String>,
 }
 
 impl PageRequest {
-    /// The page of `items` that the address at `path` asks for, `rows` on each.
+    /// Returns the page of `items` selected by the query parameter `page`, with links under `path`.
     pub(crate) fn paged<T>(&self, path: &str, items: Vec<T>, rows: usize) -> Paged<T> {
         let pages = items.len().div_ceil(rows).max(1);
         let page = self.query.get("page").parse::<usize>().unwrap_or(1).clamp(1, pages);
@@ -33,7 +33,7 @@ impl PageRequest {
         }
     }
 
-    /// True when every word that was searched for is in one of `texts`.
+    /// Returns true if every word of the query parameter `q` occurs in one of `texts`, ignoring case.
     pub(crate) fn matches_search(&self, texts: &[&str]) -> bool {
         let texts: Vec<_> = texts.iter().map(|text| text.to_lowercase()).collect();
         let mut words = self.query.get("q").split_whitespace().map(str::to_lowercase);

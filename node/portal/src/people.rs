@@ -46,7 +46,7 @@ impl PageRequest {
         self.has_any(&[Role::Finance, Role::Auditor])
     }
 
-    /// True when the table of acts lets whoever has signed in begin `act`.
+    /// Returns true if the signed-in user may initiate operations that require the permission.
     pub(super) fn can(&self, act: Act) -> bool {
         self.has_any(act.rule().begins)
     }
@@ -58,13 +58,15 @@ impl PageRequest {
         }
     }
 
-    /// The reviewer who has signed in, by name; else the page that says so.
+    /// Returns the name of the signed-in reviewer. Fails with a 401 page without a session, and a 404 page for other
+    /// roles.
     pub(super) fn require_reviewer(&self) -> Result<String, ErrorPage> {
         let name = self.staff_name().ok_or_else(|| self.not_signed_in())?;
         if self.is_reviewer() { Ok(name.to_owned()) } else { Err(self.not_found().into()) }
     }
 
-    /// The person of an SP who has signed in, by name, and the SP; else the page that says so.
+    /// Returns the name and merchant of the signed-in merchant user. Fails with a 401 page without a session, and a 404
+    /// page for other roles.
     pub(super) fn require_merchant(&self) -> Result<(String, SpId), ErrorPage> {
         let name = self.staff_name().ok_or_else(|| self.not_signed_in())?;
         match self.own_sp() {

@@ -20,7 +20,7 @@ pub(crate) struct PortalParts {
     pub(crate) session_keys: SessionKeys,
     pub(crate) body: BodyBounds,
     pub(crate) addresses: Rates,
-    /// Wrong passwords by address, of subscribers and people.
+    /// Failed sign-in attempts by client address.
     pub(crate) from: Lockout,
     /// Wrong passwords by name.
     pub(crate) names: Lockout,
@@ -43,7 +43,7 @@ impl PortalParts {
         self.context.seams.clock.wall_ms()
     }
 
-    /// The time on visitors' clocks, for sessions and one-time codes.
+    /// Returns real time in ms, for sessions and one-time codes.
     pub(crate) fn real_ms(&self) -> u64 {
         self.context.seams.clock.real_ms()
     }
@@ -54,13 +54,13 @@ impl PortalParts {
     }
 }
 
-/// The pages of one listener.
+/// The set of pages that a listener serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Site {
     /// Subscribers and the people of `[portal_people]`, where callers are not proved.
     Everybody,
-    /// Subscribers alone.
+    /// Subscriber pages.
     Subscribers,
-    /// People of the state, at the operator's door.
+    /// Staff pages.
     Staff,
 }

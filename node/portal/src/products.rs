@@ -1,4 +1,4 @@
-//! Products as desks show them: with the names of their merchants, found by words.
+//! Product rows shared by the merchant and reviewer pages.
 
 use mpss_core::amount::Yuan;
 use mpss_domain::products::{Product, ProductStatus};
@@ -7,13 +7,13 @@ use mpss_domain::{SpId, State};
 use crate::builder::{Cell, Form, Tone};
 use crate::lang::Lang;
 
-/// A product on a desk.
+/// A product with its merchant's name.
 pub(crate) struct ProductRow {
     pub(crate) product_id: String,
     pub(crate) title: String,
     pub(crate) sp: SpId,
     pub(crate) merchant: String,
-    /// The merchant is suspended: whatever the status says, nobody can buy it.
+    /// True if the merchant is suspended, in which case the product cannot be bought in any status.
     pub(crate) is_suspended: bool,
     pub(crate) application: &'static str,
     pub(crate) scope: &'static str,
@@ -69,7 +69,7 @@ pub(crate) fn withdraw_form(lang: Lang, action: String) -> Form {
     Form::post(action).confirm(lang.t("下架", "Withdraw"), consequence)
 }
 
-/// All products of a province but the deleted ones, the newest first.
+/// Returns all products of the province except deleted ones, newest first.
 pub(crate) fn rows(state: &State) -> Vec<ProductRow> {
     let listed = state.products().filter(|product| product.status != ProductStatus::Deleted);
     let mut rows: Vec<_> = listed.map(|product| ProductRow::of(state, product)).collect();

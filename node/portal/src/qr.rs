@@ -1,13 +1,13 @@
-//! QR codes as part of a page: one path of an SVG image, which no policy forbids and no script draws.
+//! QR codes as inline SVG, which needs no script and complies with the content security policy.
 
 use std::fmt::Write as _;
 
 use fast_qr::QRBuilder;
 
-/// Modules that must stay light around a code (ISO/IEC 18004, 9.1).
+/// Width of the blank border, in modules (ISO/IEC 18004, 9.1).
 const QUIET_ZONE: usize = 4;
 
-/// A QR code of `text`; empty when it is too long for one. The label is read aloud.
+/// Returns a QR code of `text`, or an empty string if it is too long. `label` is for screen readers and is not escaped.
 pub(crate) fn image(text: &str, label: &str) -> String {
     let Ok(code) = QRBuilder::new(text).build() else { return String::new() };
     let side = code.size + 2 * QUIET_ZONE;
@@ -20,7 +20,7 @@ pub(crate) fn image(text: &str, label: &str) -> String {
             let dark = code[row][column..].iter().take_while(|module| module.value()).count();
             if dark > 0 {
                 write!(svg, "M{} {}h{dark}v1h-{dark}z", column + QUIET_ZONE, row + QUIET_ZONE)
-                    .expect("a String takes everything");
+                    .expect("writing to a String cannot fail");
             }
             column += dark + 1;
         }

@@ -1,6 +1,7 @@
-//! Request context of the portals, with protection against cross-site request forgery (CSRF). One request of a browser:
-//! its language, its sessions, and its form when there is one. A form that is not of a page of the same session never
-//! becomes a [`Visit`], so no page can forget to look.
+//! Request extractor for all pages: language, sessions and form, with protection against cross-site request forgery
+//! (CSRF).
+//!
+//! A POST without the session's CSRF token never becomes a [`PageRequest`], so a handler cannot omit the check.
 
 use std::net::IpAddr;
 
@@ -27,21 +28,21 @@ use super::routes::FINANCE_NAV;
 use super::session::{Identity, Session, random_id};
 use super::upload::{self, Upload};
 
-/// The field of a form that says which page it is from.
+/// Name of the CSRF token field.
 pub(crate) const TOKEN: &str = "form_token";
 /// Lifetime of the language cookie, in seconds.
 const LANGUAGE_S: u64 = 31_536_000;
-/// The part of its idle time after which a session is sealed anew.
+/// A session cookie is reissued after 1/`RENEW` of its idle timeout.
 const RENEW: u64 = 10;
 
-/// The area a page belongs to, which decides its session cookie.
+/// The area of a page, which determines its session cookie.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Area {
     Subscribers,
     Staff,
 }
 
-/// Cookies of the portals.
+/// The session cookies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Cookie {
     Guest,
@@ -50,10 +51,10 @@ enum Cookie {
     Staff,
 }
 
-/// A page, or the one that says why there is none.
+/// The requested page, or an error page.
 pub(crate) type PageResult = Result<Response, ErrorPage>;
 
-/// A page in place of the one that was asked for.
+/// An error page, boxed to keep [`PageResult`] small.
 #[derive(Debug)]
 pub(crate) struct ErrorPage(Box<Response>);
 
@@ -69,7 +70,7 @@ impl std::convert::From<Response> for ErrorPage {
     }
 }
 
-/// One request of a browser.
+/// A browser request that has passed rate limiting and the CSRF check.
 pub(crate) struct PageRequest {
     pub(crate) portal: Portal,
     pub(crate) lang: Lang,
@@ -78,19 +79,19 @@ pub(crate) struct PageRequest {
     pub(crate) path: String,
     pub(crate) query: Fields,
     pub(crate) form: Fields,
-    /// The file of the form, when it has one.
+    /// The uploaded file of a multipart form.
     pub(crate) upload: Option<Upload>,
     pub(crate) address: String,
     id: String,
     subscriber: Option<Session>,
     buyer: Option<Session>,
     staff: Option<Session>,
-    /// At the operator's door: the rights of that person now.
+    /// Current permissions of the signed-in staff user.
     pub(crate) rights: Option<Box<Rights>>,
     guest: Session,
-    /// A session was there, and is over.
+    /// True if the browser sent an expired or revoked session.
     pub(crate) session_expired: bool,
-    /// The browser has sent no cookie at all.
+    /// True if the browser sent no cookies.
     without_cookies: bool,
     cookies: Vec<HeaderValue>,
 }
@@ -106,7 +107,7 @@ impl FromRequest<Portal> for PageRequest {
         }
         let params = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
         let id = params.and_then(|params| params.iter().next().map(|(_, value)| value.to_owned())).unwrap_or_default();
-        // The proxy that writes this header stands before `portal.listen` alone.
+        // Only `portal.listen` is behind the proxy that sets this header.
         let header = if portal.site == Site::Staff { "" } else { &portal.settings().address_header };
         let address = address_of(&parts.headers, parts.extensions.get::<From>(), header);
         let mut request = Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
@@ -191,7 +192,7 @@ impl PageRequest {
         request
     }
 
-    /// Seals sessions anew that were used, so that they do not end while somebody is at it.
+    /// Reissues session cookies, so that active sessions do not reach the idle timeout.
     fn renew(&mut self, now: u64) {
         let after = self.portal.settings().idle_ms / RENEW;
         for cookie in [Cookie::Subscriber, Cookie::Buyer, Cookie::Staff, Cookie::Guest] {
@@ -223,7 +224,7 @@ impl PageRequest {
             return Err(self.csrf_rejection());
         }
         if has_file {
-            // What can not be read has no token, and is refused for that.
+            // A malformed form has no token and is rejected below.
             if let Some((form, upload)) = upload::read(content_type, body, self.portal.body.bytes_max).await {
                 (self.form, self.upload) = (form, Some(upload));
             }
@@ -232,7 +233,7 @@ impl PageRequest {
             let bytes = read.map_err(|problem| self.error_page(&problem.into()))?;
             self.form = Fields::read(&String::from_utf8_lossy(&bytes));
         }
-        // Whoever fills in a form was given a cookie with it: trying again would not bring it back.
+        // The form was served with a cookie, so the browser blocks cookies and a retry would not help.
         if self.without_cookies && !self.form.get(TOKEN).is_empty() {
             return Err(self.message(
                 StatusCode::FORBIDDEN,
@@ -260,7 +261,7 @@ impl PageRequest {
         )
     }
 
-    /// The session whose forms the pages of this area carry.
+    /// Returns the session that CSRF tokens are bound to.
     fn session(&self) -> &Session {
         let own = match self.area {
             Area::Subscribers => self.subscriber.as_ref(),
@@ -269,7 +270,7 @@ impl PageRequest {
         own.unwrap_or(&self.guest)
     }
 
-    /// The public API, asked for whoever is at this page.
+    /// Returns an API client authenticated as the current user.
     pub(crate) fn api(&self) -> InProcessClient {
         let who = match self.area {
             Area::Staff if self.portal.site == Site::Staff => {
@@ -282,12 +283,12 @@ impl PageRequest {
         self.portal.api.as_caller(caller)
     }
 
-    /// The public API for the buyer of an order, who may have no other session than that of the purchase.
+    /// Returns an API client authenticated as the buyer of an order, who may be a guest.
     pub(crate) fn api_of_buyer(&self, msisdn: Msisdn) -> InProcessClient {
         self.portal.api.as_caller(Caller::new(Who::Subscriber(msisdn), Proof::Session))
     }
 
-    /// Stands for this browser, signed in or not.
+    /// Returns a value that identifies this browser, signed in or not.
     pub(crate) fn browser_id(&self) -> String {
         self.portal.session_keys.form_token(&self.guest)
     }
@@ -302,7 +303,7 @@ impl PageRequest {
         &self.id
     }
 
-    /// The subscriber who has signed in.
+    /// Returns the signed-in subscriber.
     pub(crate) fn subscriber(&self) -> Option<Msisdn> {
         match self.subscriber.as_ref()?.who {
             Identity::Subscriber { msisdn, .. } => Msisdn::new(msisdn),
@@ -310,7 +311,7 @@ impl PageRequest {
         }
     }
 
-    /// The subscriber who has signed in; else the page that says so.
+    /// Returns the signed-in subscriber, or a 401 page.
     pub(crate) fn require_subscriber(&self) -> Result<Msisdn, ErrorPage> {
         self.subscriber().ok_or_else(|| self.not_signed_in())
     }
@@ -324,7 +325,7 @@ impl PageRequest {
         self.message(StatusCode::UNAUTHORIZED, text, "not_signed_in").into()
     }
 
-    /// Whoever took this order without a session, and whether the number is surely theirs.
+    /// Returns the number that placed `order` as a guest in this browser, and whether it was authenticated.
     pub(crate) fn buyer_of(&self, order: &str) -> Option<(Msisdn, bool)> {
         match &self.buyer.as_ref()?.who {
             Identity::Buyer { msisdn, order: placed, authenticated } if placed == order => {
@@ -334,7 +335,7 @@ impl PageRequest {
         }
     }
 
-    /// The name of whoever has signed in by one.
+    /// Returns the name of the signed-in staff user.
     pub(crate) fn staff_name(&self) -> Option<&str> {
         match &self.staff.as_ref()?.who {
             Identity::Person { name } | Identity::Staff { name, .. } => Some(name),
@@ -342,7 +343,7 @@ impl PageRequest {
         }
     }
 
-    /// Begins a session.
+    /// Starts a session and sets its cookie.
     pub(crate) fn begin_session(&mut self, who: Identity) {
         let cookie = match who {
             Identity::Guest => Cookie::Guest,
@@ -354,7 +355,7 @@ impl PageRequest {
         self.set(cookie, Some(session));
     }
 
-    /// Ends the session of this area in the browser, with what a guest has.
+    /// Clears this area's session cookies and the guest cookie.
     pub(crate) fn end_session(&mut self) {
         let all: &[Cookie] = match self.area {
             Area::Subscribers => &[Cookie::Subscriber, Cookie::Buyer, Cookie::Guest],
@@ -393,7 +394,7 @@ impl PageRequest {
         }
     }
 
-    /// The request id of the form, as `whose`.
+    /// Derives the idempotency key of the submitted form for `user`.
     pub(crate) fn idempotency_key(&self, user: &str) -> Result<String, ApiProblem> {
         let id = self.form.get("request_id");
         if id.is_empty() || id.len() > 64 {
@@ -402,7 +403,7 @@ impl PageRequest {
         Ok(self.portal.session_keys.idempotency_key(user, id))
     }
 
-    /// A page's frame: what all pages have. `back` is the path of the page as it can be asked for again.
+    /// Returns the layout of a page. `back` is the path that reloads the page with GET.
     pub(crate) fn layout(&self, title: &str, back: &str) -> Layout {
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(self.query.without("lang")).append_pair("lang", self.lang.other().code());
@@ -433,7 +434,7 @@ impl PageRequest {
         }
     }
 
-    /// The same with an error, and the status that goes with it.
+    /// Returns the layout with `problem` as its error, and the matching HTTP status.
     pub(crate) fn layout_with_error(
         &self,
         title: &str,
@@ -445,7 +446,7 @@ impl PageRequest {
         (page, status_of(problem))
     }
 
-    /// The name of a province, from its code.
+    /// Returns the display name for a province code.
     pub(crate) fn province_name(&self, code: &str) -> String {
         let province = code.parse::<mpss_domain::ProvinceId>().ok();
         match province {
@@ -455,18 +456,18 @@ impl PageRequest {
         }
     }
 
-    /// A page as the answer.
+    /// Renders a template as the response.
     pub(crate) fn render(&self, status: StatusCode, page: &impl askama::Template) -> Response {
         match page.render() {
             Ok(html) => self.with_cookies((status, Html(html)).into_response()),
             Err(error) => {
-                tracing::error!(%error, "a page cannot be written");
+                tracing::error!(%error, "failed to render a page");
                 StatusCode::INTERNAL_SERVER_ERROR.into_response()
             }
         }
     }
 
-    /// Where the browser is to go on after a change, so that reading the page again changes nothing.
+    /// Returns a 303 redirect, so that a reload does not resubmit the form.
     pub(crate) fn redirect(&self, path: &str) -> Response {
         let mut response = StatusCode::SEE_OTHER.into_response();
         let location = HeaderValue::from_str(path).unwrap_or(HeaderValue::from_static("/"));
@@ -481,7 +482,7 @@ impl PageRequest {
         response
     }
 
-    /// A page that says one thing.
+    /// A page that shows one error message.
     pub(crate) fn message(&self, status: StatusCode, text: &str, code: &str) -> Response {
         let p = self.layout(
             self.t("操作未完成", "Request not completed"),
@@ -498,25 +499,25 @@ impl PageRequest {
         self.render(status, &MessagePage { p, message })
     }
 
-    /// A page that says why something is not done.
+    /// Renders an API error as a page.
     pub(crate) fn error_page(&self, problem: &ApiProblem) -> Response {
         let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY);
         self.message(status, self.t(&problem.detail_zh, &problem.detail), &problem.code)
     }
 
-    /// What the API has answered, or the page that says why not.
+    /// Converts the error of an API result into an error page.
     pub(crate) fn or_error_page<T>(&self, result: Result<T, ApiProblem>) -> Result<T, ErrorPage> {
         result.map_err(|problem| self.error_page(&problem).into())
     }
 
-    /// There is no such page, or it is somebody else's.
+    /// Renders the 404 page, which also hides pages that the user may not see.
     pub(crate) fn not_found(&self) -> Response {
         self.message(StatusCode::NOT_FOUND, self.t("页面不存在。", "Page not found."), "not_found")
     }
 }
 
 impl PortalParts {
-    /// The province is in the name: cookies know no ports, and two provinces may be one machine.
+    /// The name includes the province, because cookies ignore ports and two provinces may share a host.
     fn cookie_name(&self, cookie: Cookie) -> String {
         let prefix = if self.secure() { "__Host-" } else { "" };
         let what = match cookie {
@@ -533,17 +534,17 @@ impl PortalParts {
         self.settings().cookie_secure || self.site != Site::Everybody
     }
 
-    /// Is this still who it was? A new payment password, and a person who is taken out of the settings, end their sessions.
+    /// Returns false if the session has been revoked, for example by a password change.
     fn is_unrevoked(&self, who: &Identity) -> bool {
         match who {
             Identity::Guest | Identity::Buyer { .. } => true,
             Identity::Person { name } => self.site == Site::Everybody && self.staff(name).is_some(),
-            // The state is asked as well, once the request has passed the rate limit.
+            // Checked against the state later, after rate limiting.
             Identity::Staff { .. } => self.site == Site::Staff,
             Identity::Subscriber { msisdn, password } => {
                 let Some(msisdn) = Msisdn::new(*msisdn) else { return false };
                 self.context.replica.read(|state| {
-                    // A replica that has not heard of the password yet is behind; the session is as new as the password.
+                    // A lagging replica may have an older password version than the session.
                     state.subscriber(msisdn).is_none_or(|row| row.credential.version <= *password)
                 })
             }
@@ -556,26 +557,26 @@ fn cookies_of(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
     all.flat_map(cookie::Cookie::split_parse).flatten().filter_map(|cookie| cookie.name_raw().zip(cookie.value_raw()))
 }
 
-/// Does the form come from a page of ours, as far as the browser says? Old ones say nothing; the form's token decides then.
-/// The page that a link on somebody else's leads to. A browser sends no sessions of ours with it, so whoever has signed in would
-/// look like a stranger, and a guest's open form would be lost: the page is opened once more, by ourselves.
+/// Reloads a page reached by a cross-site link. Browsers omit `SameSite=Strict` cookies on such a navigation, so
+/// without the reload the user would appear signed out and a guest's open forms would become invalid.
 #[derive(askama::Template)]
 #[template(path = "portal/cross_site_reload.html")]
 struct CrossSiteReload<'a> {
     here: &'a str,
 }
 
-/// The address, when a link on somebody else's page was followed and no session came with it.
+/// Returns the path and query if the request is a cross-site navigation without cookies.
 fn cross_site_target(parts: &Parts) -> Option<&str> {
     let header_is = |name: &str, value: &str| parts.headers.get(name).is_some_and(|actual| actual == value);
     let is_followed = parts.method == Method::GET
         && header_is("sec-fetch-site", "cross-site")
         && header_is("sec-fetch-mode", "navigate");
     let here = parts.uri.path_and_query()?.as_str();
-    // Two slashes in front would be the address of another host.
+    // A leading `//` would redirect to another host.
     (is_followed && cookies_of(&parts.headers).next().is_none() && !here.starts_with("//")).then_some(here)
 }
 
+/// Returns false if `Origin` names another site. Old browsers omit the header; the CSRF token covers them.
 fn is_same_origin(headers: &HeaderMap) -> bool {
     let Some(origin) = headers.get(ORIGIN) else { return true };
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
@@ -583,7 +584,7 @@ fn is_same_origin(headers: &HeaderMap) -> bool {
     origin.is_some() && origin == host
 }
 
-/// SignedIn asks: what the proxy says when there is one, else the other end of the connection.
+/// Returns the client address: from the proxy's `header` if one is configured, otherwise from the connection.
 fn address_of(headers: &HeaderMap, from: Option<&From>, header: &str) -> String {
     if header.is_empty() {
         return from.map_or_else(|| "unknown".to_owned(), |from| from.0.to_string());

@@ -10,7 +10,7 @@ pub(crate) const GET: &[Method] = &[Method::GET];
 pub(crate) const POST: &[Method] = &[Method::POST];
 pub(crate) const BOTH: &[Method] = &[Method::GET, Method::POST];
 
-/// Pages with their methods.
+/// Route table: path, handler and allowed methods.
 pub(crate) type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
 
 pub(crate) const SIGN_IN: &str = "/operator/sign-in";
@@ -32,7 +32,7 @@ pub(crate) const CUSTODY: &str = "/finance/custody";
 pub(crate) const AGREEMENTS: &str = "/finance/terms";
 pub(crate) const REPORTS: &str = "/finance/reports";
 
-/// Finance navigation: path, the act that it takes, and the name in Chinese and English.
+/// Finance navigation: path, required permission, Chinese and English label.
 pub(crate) const FINANCE_NAV: [(&str, Act, &str, &str); 10] = [
     (OVERVIEW, Act::AccountingRead, "工作台", "Overview"),
     (DIFFERENCES, Act::AccountingRead, "差错处理", "Differences"),

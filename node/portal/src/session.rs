@@ -1,5 +1,4 @@
-//! Sessions: sealed into a cookie with a key that all nodes of the province have, so that any node serves any session and
-//! none keeps one.
+//! Stateless sessions, encrypted into a cookie with a key shared by all nodes of the province.
 
 use data_encoding::HEXLOWER;
 use mpss_config::PortalSettings;
@@ -9,38 +8,38 @@ use mpss_secrets::token::{TokenCipher, is_same, mac};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// Separate what is made of one key.
+/// Labels for deriving independent keys from the session key.
 const SESSIONS: &[u8] = b"mpss-portal-session-v1";
 const FORMS: &[u8] = b"mpss-portal-form-v1";
 const REQUESTS: &[u8] = b"mpss-portal-request-v1";
 
-/// The longest token that is opened, in bytes.
+/// Maximum length of a session cookie, in bytes.
 const TOKEN_BYTES_MAX: usize = 2_048;
-/// Characters of a form's token and of a request id.
+/// Length of a CSRF token and of an idempotency key, in characters.
 const DIGEST_CHARS: usize = 40;
 
-/// The signed-in user.
+/// The user of a session.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Identity {
-    /// Nobody known yet: a form that was shown.
+    /// An anonymous visitor, who needs a session for CSRF tokens.
     Guest,
-    /// A subscriber of this province, and the version of the password that was right.
+    /// A subscriber of this province, with the version of the password used to sign in.
     Subscriber { msisdn: u64, password: u32 },
-    /// Whoever took this order without a session; `proved` when the number is surely theirs.
+    /// A guest who placed `order`. `authenticated` is true once the payment password or SMS code was given.
     Buyer { msisdn: u64, order: String, authenticated: bool },
     /// Somebody who signed in by name.
     Person { name: String },
-    /// A person of the state, and the log index of signing in.
+    /// A staff user, with the log index of the sign-in.
     Staff { name: String, begun: u64 },
 }
 
-/// A session.
+/// Contents of a session cookie.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Session {
     pub(crate) who: Identity,
     /// Start of the session, in ms since 1970.
     pub(crate) begun_ms: u64,
-    /// Time of last use, as far as the cookie says, in ms.
+    /// Time of last use recorded in the cookie, in ms since 1970.
     pub(crate) used_ms: u64,
     nonce: [u8; 16],
 }
@@ -52,27 +51,27 @@ impl Session {
         Self { who, begun_ms: now_ms, used_ms: now_ms, nonce }
     }
 
-    /// Is it good at this time?
+    /// Returns true if neither the idle nor the absolute timeout has passed.
     pub(crate) fn is_valid(&self, now_ms: u64, settings: &PortalSettings) -> bool {
         let (idle_ms, whole_ms) = match self.who {
             Identity::Staff { .. } => (staff::Session::IDLE_MS, staff::Session::WHOLE_MS),
             _ => (settings.idle_ms, settings.session_ms),
         };
-        // Clocks of two nodes differ a little: a session that begins in a moment has begun.
+        // Saturates because the issuing node's clock may be slightly ahead.
         now_ms.saturating_sub(self.used_ms) <= idle_ms && now_ms.saturating_sub(self.begun_ms) <= whole_ms
     }
 }
 
-/// Seals sessions, and marks forms and requests that belong to one.
+/// Keys for session cookies, CSRF tokens and idempotency keys.
 pub(crate) struct SessionKeys {
-    /// One for each version of the key; the first seals.
+    /// One cipher per key version. The first encrypts.
     ciphers: Vec<TokenCipher>,
     forms: Zeroizing<Vec<u8>>,
     requests: Zeroizing<Vec<u8>>,
 }
 
 impl SessionKeys {
-    /// Sealing keys derived from `key`.
+    /// Derives the keys from `key`.
     pub(crate) fn new(key: &[u8]) -> Self {
         Self {
             ciphers: vec![TokenCipher::new(&mac(key, &[SESSIONS]))],
@@ -81,7 +80,8 @@ impl SessionKeys {
         }
     }
 
-    /// With all versions of the key. Marks are the same under each, so a form outlasts a rotation and is carried out once.
+    /// Loads all key versions. CSRF tokens and idempotency keys do not depend on the version, so open forms survive a
+    /// rotation.
     pub(crate) fn of(settings: &mpss_config::Settings) -> Option<Self> {
         let (key, name) = (settings.portal.key_bytes()?, mpss_config::VersionedKey::Portal);
         let ciphers =
@@ -89,13 +89,14 @@ impl SessionKeys {
         Some(Self { ciphers, ..Self::new(&settings.digest_key(name).unwrap_or(key)) })
     }
 
-    /// A session as the value of the cookie `name`.
+    /// Encrypts a session as the value of the cookie `name`.
     pub(crate) fn encrypt(&self, name: &str, session: &Session, random: &dyn Random) -> String {
         let text = Zeroizing::new(serde_json::to_vec(session).expect("a session can be written as JSON"));
         self.ciphers[0].seal(name, &text, random)
     }
 
-    /// The session in the value of the cookie `name`; nothing when it was not sealed for it with this key.
+    /// Decrypts the value of the cookie `name`. Returns `None` if it was made for another cookie or with an unknown
+    /// key.
     pub(crate) fn decrypt(&self, name: &str, value: &str) -> Option<Session> {
         let text = (value.len() <= TOKEN_BYTES_MAX)
             .then(|| self.ciphers.iter().find_map(|cipher| cipher.open(name, value)))??;
@@ -107,12 +108,12 @@ impl SessionKeys {
         short_mac(&self.forms, &[&session.nonce])
     }
 
-    /// Does the form come from a page of this session?
+    /// Returns true if `token` is this session's CSRF token.
     pub(crate) fn verify_form_token(&self, session: &Session, token: &str) -> bool {
         is_same(self.form_token(session).as_bytes(), token.as_bytes())
     }
 
-    /// The request id under which a form is carried out: those of two people never meet, whatever they send.
+    /// Derives the idempotency key of a form submission. Keys of different users never collide.
     pub(crate) fn idempotency_key(&self, user: &str, form: &str) -> String {
         short_mac(&self.requests, &[user.as_bytes(), b"\n", form.as_bytes()])
     }
@@ -124,7 +125,7 @@ fn short_mac(key: &[u8], parts: &[&[u8]]) -> String {
     text
 }
 
-/// A request id for a form, drawn.
+/// Generates a random id.
 pub(crate) fn random_id(random: &dyn Random) -> String {
     let mut bytes = [0; 16];
     random.fill(&mut bytes);

@@ -1,4 +1,4 @@
-//! The portals against a real replica, as browsers ask.
+//! Tests that send browser requests to the pages of a real replica.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -30,7 +30,7 @@ mod wallet;
 const HOST: &str = "portal.test";
 const KEY: &str = "8d";
 
-/// The portals of a province of one replica.
+/// The portal of a single-replica province.
 struct Site {
     trial: Trial,
     router: Router,
@@ -69,7 +69,7 @@ impl Site {
         self.trial.context.replica.read(|state| state.orders().count())
     }
 
-    /// A subscriber with money, signed in.
+    /// Returns a browser signed in as a subscriber with a funded wallet.
     async fn signed_in(&self, last: u64) -> Browser<'_> {
         self.trial.open(local(last), Money::yuan(50)).await;
         let mut browser = self.browser();
@@ -117,11 +117,11 @@ struct Browser<'a> {
     cookies: BTreeMap<String, String>,
     origin: Option<String>,
     language: &'static str,
-    /// The next page is opened by a link on somebody else's.
+    /// Sends the next request as a cross-site navigation.
     cross_site: bool,
 }
 
-/// A response as a browser sees it.
+/// The parts of a response that tests check.
 struct PageResponse {
     status: StatusCode,
     text: String,
@@ -132,7 +132,7 @@ struct PageResponse {
 }
 
 impl PageResponse {
-    /// The value of a hidden field, the last one when there are several forms.
+    /// Returns the value of the last hidden field called `name`.
     fn field(&self, name: &str) -> String {
         let start = format!("name=\"{name}\" value=\"");
         let from = self.text.rfind(&start).unwrap_or_else(|| panic!("no {name}: {}", self.text)) + start.len();
@@ -151,7 +151,7 @@ impl Browser<'_> {
         self.send(method, path, form.map(|form| ("application/x-www-form-urlencoded", form.into()))).await
     }
 
-    /// Asks with a body of any media type.
+    /// Sends a request with a body of any media type.
     async fn send(&mut self, method: &str, path: &str, form: Option<(&str, Body)>) -> PageResponse {
         let mut request = Request::builder().method(method).uri(path).header("host", HOST);
         request = request.header("accept-language", self.language);
@@ -202,7 +202,7 @@ impl Browser<'_> {
         self.request("POST", path, Some(form.join("&"))).await
     }
 
-    /// Fills in a form of `page` and sends it.
+    /// Loads `page`, then posts `fields` to `path` with that page's CSRF token.
     async fn submit(&mut self, page: &str, path: &str, fields: &[(&str, &str)]) -> PageResponse {
         let shown = self.get(page).await;
         let token = shown.field("form_token");
@@ -217,7 +217,7 @@ impl Browser<'_> {
         self.submit("/sign-in", "/sign-in", &[("msisdn", &number), ("payment_password", password)]).await
     }
 
-    /// Buys a product and gives the path of its order.
+    /// Buys a product and returns the path of its order.
     async fn buy(&mut self, product: ProductId) -> String {
         let (page, path) = (format!("/goods/{product}"), format!("/goods/{product}/buy"));
         let response = self.submit(&page, &path, &[("how", "password"), ("payment_password", RIGHT)]).await;

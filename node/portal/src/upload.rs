@@ -1,5 +1,5 @@
-//! Forms with a file: `multipart/form-data`. The fields before the file are read, and judged like those of any form; the file
-//! is passed on as it comes, and is never held whole.
+//! Multipart forms. The fields before the file are read and checked like any form; the file is streamed and never
+//! buffered whole.
 
 use axum::body::Body;
 use futures::channel::oneshot;
@@ -8,12 +8,12 @@ use multer::Multipart;
 
 use crate::form::{FIELDS_MAX, Fields};
 
-/// The field that has the file.
+/// Name of the file field.
 pub(crate) const FILE: &str = "file";
-/// How the paths end that take a file.
+/// Suffix of the paths that accept a file.
 pub(crate) const PATH_END: &str = "/upload";
 
-/// A file that is still coming.
+/// The stream of an uploaded file.
 pub(crate) struct Upload(multer::Field<'static>);
 
 impl Upload {
@@ -22,8 +22,8 @@ impl Upload {
     }
 }
 
-/// The fields before the file, and the file; `None` for what is no such form, or whose file does not begin within about
-/// `bytes_max`.
+/// Returns the fields before the file, and the file. Returns `None` if the form is malformed or the file does not start
+/// within about `bytes_max`.
 pub(crate) async fn read(content_type: &str, body: Body, bytes_max: usize) -> Option<(Fields, Upload)> {
     let boundary = multer::parse_boundary(content_type).ok()?;
     let (mut rest, mut head) = (body.into_data_stream().fuse(), Vec::new());
@@ -33,8 +33,8 @@ pub(crate) async fn read(content_type: &str, body: Body, bytes_max: usize) -> Op
         head.extend_from_slice(&piece.ok()?);
     }
 
-    // The parser keeps all that it is given until it finds what it looks for. So it gets no more than the head before it has
-    // found the file, and has to find that without waiting.
+    // The parser buffers input until it finds a boundary. To bound memory it gets only the head until it has found the
+    // file.
     let (go_on, is_at_file) = oneshot::channel::<()>();
     let pieces = stream::iter([Ok(head.into())]).chain(is_at_file.map(|_| rest).flatten_stream());
     let (mut parts, mut fields) = (Multipart::new(pieces, boundary), Vec::new());

@@ -1,4 +1,4 @@
-//! View models of the pages, read from answers of the public API.
+//! View models, deserialized from API responses.
 
 use mpss_core::amount::parse_amount;
 use mpss_domain::Money;
@@ -14,7 +14,7 @@ pub(crate) struct Catalogue {
     pub(crate) hidden: Vec<Hidden>,
 }
 
-/// Something that can be bought.
+/// A product on offer.
 #[derive(Debug, Clone, Deserialize)]
 pub(crate) struct CatalogueItem {
     pub(crate) product_id: String,
@@ -26,7 +26,7 @@ pub(crate) struct CatalogueItem {
     pub(crate) sold_out: bool,
 }
 
-/// Something that is hidden, and why.
+/// A product that is not on offer, with the reason.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Hidden {
     pub(crate) product_id: String,
@@ -58,18 +58,18 @@ pub(crate) struct Account {
 }
 
 impl Account {
-    /// What is held for payments that are under way, when there is any.
+    /// Returns the amount on hold for payments in flight, unless it is zero.
     pub(crate) fn held(&self) -> Option<&str> {
         self.held.as_deref().filter(|held| *held != "0.00")
     }
 
-    /// What may still be spent today, in yuan.
+    /// Returns the remaining daily limit, in yuan.
     pub(crate) fn left_today(&self) -> String {
         (fen(&self.daily_limit) - fen(&self.used_today)).max(Money::ZERO).to_string()
     }
 }
 
-/// An amount as the API writes it.
+/// Parses an API amount; zero if it is invalid.
 pub(crate) fn fen(amount: &str) -> Money {
     parse_amount(amount).unwrap_or(Money::ZERO)
 }
@@ -82,7 +82,7 @@ pub(crate) struct Statement {
     pub(crate) next_cursor: Option<String>,
 }
 
-/// A line of a statement.
+/// A statement entry.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Entry {
     pub(crate) at: String,
@@ -97,7 +97,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    /// The order it belongs to, when it is one that can be shown.
+    /// Returns the id of the entry's order, if it has one.
     pub(crate) fn order(&self) -> Option<&str> {
         self.reference.as_deref().filter(|reference| reference.starts_with('O'))
     }
@@ -125,7 +125,7 @@ pub(crate) struct Order {
 }
 
 impl Order {
-    /// True while something more happens by itself.
+    /// Returns true if the order has not reached a final status.
     pub(crate) fn is_open(&self) -> bool {
         matches!(
             self.status.as_str(),
@@ -133,7 +133,7 @@ impl Order {
         )
     }
 
-    /// What can still be refunded, in yuan; none when nothing can.
+    /// Returns the refundable amount in yuan, if any.
     pub(crate) fn refundable(&self) -> Option<String> {
         let fen = |amount: &str| parse_amount(amount).unwrap_or(Money::ZERO);
         let left = fen(&self.amount) - fen(&self.refunded) - fen(&self.refund_pending);
@@ -141,18 +141,18 @@ impl Order {
         (is_kept && left.is_positive()).then(|| left.to_string())
     }
 
-    /// Time of the order.
+    /// Returns the time at which the order was placed.
     pub(crate) fn placed_at(&self) -> &str {
         self.timeline.first().map_or("", |entry| &entry.at)
     }
 
-    /// Stable name of the refusal, when it was declined.
+    /// Returns the error code of a declined order.
     pub(crate) fn declined_because(&self) -> Option<&str> {
         let declined = self.timeline.iter().find(|entry| entry.event == "declined")?;
         declined.detail.split(':').next()
     }
 
-    /// Did this happen to it?
+    /// Returns true if the timeline contains `event`.
     pub(crate) fn has(&self, event: &str) -> bool {
         self.timeline.iter().any(|entry| entry.event == event)
     }
@@ -166,7 +166,7 @@ pub(crate) struct OrderedProduct {
     pub(crate) application: String,
 }
 
-/// Goods on their way.
+/// Shipment of an order.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Shipment {
     pub(crate) status: String,
@@ -176,12 +176,12 @@ pub(crate) struct Shipment {
     pub(crate) tracking_number: Option<String>,
 }
 
-/// A bill as its SP says it is.
+/// A bill as reported by its merchant.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Bill {
     pub(crate) bill_number: String,
     pub(crate) status: String,
-    /// Amount due in yuan; of a bill that is due only.
+    /// Amount due in yuan; empty unless the bill is due.
     #[serde(default)]
     pub(crate) amount: String,
     #[serde(default)]
@@ -217,7 +217,7 @@ pub(crate) struct TopUp {
     pub(crate) at: String,
 }
 
-/// A one-time payment code; never printed.
+/// A one-time payment code. Not `Debug`, to keep it out of logs.
 #[derive(Deserialize)]
 pub(crate) struct PaymentCode {
     pub(crate) payment_code: String,
@@ -226,14 +226,14 @@ pub(crate) struct PaymentCode {
 }
 
 impl PaymentCode {
-    /// Its digits in groups of four, to be typed where nothing reads a picture.
+    /// Returns the digits in groups of four, for manual entry.
     pub(crate) fn in_groups(&self) -> String {
         let digits: Vec<char> = self.payment_code.chars().collect();
         digits.chunks(4).map(String::from_iter).collect::<Vec<_>>().join(" ")
     }
 }
 
-/// A card that is to be bound.
+/// A request to bind a bank card.
 #[derive(Debug, Deserialize)]
 pub(crate) struct BindingRequest {
     pub(crate) wish_id: String,
@@ -245,13 +245,13 @@ pub(crate) struct BindingRequest {
     pub(crate) refused_because: Option<String>,
 }
 
-/// Home province of a number, by the number plan in force.
+/// Home province of a number in the active number plan.
 #[derive(Debug, Deserialize)]
 pub(crate) struct NumberLookup {
     pub(crate) home_province: String,
 }
 
-/// Something that happened to an order.
+/// An event in an order's timeline.
 #[derive(Debug, Deserialize)]
 pub(crate) struct TimelineEntry {
     pub(crate) at: String,
@@ -259,7 +259,7 @@ pub(crate) struct TimelineEntry {
     pub(crate) detail: String,
 }
 
-/// An order that was taken.
+/// Response to placing or confirming an order.
 #[derive(Debug, Deserialize)]
 pub(crate) struct OrderResponse {
     pub(crate) order_id: String,
@@ -271,7 +271,7 @@ pub(crate) struct Cards {
     pub(crate) cards: Vec<Card>,
 }
 
-/// A card; never printed.
+/// A prepaid card. Not `Debug`, to keep the PIN out of logs.
 #[derive(Deserialize)]
 pub(crate) struct Card {
     pub(crate) number: String,
@@ -285,7 +285,7 @@ pub(crate) struct Tickets {
     pub(crate) tickets: Vec<Ticket>,
 }
 
-/// A ticket; whoever has its code may enter.
+/// A ticket. Its code is a bearer credential.
 #[derive(Deserialize)]
 pub(crate) struct Ticket {
     pub(crate) place: u32,
@@ -293,24 +293,24 @@ pub(crate) struct Ticket {
     pub(crate) status: String,
 }
 
-/// Delivery status of texts.
+/// Delivery status of SMS messages.
 #[derive(Debug, Deserialize)]
 pub(crate) struct SmsList {
     pub(crate) texts: Vec<SmsStatus>,
 }
 
-/// Delivery status of one text.
+/// Delivery status of one SMS message.
 #[derive(Debug, Deserialize)]
 pub(crate) struct SmsStatus {
     pub(crate) status: String,
     pub(crate) at: String,
 }
 
-/// An answer of which nothing is shown.
+/// A response whose content is not used.
 #[derive(Debug, Deserialize)]
 pub(crate) struct IgnoredBody {}
 
-/// A product with all that it says.
+/// A product as its merchant sees it.
 #[derive(Debug, Clone, Deserialize)]
 pub(crate) struct Product {
     pub(crate) product_id: String,
@@ -328,13 +328,13 @@ pub(crate) struct Product {
     pub(crate) uploaded_at: Option<String>,
 }
 
-/// SPs that ask to be admitted.
+/// A list of merchant applications.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Applications {
     pub(crate) applications: Vec<Application>,
 }
 
-/// One of them.
+/// A merchant application.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Application {
     pub(crate) application_id: String,
@@ -349,7 +349,7 @@ pub(crate) struct Application {
     pub(crate) at: String,
 }
 
-/// A document of theirs.
+/// A document attached to an application.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Document {
     pub(crate) kind: String,
@@ -358,13 +358,13 @@ pub(crate) struct Document {
     pub(crate) valid_until: String,
 }
 
-/// Keys of an SP.
+/// A merchant's signing keys.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Keys {
     pub(crate) keys: Vec<Key>,
 }
 
-/// One of them, without what it is.
+/// A signing key, without key material.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Key {
     pub(crate) key_id: String,

@@ -1,4 +1,4 @@
-//! Cells, and tables of them.
+//! Cells and tables.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
@@ -9,21 +9,21 @@ use crate::labels::{Tone, label};
 use crate::lang::Lang;
 use crate::layout::{china_time, yuan};
 
-/// One value as a page shows it.
+/// A formatted value.
 #[derive(Debug, Clone, Default, Template)]
 #[template(path = "portal/builder/cell.html")]
 pub(crate) struct Cell {
     text: String,
     link: Option<String>,
-    /// Small print under it.
+    /// Small text below the value.
     caption: String,
     badge: Option<Tone>,
-    /// A number: it stands at the right.
+    /// Aligned to the right.
     is_number: bool,
-    /// Never broken over lines.
+    /// Never wrapped.
     is_nowrap: bool,
     is_highlighted: bool,
-    /// The id for which it has a box to tick.
+    /// Value of the row's checkbox, if it has one.
     checkbox: Option<String>,
     /// HTML of the forms that apply to this row.
     forms: String,
@@ -36,7 +36,7 @@ impl Cell {
         Self { text: text.to_string(), ..Self::default() }
     }
 
-    /// Nothing when there is no value.
+    /// An optional value; empty for `None`.
     pub(crate) fn maybe(text: Option<impl ToString>) -> Self {
         text.map_or_else(Self::default, Self::text)
     }
@@ -54,7 +54,7 @@ impl Cell {
         Self::fen(money.as_fen().into())
     }
 
-    /// An amount; nothing when it is zero.
+    /// An amount; empty if it is zero.
     pub(crate) fn money_if_any(money: Money) -> Self {
         if money == Money::ZERO { Self::count("") } else { Self::money(money) }
     }
@@ -63,7 +63,7 @@ impl Cell {
         Self { is_nowrap: true, ..Self::text(day) }
     }
 
-    /// A moment in China's time, to the second.
+    /// A log time, shown in China Standard Time.
     pub(crate) fn time(time: LogTime) -> Self {
         Self::timestamp(&time.to_string())
     }
@@ -100,17 +100,17 @@ impl Cell {
         Self { caption: caption.to_string(), ..self }
     }
 
-    /// Made to stand out, when `is_marked`.
+    /// Highlights the value if `is_highlighted`.
     pub(crate) fn highlighted(self, is_highlighted: bool) -> Self {
         Self { is_highlighted, ..self }
     }
 
-    /// With a box that sends `id` in the field `id` of its form.
+    /// Adds a checkbox that submits `id` in the field `id`.
     pub(crate) fn selectable(self, id: impl ToString) -> Self {
         Self { checkbox: Some(id.to_string()), ..self }
     }
 
-    /// What it says, to stand in a sentence.
+    /// Returns the value as plain text.
     pub(crate) fn plain_text(&self) -> String {
         self.text.clone()
     }
@@ -120,15 +120,15 @@ impl Cell {
     }
 }
 
-/// A table. On a narrow screen each row becomes a card, with the heads beside its values.
+/// A table. On a narrow screen each row becomes a card of headings and values.
 #[derive(Debug, Default, Template)]
 #[template(path = "portal/builder/table.html")]
 pub(crate) struct Table {
     headings: Vec<String>,
     rows: Vec<Vec<Cell>>,
-    /// Its last row is the sum of the others.
+    /// The last row is a total.
     has_total: bool,
-    /// Its columns stay beside each other on any screen.
+    /// Columns stay side by side on narrow screens.
     stays_wide: bool,
 }
 
@@ -139,7 +139,7 @@ impl Table {
         Self { headings: headings.into_iter().map(Into::into).collect(), ..Self::default() }
     }
 
-    /// For two or three columns that are read against each other.
+    /// Keeps the columns side by side, for comparing two or three of them.
     pub(crate) fn side_by_side(self) -> Self {
         Self { stays_wide: true, ..self }
     }
@@ -148,7 +148,7 @@ impl Table {
         self.rows.push(cells.into_iter().collect());
     }
 
-    /// The last row; a table without rows has no total.
+    /// Adds a total row, unless the table is empty.
     pub(crate) fn total(&mut self, cells: impl IntoIterator<Item = Cell>) {
         if !self.is_empty() {
             self.row(cells);
@@ -160,7 +160,7 @@ impl Table {
         self.rows.is_empty()
     }
 
-    /// Each head, and whether its column is of numbers.
+    /// Returns each heading and whether its column is numeric.
     fn columns(&self) -> Vec<(&str, bool)> {
         let is_number = |index| self.rows.iter().any(|row| row.get(index).is_some_and(|cell: &Cell| cell.is_number));
         self.headings

@@ -1,5 +1,5 @@
-//! Plots of amounts by day, as SVG. Places from left to right are in per cent and the picture has no `viewBox`: it takes the
-//! width of any screen while its letters keep their size.
+//! SVG charts of daily amounts. X coordinates are percentages and there is no `viewBox`, so a chart fills any width
+//! while its text keeps its size.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
@@ -11,19 +11,19 @@ use crate::lang::Lang;
 /// Top and height of the area between the axes, in pixels.
 const TOP: i128 = 26;
 const HEIGHT: i128 = 150;
-/// Steps of the axis of amounts at most, give or take one.
+/// Approximate maximum number of steps on the y axis.
 const STEPS: i128 = 4;
 
-/// Bars of one amount for each day, and a line of a second one.
+/// A bar chart of daily amounts, with an optional line for a second series.
 #[derive(Template)]
 #[template(path = "portal/builder/chart.html")]
 pub(crate) struct Chart {
-    /// What it shows, for those who can not see it.
+    /// Description for screen readers.
     summary: String,
     unit: &'static str,
-    /// Name of the bars, and of the line if there is one.
+    /// Series names.
     names: Vec<&'static str>,
-    /// Height and label of each line of the grid.
+    /// Y coordinate and label of each grid line.
     ticks: Vec<(i128, String)>,
     zero: i128,
     columns: Vec<Column>,
@@ -39,17 +39,17 @@ impl HtmlSafe for Chart {}
 struct Column {
     left: String,
     middle: String,
-    /// Its date under the axis, with the class that hides it where there is no room.
+    /// Axis label, with the CSS class that hides it on narrow screens.
     label: Option<(String, &'static str)>,
     title: String,
     /// Top and height.
     bar: Option<(i128, i128)>,
     dot: Option<i128>,
-    /// Where the line comes from.
+    /// Previous point of the line.
     from: Option<(String, i128)>,
 }
 
-/// An axis that has zero on it, in round steps; in fen.
+/// A y axis in fen that includes zero and has round steps.
 #[derive(Debug, PartialEq, Eq)]
 struct Axis {
     low: i128,
@@ -61,7 +61,7 @@ impl Axis {
     fn spanning(amounts: impl Iterator<Item = i128>) -> Self {
         let (low, high) = amounts.fold((0, 0), |(low, high), fen| (fen.min(low), fen.max(high)));
         let mut round = (2..).flat_map(|power| [1, 2, 5].map(|first| first * 10_i128.pow(power)));
-        let step = round.find(|step| step * STEPS >= high - low).expect("steps grow without end");
+        let step = round.find(|step| step * STEPS >= high - low).expect("the sequence of steps is unbounded");
         let (low, high) = (low.div_euclid(step) * step, -(-high).div_euclid(step) * step);
         Self { low, high: high.max(low + step), step }
     }
@@ -70,7 +70,7 @@ impl Axis {
         TOP + (self.high - fen) * HEIGHT / (self.high - self.low)
     }
 
-    /// The largest unit of which a step is a whole number, in fen, and its name.
+    /// Returns the size in fen and the name of the largest unit that divides a step.
     fn unit(&self, lang: Lang) -> (i128, &'static str) {
         let units = match lang {
             Lang::Chinese => [(10_000_000_000, "亿元"), (1_000_000, "万元")],
@@ -81,7 +81,7 @@ impl Axis {
 }
 
 impl Chart {
-    /// One or two series, each with its name and an amount for every day from `first` on; `None` where none is known.
+    /// Charts one or two named series, with one amount per day starting at `first`. `None` leaves a gap.
     pub(crate) fn by_day(lang: Lang, first: BusinessDay, series: &[(&'static str, Vec<Option<Money>>)]) -> Self {
         let fen = |money: Money| i128::from(money.as_fen());
         let axis = Axis::spanning(series.iter().flat_map(|(_, all)| all.iter().flatten().copied().map(fen)));

@@ -1,4 +1,4 @@
-//! Forms of a sheet.
+//! Forms and their fields.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
@@ -8,7 +8,7 @@ use crate::lang::Lang;
 use crate::layout::Layout;
 use crate::request::PageRequest;
 
-/// How a field is filled in.
+/// The control of a field.
 enum Input {
     /// An `<input>` with these attributes.
     Text(&'static str),
@@ -18,7 +18,7 @@ enum Input {
     Checkbox,
     /// Value and label of each option.
     Select(Vec<(String, String)>),
-    /// Value, label and explanation of each; all are in sight.
+    /// Value, label and explanation of each radio button.
     Radio(Vec<(&'static str, &'static str, &'static str)>),
 }
 
@@ -63,7 +63,7 @@ impl Field {
         Self::new(name, label, Input::Checkbox)
     }
 
-    /// It has to be the last field of its form: the others are read before the file is passed on.
+    /// A file input. It must be the last field, because the others are read before the file is streamed.
     pub(crate) fn file(label: &'static str) -> Self {
         Self::new(crate::upload::FILE, label, Input::File).required()
     }
@@ -98,37 +98,37 @@ impl Field {
     }
 }
 
-/// A button; one with a decision sends it in the field `decision`.
+/// A submit button. A non-empty `decision` is sent in the field `decision`.
 struct Button {
     label: String,
     class: &'static str,
     decision: &'static str,
 }
 
-/// A form.
+/// An HTML form.
 #[derive(Default)]
 pub(crate) struct Form {
     action: String,
-    /// False for one that only asks.
+    /// True for POST, false for GET.
     is_post: bool,
-    /// Rows that it is about, above its fields.
+    /// Rows that the form applies to, shown above its fields.
     table: Option<Table>,
     hidden: Vec<(&'static str, String)>,
     fields: Vec<Field>,
     buttons: Vec<Button>,
-    /// For what can not be undone: the words that open the form, and what it will do.
+    /// For a form that needs confirmation: the label that expands it, and the consequence.
     confirmation: Option<(&'static str, String)>,
     /// Fields are stacked, not side by side.
     is_vertical: bool,
 }
 
 impl Form {
-    /// A form that changes something.
+    /// A POST form. It is rendered with the CSRF token.
     pub(crate) fn post(action: impl Into<String>) -> Self {
         Self { action: action.into(), is_post: true, ..Self::default() }
     }
 
-    /// A form that asks for a page or a file.
+    /// A GET form.
     pub(crate) fn get(action: impl Into<String>) -> Self {
         Self { action: action.into(), ..Self::default() }
     }
@@ -180,7 +180,7 @@ impl Form {
         self.with(label, "quiet", "reject")
     }
 
-    /// Hidden behind `opener` until it is wanted, and sent by a button of the same words.
+    /// Collapses the form behind `opener`, and adds `consequence` and a submit button with the same label.
     pub(crate) fn confirm(self, opener: &'static str, consequence: &str) -> Self {
         Self { confirmation: Some((opener, consequence.to_owned())), ..self }.with(opener, "danger", "")
     }

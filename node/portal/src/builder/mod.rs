@@ -22,23 +22,23 @@ pub(crate) use chart::Chart;
 use form::FormHtml;
 pub(crate) use form::{Field, Form};
 
-/// Rows of a list on one page; a form can name each of them.
+/// Rows per page. Must stay below the field limit of a form, which may list every row.
 pub(crate) const ROWS: usize = 50;
 
 /// A part of a page.
 enum Block {
     Heading(String),
-    /// A paragraph with its class.
+    /// CSS class and text of a paragraph.
     Text(&'static str, String),
     Figures(Vec<(&'static str, Cell)>),
     Facts(Vec<(&'static str, Cell)>),
-    /// Things to do or to know, each with what stands at its end.
+    /// Items, each with a trailing value.
     List(Vec<(Cell, Cell)>),
     Table(Table),
     Chart(Box<Chart>),
     Form(Box<Form>),
     Links(Vec<Cell>),
-    /// Its label, and how much of how much is done when that is known.
+    /// Label, and completed and total units if known.
     Progress(String, Option<(u64, u64)>),
     Pages(Paged<()>),
     Tabs(Vec<Tab>),
@@ -76,7 +76,7 @@ impl PageHtml<'_> {
     }
 }
 
-/// A page being put together.
+/// Builds a staff page from blocks.
 pub(crate) struct PageBuilder<'a> {
     request: &'a PageRequest,
     pub(crate) layout: Layout,
@@ -84,7 +84,7 @@ pub(crate) struct PageBuilder<'a> {
 }
 
 impl<'a> PageBuilder<'a> {
-    /// An empty page that can be asked for again at `path`.
+    /// Starts an empty page. `path` is the path that reloads it with GET.
     pub(crate) fn new(request: &'a PageRequest, title: &str, path: &str) -> Self {
         Self { request, layout: request.layout(title, path), blocks: Vec::new() }
     }
@@ -130,32 +130,32 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Heading(text.to_owned()));
     }
 
-    /// An explanation in small print.
+    /// Adds an explanation in small text.
     pub(crate) fn hint(&mut self, text: &str) {
         self.blocks.push(Block::Text("soft", text.to_owned()));
     }
 
-    /// Something that the reader should not miss.
+    /// Adds a highlighted note.
     pub(crate) fn note(&mut self, text: &str) {
         self.blocks.push(Block::Text("note", text.to_owned()));
     }
 
-    /// Something that is wrong.
+    /// Adds a warning.
     pub(crate) fn warning(&mut self, text: &str) {
         self.blocks.push(Block::Text("trouble", text.to_owned()));
     }
 
-    /// Says that there is nothing to show.
+    /// Adds the placeholder for an empty list.
     pub(crate) fn empty_state(&mut self, text: &str) {
         self.blocks.push(Block::Text("card nothing", text.to_owned()));
     }
 
-    /// The few figures that the page is about, in large print.
+    /// Adds key figures in large text.
     pub(crate) fn figures(&mut self, figures: Vec<(&'static str, Cell)>) {
         self.blocks.push(Block::Figures(figures));
     }
 
-    /// Facts with their names; those that say nothing are left out.
+    /// Adds labelled values, omitting empty ones.
     pub(crate) fn facts(&mut self, mut facts: Vec<(&'static str, Cell)>) {
         facts.retain(|(_, cell)| !cell.is_empty());
         self.blocks.push(Block::Facts(facts));
@@ -169,12 +169,12 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Table(table));
     }
 
-    /// A table, or `nothing` when it has no rows.
+    /// Adds a table, or `placeholder` if it has no rows.
     pub(crate) fn table_or(&mut self, table: Table, placeholder: &str) {
         if table.is_empty() { self.empty_state(placeholder) } else { self.table(table) }
     }
 
-    /// A table under its heading; neither when it has no rows.
+    /// Adds a heading and a table, unless the table has no rows.
     pub(crate) fn section(&mut self, heading: &str, table: Table) {
         if !table.is_empty() {
             self.heading(heading);
@@ -194,30 +194,30 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Links(links));
     }
 
-    /// A bar for work under way; the page is looked at again by itself.
+    /// Adds a progress bar and makes the page reload itself.
     pub(crate) fn progress(&mut self, label: String, done_of: Option<(u64, u64)>) {
         self.layout.refresh = true;
         self.blocks.push(Block::Progress(label, done_of));
     }
 
-    /// The part of `items` that the address asks for, and what [`Sheet::pages`] needs.
+    /// Returns the requested page of `items`, and the argument for [`PageBuilder::pagination`].
     pub(crate) fn paginate<T>(&self, items: Vec<T>) -> (Vec<T>, Paged<()>) {
         let Paged { items, page, pages, before, after } = self.request.paged(&self.layout.here, items, ROWS);
         (items, Paged { items: Vec::new(), page, pages, before, after })
     }
 
-    /// Links to the other parts of a long list.
+    /// Adds links to the previous and next page.
     pub(crate) fn pagination(&mut self, paged: Paged<()>) {
         self.blocks.push(Block::Pages(paged));
     }
 
-    /// The page as the answer, with what was refused above it.
+    /// Renders the page, with `problem` as its error and status.
     pub(crate) fn render(self, problem: Option<&ApiProblem>) -> Response {
         let error = problem.map(|problem| FormError::of(problem, self.request.lang));
         self.render_with(status_of(problem), error)
     }
 
-    /// Renders the page with `status`, and with `trouble` above it and beside its field.
+    /// Renders the page with `status`, and with `error` above it and beside its field.
     pub(crate) fn render_with(self, status: StatusCode, error: Option<FormError>) -> Response {
         let p = Layout { refresh: self.layout.refresh && error.is_none(), error, ..self.layout };
         self.request.render(status, &PageHtml { p, blocks: self.blocks, request_path: &self.request.path })

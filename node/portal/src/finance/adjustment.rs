@@ -1,4 +1,4 @@
-//! Adjustments: what each decides, who made and who checked it; approving one, and undoing one (accounting 4.3).
+//! Adjustment pages: list, details, approval and reversal (`docs/ACCOUNTING.md` §4.3).
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ struct ReversalResponse {
     adjustment_id: String,
 }
 
-/// What an adjustment does, in a few words.
+/// Summarizes the resolutions in an adjustment.
 fn title(console: &Console<'_>, row: &Adjustment) -> String {
     let ways: BTreeSet<_> = row.decisions.iter().map(|(decision, _)| decision.way).collect();
     let ways = ways.into_iter().map(|way| way.label(console.lang)).collect::<Vec<_>>().join(console.t("、", ", "));

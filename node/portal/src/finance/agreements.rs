@@ -1,5 +1,5 @@
-//! Terms to look at: agreements, fee plans, payout accounts and the accounting policy (accounting 4.1, 5.1). They are changed at
-//! the API, and approved here.
+//! Read-only pages for agreements, fee plans, payout accounts and the accounting policy (`docs/ACCOUNTING.md` §4.1,
+//! §5.1). Changes are submitted through the API.
 
 use mpss_channels::http::ActChange;
 use mpss_domain::accounting::Counterparty;
@@ -17,7 +17,7 @@ use crate::builder::{Cell, PageBuilder, Table};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::AGREEMENTS;
 
-/// The fields of terms as the API names them, in the order in which they are shown.
+/// API field names with their labels, in display order.
 const FIELDS: &[(&str, &str, &str)] = &[
     ("version", "版本", "Version"),
     ("valid_from", "生效日期", "Valid from"),
@@ -66,7 +66,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("positions_due", "省际头寸时限（次日）", "Position deadline (next day)"),
 ];
 
-/// The name of a field; the API's own where it has none.
+/// Returns the label of a field, falling back to its API name.
 pub(super) fn name(console: &Console<'_>, field: &str) -> Cell {
     if let Some(class) = field.strip_prefix("auto.").and_then(Class::named) {
         return Cell::text(format!("{}{}", console.t("自动处理：", "Automatic: "), class.label(console.lang)));
@@ -74,7 +74,7 @@ pub(super) fn name(console: &Console<'_>, field: &str) -> Cell {
     let known = |field: &str| {
         FIELDS.iter().find(|(known, ..)| *known == field).map(|(_, zh, en)| console.t(*zh, *en).to_owned())
     };
-    // Such as `rules.0.ppm`.
+    // A nested field such as `rules.0.ppm`.
     let part = |part: &str| match part.parse::<u32>() {
         Ok(index) => format!("{} ·", u64::from(index) + 1),
         Err(_) => known(part).unwrap_or_else(|| part.to_owned()),
@@ -82,7 +82,7 @@ pub(super) fn name(console: &Console<'_>, field: &str) -> Cell {
     Cell::text(known(field).unwrap_or_else(|| field.split('.').map(part).collect::<Vec<_>>().join(" ")))
 }
 
-/// The value of a field, in yuan, in per cent or in words.
+/// Formats a field's value as an amount, a percentage or a label.
 pub(super) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
     let word = match (field, value) {
         (_, "true") => Some(console.t("是", "Yes")),
@@ -118,13 +118,13 @@ fn refund_fee(console: &Console<'_>, fee: RefundFee) -> &'static str {
     }
 }
 
-/// One version of the account that `with` is paid into, without its number.
+/// Formats one version of the payout account of `with`, with the number masked.
 pub(super) fn account(console: &Console<'_>, with: &Counterparty, version: u32) -> Option<String> {
     let (holder, account) = console.state.payout_account(with, version)?;
     Some(format!("{holder} · {} ****{}", account.bank, account.last_four))
 }
 
-/// Every field of terms that says something.
+/// Returns a table of the non-empty fields of `terms`.
 fn fields(console: &Console<'_>, terms: &Value) -> Table {
     let mut all = ActChange::between([&Value::Null, terms]);
     all.retain(|change| change.field != "counterparty");
@@ -177,7 +177,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     }
     page.table_or(table, console.t("暂无协议。", "No agreements yet."));
     page.pagination(paged);
-    // Whole account numbers are for the payout file alone.
+    // Full account numbers appear only in the payout file.
     let mut policy = console.state.accounting_policy().to_json();
     policy["custody_account"] = Value::Null;
     page.section(console.t("账务策略", "Accounting policy"), fields(&console, &policy));
@@ -209,7 +209,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(None))
 }
 
-/// A merchant's fee plan in force, and those to come.
+/// Adds a merchant's current and future fee plans.
 pub(crate) fn add_fee_plans(console: &Console<'_>, page: &mut PageBuilder<'_>, sp: SpId) {
     page.heading(console.t("现行费率", "Current fees"));
     match console.state.fee_plan_on(sp, console.today()) {
@@ -217,7 +217,7 @@ pub(crate) fn add_fee_plans(console: &Console<'_>, page: &mut PageBuilder<'_>, s
         None => page.empty_state(console.t("不收取手续费。", "No fees are charged.")),
     }
     let coming = console.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > console.today());
-    // Of two plans from the same day, one has replaced the other.
+    // Of two plans with the same start date, the later one applies.
     for from in coming.collect::<std::collections::BTreeSet<_>>() {
         page.heading(&console.t(format!("自 {from} 起的费率"), format!("Fees from {from}")));
         console.state.fee_plan_on(sp, from).into_iter().for_each(|plan| add_fee_plan(console, page, plan));

@@ -1,4 +1,4 @@
-//! What waits for a second person: adjustments, settlements and changes of terms; one by one, or as a list with its sum.
+//! Finance approval queue (maker-checker): adjustments, settlements and agreement changes, approved singly or in bulk.
 
 use axum::response::Response;
 use mpss_channels::http::{ActChange, ApiProblem};
@@ -16,7 +16,7 @@ use crate::request::{PageRequest, PageResult};
 use crate::routes::APPROVALS;
 use crate::view::IgnoredBody;
 
-/// Everything that waits, the oldest first.
+/// Items pending approval, oldest first.
 pub(super) struct PendingApprovals<'a> {
     adjustments: Vec<&'a Adjustment>,
     settlements: Vec<&'a Settlement>,
@@ -34,14 +34,14 @@ impl<'a> PendingApprovals<'a> {
         }
     }
 
-    /// The maker of each.
+    /// Returns the maker of each item.
     pub(super) fn makers(&self) -> Vec<String> {
         let rows = self.adjustments.iter().map(|row| &row.by).chain(self.settlements.iter().map(|row| &row.by));
         rows.cloned().chain(self.terms.iter().map(|row| row.maker.to_string())).collect()
     }
 }
 
-/// The buttons of a checker; the maker `by` can only withdraw.
+/// Adds the approve and reject buttons. The maker `by` gets only a withdraw button.
 pub(super) fn add_decision_form(console: &Console<'_>, page: &mut PageBuilder<'_>, form: Form, by: &str) {
     if console.is_maker(by) {
         page.note(console.t("该事项由您提交，须由他人复核。", "You submitted this, so another user must approve it."));
@@ -86,7 +86,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     page.render(problem)
 }
 
-/// A list that one button approves. The form names its rows, so that what has come since the page was drawn is not among them.
+/// Adds a list with one approve button. The form carries the row ids, so items submitted after rendering are not
+/// approved.
 fn add_bulk_approval(
     console: &Console<'_>,
     page: &mut PageBuilder<'_>,
@@ -112,7 +113,7 @@ fn add_bulk_approval(
     page.form(form.hidden("id", rows.into_iter().map(|(id, _)| id)).approving(&label));
 }
 
-/// The title of a change of terms, and the path of the API at which it is approved.
+/// Returns the title of an agreement change and the API path that approves it.
 fn subject(console: &Console<'_>, row: &AskedAct) -> Option<(String, Vec<String>)> {
     let (what, owner, path): (_, _, &[&str]) = match &row.verb() {
         Verb::SetAgreement(new) => (
@@ -175,7 +176,7 @@ pub(super) async fn settlements(request: PageRequest) -> PageResult {
     decide_all(&request, Act::SettlementApprove, "settlements").await
 }
 
-/// Each is decided by itself: one that is refused keeps none of the others waiting, and stays on the page with the reason.
+/// Decides each selected item independently. A rejected request does not block the others; the first error is shown.
 async fn decide_all(request: &PageRequest, act: Act, of: &str) -> PageResult {
     let (console, mut first_refusal) = (Console::open(request, act).await?, None);
     for id in request.or_error_page(selected_ids(request))? {

@@ -1,4 +1,5 @@
-//! The standing of one counterparty, as finance and the merchant itself see it (accounting 5.5); drawing its settlement.
+//! Balance page of one counterparty, shared by finance and the merchant, and creation of its settlement
+//! (`docs/ACCOUNTING.md` §5.5).
 
 use mpss_channels::http::{ApiProblem, encoded};
 use mpss_domain::accounting::Counterparty;
@@ -20,25 +21,25 @@ struct SettlementResponse {
     settlement_id: String,
 }
 
-/// What a merchant owes us.
+/// Returns a merchant's debt; zero for other counterparties.
 pub(super) fn debt(party: &Party) -> Money {
     if matches!(party.counterparty, Counterparty::Sp(_)) { (-party.carried).max(Money::ZERO) } else { Money::ZERO }
 }
 
-/// The last day of the newest period that is over, or else of the one that is running.
+/// Returns the last day of the latest finished period, or of the current period if none has finished.
 fn settles_upto(console: &Console<'_>, with: &Counterparty) -> Option<BusinessDay> {
     let period = console.state.terms_on(with, console.today()).settle.period;
     let ends: Vec<_> = console.state.unsettled(with).map(|(day, _)| period.end_of(day)).collect();
     ends.iter().rfind(|end| **end < console.today()).or(ends.first()).copied()
 }
 
-/// The next settlement, as it would be now; `None` while no line waits for one.
+/// Returns the pending settlement or a preview of the next one; `None` if nothing is unsettled.
 pub(super) fn next(console: &Console<'_>, with: &Counterparty) -> Option<Settlement> {
     let drawn = console.state.settlements_of(with).last().filter(|row| row.status == SettlementStatus::Drawn);
     drawn.cloned().or_else(|| console.state.settlement_preview(with, settles_upto(console, with)?))
 }
 
-/// What is paid next and when, what is on its way, pending, reserve and debt.
+/// Adds the key figures: next payment, unpaid settlements, undelivered orders, reserve and debt.
 pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
     let (next, party) = (next(console, with), console.state.party(with));
     let (label, amount) = match &next {
@@ -82,7 +83,7 @@ pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, wit
     }
 }
 
-/// The days that are not settled, the parts of the reserve, and the settlements so far.
+/// Adds the unsettled days, the reserve release schedule and past settlements.
 pub(crate) fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
     let mut days = Table::new([
         console.t("日期", "Date"),

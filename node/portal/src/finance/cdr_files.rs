@@ -1,4 +1,4 @@
-//! CDR files: their numbers, billing's receipts and rejected records, and what billing has not answered (accounting 1.5, 1.6).
+//! CDR file list with billing receipts and rejected records (`docs/ACCOUNTING.md` §1.5, §1.6).
 
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;

@@ -1,4 +1,4 @@
-//! What every page about accounts begins with: who asks, and one copy of the state.
+//! Context of the accounting pages: the signed-in user and a state snapshot.
 
 use std::str::FromStr;
 
@@ -18,18 +18,22 @@ use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::FINANCE_NAV;
 use crate::view::IgnoredBody;
 
-/// Somebody at a page about accounts.
+/// Context of one request for an accounting page.
 pub(crate) struct Console<'a> {
     pub(crate) request: &'a PageRequest,
     pub(crate) lang: Lang,
-    /// The name that they have signed in by.
+    /// Name of the signed-in user.
     pub(crate) name: String,
-    /// Tables are copied by a pointer each, so a long walk stops nobody.
+    /// Copy-on-write snapshot, so long scans do not block writers.
     pub(crate) state: State,
 }
 
 impl<'a> Console<'a> {
-    /// For somebody who may begin `act`; to anybody else there is no such page.
+    /// Opens the context for a user who has `permission`.
+    ///
+    /// # Errors
+    ///
+    /// A 401 page without a session, a 404 page without the permission, or the API's error if the state is unavailable.
     pub(crate) async fn open(request: &'a PageRequest, permission: Act) -> Result<Self, ErrorPage> {
         let name = request.staff_name().ok_or_else(|| request.not_signed_in())?.to_owned();
         if !request.can(permission) {
@@ -48,7 +52,7 @@ impl<'a> Console<'a> {
         PageBuilder::new(self.request, title, path)
     }
 
-    /// The page that the navigation has at `path`, under the same name.
+    /// Starts the page at `path`, titled as in the navigation.
     pub(super) fn nav_page(&self, path: &str) -> PageBuilder<'a> {
         let item = FINANCE_NAV.into_iter().find(|(known, ..)| *known == path);
         self.page(item.map_or("", |(.., zh, en)| self.t(zh, en)), path)
@@ -58,17 +62,17 @@ impl<'a> Console<'a> {
         LogTime(self.request.portal.now_ms())
     }
 
-    /// The day that is open.
+    /// Returns the open business day.
     pub(crate) fn today(&self) -> BusinessDay {
         self.state.open_day()
     }
 
-    /// The day so many days before it.
+    /// Returns the business day `days` before the open one.
     pub(crate) fn days_ago(&self, days: u32) -> BusinessDay {
         BusinessDay(self.today().0.saturating_sub(days))
     }
 
-    /// What the id in the path names.
+    /// Parses the `{id}` of the path and looks it up with `find`. Fails with a 404 page.
     pub(crate) fn lookup<'s, I: FromStr, T>(
         &'s self,
         find: impl FnOnce(&'s State, I) -> Option<T>,
@@ -77,7 +81,7 @@ impl<'a> Console<'a> {
         found.ok_or_else(|| self.request.not_found().into())
     }
 
-    /// True when whoever asks is the maker `by`.
+    /// Returns true if the signed-in user is the maker `by`.
     pub(super) fn is_maker(&self, by: &str) -> bool {
         self.name.eq_ignore_ascii_case(by)
     }
@@ -86,7 +90,7 @@ impl<'a> Console<'a> {
         self.state.sp(sp).map_or_else(|| sp.to_string(), |row| row.name.clone())
     }
 
-    /// A counterparty as people call it.
+    /// Returns the display name of a counterparty.
     pub(crate) fn party(&self, party: &Counterparty) -> String {
         let (zh, en) = match party {
             Counterparty::Sp(sp) => return self.sp_name(*sp),
@@ -105,35 +109,35 @@ impl<'a> Console<'a> {
         self.t(zh, en).to_owned()
     }
 
-    /// Its name, as a link to its page below `pages`.
+    /// Returns the counterparty's name, linked to its page under `pages`.
     pub(super) fn party_at(&self, pages: &str, party: &Counterparty) -> Cell {
         Cell::text(self.party(party)).link(format!("{pages}/{}", encoded(&party.to_string())))
     }
 
-    /// The request id of the form for what it does at `path`: one form may do several things, each once.
+    /// Derives the idempotency key for the API call at `path`. One form may make several calls, each at most once.
     pub(super) fn key(&self, path: &[&str]) -> Result<String, ApiProblem> {
         self.request.idempotency_key(&format!("{} {}", self.name, path.join("/")))
     }
 
-    /// Has the API do something in their name, once for the form that was sent.
+    /// Posts `body` to the API as the signed-in user, at most once per submitted form.
     pub(super) async fn change<T: DeserializeOwned>(&self, path: &[&str], mut body: Value) -> Result<T, ApiProblem> {
         body["by"] = self.name.as_str().into();
         self.request.api().post(path, &self.key(path)?, Some(&body)).await
     }
 
-    /// Passes on the form's decision about one of `of`.
+    /// Posts the form's `decision` for item `id` of the API collection `of`.
     pub(super) async fn decide(&self, of: &str, id: &str) -> Result<(), ApiProblem> {
         let body = json!({ "decision": self.request.form.get("decision") });
         self.change(&[of, id, "decision"], body).await.map(|IgnoredBody {}| ())
     }
 
-    /// A file of the API, for the browser to save as `name`.
+    /// Streams a file from the API as an attachment called `name`.
     pub(crate) async fn download(&self, path: &[&str], query: &[(&str, &str)], name: &str) -> PageResult {
         let file = self.request.or_error_page(self.request.api().download(path, query).await)?;
         Ok(self.attachment(file, name))
     }
 
-    /// `file`, for the browser to save as `name`.
+    /// Marks `file` as an attachment called `name`.
     pub(super) fn attachment(&self, mut file: Response, name: &str) -> Response {
         let plain = name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter), "_");
         let disposition = HeaderValue::try_from(format!("attachment; filename=\"{plain}\""));
@@ -143,12 +147,12 @@ impl<'a> Console<'a> {
     }
 }
 
-/// A refusal as the API would give it.
+/// Converts a refusal into the API's problem document.
 pub(super) fn refusal_problem(refusal: Refusal) -> ApiProblem {
     mpss_channels::intake::Problem::refused(refusal).into()
 }
 
-/// The ids that a form has picked; at least one.
+/// Returns the ids selected in the submitted form. Fails if there are none.
 pub(super) fn selected_ids(request: &PageRequest) -> Result<Vec<&str>, ApiProblem> {
     let none = || ApiProblem {
         status: 400,

@@ -1,4 +1,4 @@
-//! Custody (备付金): client money against the balance of the custody account, day by day (accounting 6.5).
+//! Daily coverage of client funds (备付金) by the custody account (`docs/ACCOUNTING.md` §6.5).
 
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::days::custody::Custody;
@@ -10,7 +10,7 @@ use crate::builder::{Cell, Chart, Table};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::CUSTODY;
 
-/// Days on the page.
+/// Number of days shown.
 const DAYS: u32 = 30;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -19,7 +19,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let days: Vec<_> =
         (first.0..console.today().0).map(BusinessDay).map(|day| (day, console.state.custody(day))).collect();
     let known: Vec<_> = days.iter().rev().filter_map(|(day, custody)| Some((*day, custody.as_ref()?))).collect();
-    // The statement of yesterday comes in the course of today.
+    // Yesterday's bank statement may not have arrived yet.
     let Some(&(day, newest)) = known.iter().find(|(_, custody)| custody.balance.is_some()).or(known.first()) else {
         page.empty_state(console.t("首次日切后显示。", "Data is available after the first daily cut-off."));
         return Ok(page.render(None));

@@ -1,4 +1,4 @@
-//! The day-end close: every day's status; of one day K1 to K9, the trial balance at its cut, and its certificate (accounting 6).
+//! Day-end close pages: status by day, checks K1 to K9, trial balance and certificate (`docs/ACCOUNTING.md` §6).
 
 use data_encoding::HEXLOWER;
 use mpss_domain::BusinessDay;
@@ -13,7 +13,7 @@ use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::DAYS;
 
-/// What K1 to K9 compare (accounting 6.2).
+/// Labels of checks K1 to K9 (`docs/ACCOUNTING.md` §6.2).
 const CHECKS: [(&str, &str); 9] = [
     ("借贷发生额相等", "Debits equal credits"),
     ("钱包余额变动与话单一致", "Wallet movements match CDRs"),
@@ -26,7 +26,7 @@ const CHECKS: [(&str, &str); 9] = [
     ("无超时未结的交易（笔）", "No overdue open transactions (items)"),
 ];
 
-/// Where a day stands; a check that fails is worse than one that is still to come.
+/// Returns the status badge of a day, distinguishing failed from pending checks.
 pub(super) fn status(console: &Console<'_>, day: BusinessDay) -> Cell {
     match console.state.day(day) {
         Some(row) if row.status == DayStatus::Cut && row.report.is_some() => {
@@ -38,7 +38,7 @@ pub(super) fn status(console: &Console<'_>, day: BusinessDay) -> Cell {
     }
 }
 
-/// How many numbers there are from the first to the last.
+/// Returns the length of an inclusive range.
 fn count((first, last): (u64, u64)) -> u64 {
     (last + 1).saturating_sub(first)
 }
@@ -140,7 +140,7 @@ fn add_close(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
     positions::show(console, page, row);
 }
 
-/// An account by its name, and whose it is.
+/// Returns the label of a ledger account, including its owner.
 pub(super) fn account(console: &Console<'_>, name: &str) -> String {
     let Some((kind, owner)) = name.split_once(':') else { return labels::account(name, console.lang).to_owned() };
     let owner = match owner {

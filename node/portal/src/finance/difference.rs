@@ -1,4 +1,4 @@
-//! One difference: both sides beside each other, what it is about, and the ways in which it can be decided (accounting 3.5).
+//! Difference page: both records side by side, and the possible resolutions (`docs/ACCOUNTING.md` §3.5).
 
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
@@ -84,7 +84,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
     Ok(page.render(problem))
 }
 
-/// What a side says of how it ended.
+/// Returns the label of one side's transaction status.
 pub(super) fn side_status(console: &Console<'_>, side: &Side) -> String {
     let (zh, en) = match side.status.as_str() {
         "done" => ("成功", "Succeeded"),
@@ -96,7 +96,7 @@ pub(super) fn side_status(console: &Console<'_>, side: &Side) -> String {
     console.t(zh, en).to_owned()
 }
 
-/// Field by field; what both sides say, and not alike, is marked.
+/// Compares both records field by field and highlights mismatches.
 fn sides(console: &Console<'_>, row: &Difference) -> Table {
     let fields = |side: &Side| {
         let kind = LineKind::named(&side.kind).map_or(side.kind.as_str(), |kind| kind.label(console.lang));
@@ -114,7 +114,7 @@ fn sides(console: &Console<'_>, row: &Difference) -> Table {
             Cell::text(&side.note),
         ]
     };
-    // Ids, times and numbers of lines are written differently on the two sides of lines that agree.
+    // Ids, times and line numbers differ even between matching records, so they are not compared.
     let names = [
         (console.t("交易类型", "Type"), true),
         (console.t("金额", "Amount"), true),
@@ -149,7 +149,7 @@ fn sides(console: &Console<'_>, row: &Difference) -> Table {
 
 fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Difference, here: &str) {
     let mut ways = differences::possible_resolutions(console, row);
-    // Money that names no merchant may be one's all the same: a debt that is paid in.
+    // An item without a merchant may still belong to one, for example a repaid debt.
     let needs_merchant =
         !ways.is_empty() && row.sp.is_none() && row.item != Money::ZERO && console.state.sps().next().is_some();
     if needs_merchant && !ways.contains(&Way::SpBears) {

@@ -1,4 +1,4 @@
-//! The list of differences: filtered, decided several at once, and as a file out and in (accounting 4.3).
+//! Difference list: filtering, bulk resolution, CSV export and import (`docs/ACCOUNTING.md` §4.3).
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ use crate::builder::{Cell, Field, Form, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{ADJUSTMENTS, DIFFERENCES};
 
-/// The fields of the filter, as the API names them too.
+/// Query parameters of the filter; the API uses the same names.
 const FILTER: [&str; 5] = ["run_id", "counterparty", "day", "class", "status"];
 
 #[derive(Deserialize)]
@@ -27,7 +27,7 @@ struct AdjustmentResponse {
     adjustment_id: String,
 }
 
-/// What became of a file of decisions.
+/// API response to an uploaded file of resolutions.
 #[derive(Deserialize)]
 struct ImportResponse {
     taken: u64,
@@ -152,13 +152,13 @@ fn filter_form(console: &Console<'_>) -> Form {
     filled.fold(form, Form::field).button(console.t("查询", "Search"))
 }
 
-/// The ways in which a difference can be decided now.
+/// Returns the resolutions that currently apply to a difference.
 pub(super) fn possible_resolutions(console: &Console<'_>, row: &Difference) -> Vec<Way> {
     let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::ToLookAt);
     if is_open { ways_of(&console.state, row) } else { Vec::new() }
 }
 
-/// The heads of a table of [`cells`].
+/// Returns the column headings for [`cells`].
 pub(crate) fn headings(console: &Console<'_>) -> [&'static str; 5] {
     let (ours, theirs) = if console.request.own_sp().is_some() {
         (console.t("平台记录", "Platform record"), console.t("商户记录", "Your record"))
@@ -168,7 +168,7 @@ pub(crate) fn headings(console: &Console<'_>) -> [&'static str; 5] {
     [console.t("差错类型", "Type"), ours, theirs, console.t("差额", "Difference"), console.t("状态", "Status")]
 }
 
-/// A difference in one row, with its two sides beside each other.
+/// Returns the table row of a difference, with both sides.
 pub(crate) fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
     let side = |side: Option<&Side>| match side {
         None => Cell::count("—"),
@@ -194,7 +194,7 @@ pub(crate) fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
     ]
 }
 
-/// Has the differences `ids` decided as the form says, and leads to the adjustment.
+/// Resolves the differences `ids` as the form specifies and redirects to the adjustment.
 pub(super) async fn adjust(console: &Console<'_>, ids: &[&str]) -> Result<Response, ApiProblem> {
     let form = &console.request.form;
     let mut body = json!({ "difference_ids": ids, "way": form.get("way"), "note": form.get("note") });

@@ -10,7 +10,7 @@ use crate::builder::{Cell, Table};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{OVERVIEW, RUNS};
 
-/// What would be read of a file.
+/// API response to a validation-only upload.
 #[derive(Deserialize)]
 struct ValidationResponse {
     lines: u64,

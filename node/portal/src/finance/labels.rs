@@ -1,4 +1,4 @@
-//! What people call the words of accounting, and the colours of its statuses.
+//! Labels and status colours of the accounting enums.
 
 use mpss_domain::accounting::AlarmCode;
 use mpss_domain::accounting::balancing::{AdjustmentStatus, DifferenceStatus, Verdict, Way};
@@ -13,9 +13,9 @@ use mpss_domain::accounting::terms::Authority;
 use crate::builder::{Cell, Tone};
 use crate::lang::Lang;
 
-/// Something that has a name in both languages.
+/// An enum with Chinese and English labels.
 pub(crate) trait Labelled: Copy {
-    /// Chinese, English, colour.
+    /// Returns the Chinese label, the English label and the colour.
     fn labels(self) -> (&'static str, &'static str, Tone);
 
     fn label(self, lang: Lang) -> &'static str {
@@ -167,7 +167,7 @@ named! {
     }
 }
 
-/// What a way does, for whoever chooses one.
+/// Explains the effect of a resolution.
 pub(super) fn consequence(way: Way, lang: Lang) -> &'static str {
     let (zh, en) = match way {
         Way::TheirWord => ("按对方文件的结果入账。", "Posts the result given in the counterparty's file."),
@@ -191,7 +191,7 @@ pub(super) fn consequence(way: Way, lang: Lang) -> &'static str {
     lang.t(zh, en)
 }
 
-/// The name of an account of the books, by the part before its colon.
+/// Returns the label of a ledger account type, the part of an account name before the colon.
 pub(super) fn account(kind: &str, lang: Lang) -> &str {
     let (zh, en) = match kind {
         "wallets" => ("用户钱包余额", "Subscriber wallets"),

@@ -1,7 +1,8 @@
-//! The finance desk, at `/finance` (accounting 7.1): reconciliation, balancing, settlement and the day's close.
+//! Finance console at `/finance`: reconciliation, adjustments, settlement and day-end close (`docs/ACCOUNTING.md`
+//! §7.1).
 //!
-//! A page reads one copy of the state. Every change goes to the public API in the name of whoever has signed in, so that maker
-//! and checker, rights and the audit log are the same as at the doors. The table of acts says who sees a page, and who a form.
+//! Each page reads one state snapshot. Changes go through the API as the signed-in user, so maker-checker, permissions
+//! and auditing apply as for any API client. The permission table determines which pages and forms a user sees.
 
 use axum::routing::{get, post};
 

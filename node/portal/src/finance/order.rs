@@ -1,4 +1,4 @@
-//! The order behind a difference or a line of a statement, with its timeline. It is read at the API, which audits the look.
+//! Order page for finance staff. The order is read through the API, which audits the access.
 
 use mpss_domain::staff::Act;
 

@@ -1,4 +1,4 @@
-//! The day at a glance: is everything in, what is wrong, and what waits for whom.
+//! Finance overview: key figures, alerts, tasks and reconciliation status by day.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{APPROVALS, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, RUNS, SETTLEMENTS, SUSPENSE};
 
-/// Days in the grid, the open one among them.
+/// Number of days in the grid, including the open day.
 const GRID_DAYS: u32 = 7;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -51,7 +51,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
     page.render(problem)
 }
 
-/// One line for each cause, with the oldest few of it.
+/// Adds one row per alarm code, with its three oldest instances.
 fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let mut all = alarms::holding(&console.request.portal.context);
     all.sort_by_key(|alarm| (alarm.code, alarm.since));
@@ -78,20 +78,20 @@ fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     }
 }
 
-/// What an alarm concerns, with counterparties by their names.
+/// Returns the subject of an alarm, with counterparty ids replaced by names.
 fn alarm_subject(console: &Console<'_>, alarm: &Alarm) -> String {
     let text = &alarm.about;
     if alarm.code == AlarmCode::CdrReceiptMissing {
         return console.t(format!("第 {text} 号文件"), format!("File {text}"));
     }
-    // Who owes the missing money is on the page that the alarm leads to.
+    // The linked page lists the debtors.
     let text = text.split_once(';').filter(|_| alarm.code == AlarmCode::CustodyShort).map_or(&**text, |(sum, _)| sum);
     let named =
         |word: &str| word.trim_end_matches(':').parse().map_or_else(|_| word.to_owned(), |party| console.party(&party));
     text.split(' ').map(named).collect::<Vec<_>>().join(" ")
 }
 
-/// What whoever asks can do now, and what waits for somebody else.
+/// Adds the user's own tasks and those waiting on others.
 fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, pending: &PendingApprovals<'_>) {
     let (state, makers) = (&console.state, pending.makers());
     let own = makers.iter().filter(|by| console.is_maker(by)).count();
@@ -147,7 +147,7 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, pending: &Pendin
     }
 }
 
-/// Counterparties by days; those with something open come first.
+/// Adds the grid of counterparties by days, unresolved ones first.
 fn add_grid(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let state = &console.state;
     let requested = console.request.query.get("until").parse().ok();
@@ -157,7 +157,7 @@ fn add_grid(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let shown: Vec<_> = (first.0..=last.0).rev().map(BusinessDay).collect();
 
     let with_runs = state.runs().filter(|run| (first..=last).contains(&run.day)).map(|run| &run.counterparty);
-    // Merchants and agents are many, and most send no file.
+    // Merchants and agents are left out unless they have a run: most send no file.
     let active = state.parties().filter(|party| party.newest_day.0 >= first).map(|party| &party.counterparty);
     let channels = active.filter(|party| party.account().is_some() && party.class().is_none());
     let mut parties: Vec<_> = with_runs.chain(channels).collect::<BTreeSet<_>>().into_iter().collect();

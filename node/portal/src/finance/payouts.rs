@@ -1,4 +1,4 @@
-//! Payouts: approved settlements go into one instruction to the bank, whose file is fetched here (accounting 5.6).
+//! Payout files: batches of approved settlements for the bank (`docs/ACCOUNTING.md` §5.6).
 
 use data_encoding::HEXLOWER;
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat, Settlement, SettlementStatus};
@@ -20,13 +20,13 @@ struct PayoutFileResponse {
     payout_file_id: String,
 }
 
-/// The settlements whose payout has to be instructed, for the first time or again.
+/// Returns the settlements that need a payout instruction, including returned payouts.
 pub(super) fn payable(state: &State) -> impl Iterator<Item = &Settlement> {
     let waits = |status| matches!(status, SettlementStatus::Approved | SettlementStatus::Returned);
     state.settlements().filter(move |row| waits(row.status) && row.payout.is_positive())
 }
 
-/// Number of payouts that the bank has not answered.
+/// Returns the number of payouts that the bank has not confirmed.
 pub(super) fn in_transit(state: &State) -> usize {
     state.settlements().filter(|row| row.status == SettlementStatus::Instructed).count()
 }

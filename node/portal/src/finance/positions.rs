@@ -1,4 +1,4 @@
-//! Net positions between provinces as a table of who owes whom, and what was held back (accounting 6.3).
+//! Inter-province net positions and deferred netting (`docs/ACCOUNTING.md` §6.3).
 
 use std::collections::BTreeSet;
 
@@ -8,12 +8,12 @@ use mpss_domain::{Money, ProvinceId};
 use super::console::Console;
 use crate::builder::{Cell, PageBuilder, ROWS, Table};
 
-/// What the others owe `province`, less what it owes them.
+/// Returns the net receivable of `province`.
 pub(super) fn net(pairs: &[Position], province: ProvinceId) -> Money {
     pairs.iter().filter_map(|pair| pair.seen_by(province)).map(|(_, owes, is_owed)| is_owed - owes).sum()
 }
 
-/// The national platform has every pair; a province has its own.
+/// Adds the position matrix. The national platform has every pair; a province has only its own.
 pub(super) fn show(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
     let name = |province: &ProvinceId| console.request.province_name(&province.to_string());
     let netting = console.state.netting(row.cut.day);

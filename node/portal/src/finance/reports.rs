@@ -1,4 +1,4 @@
-//! Reports, as CSV files (accounting 7.1).
+//! CSV report downloads (`docs/ACCOUNTING.md` §7.1).
 
 use mpss_core::accounting::reports::{self, DAYS_MAX, Report};
 use mpss_domain::staff::Act;
@@ -9,7 +9,7 @@ use crate::builder::{Field, Form};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::REPORTS;
 
-/// The one report that is about an account.
+/// The only report that takes an account.
 const JOURNAL: &str = "journal";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {

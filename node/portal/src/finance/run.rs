@@ -1,4 +1,4 @@
-//! One run of reconciliation: how far it is, its classes, both files, and what it has posted.
+//! Reconciliation run page: progress, results by class, and both files.
 
 use std::io::Read;
 
@@ -20,10 +20,10 @@ use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{AGREEMENTS, DIFFERENCES, RUNS};
 
-/// Bytes of a file that are read at a time.
+/// Chunk size for streaming a file, in bytes.
 const CHUNK_BYTES: u64 = 256 << 10;
 
-/// What the API knows of a run beyond the state.
+/// Progress of a run, which only the API reports.
 #[derive(Deserialize)]
 struct RunResponse {
     progress: Option<Progress>,
@@ -36,7 +36,7 @@ struct Progress {
     of: u64,
 }
 
-/// Where a run stands; a file that is late is worse than one that is not there yet.
+/// Returns the status badge of a run, distinguishing an overdue file from a pending one.
 pub(crate) fn status(console: &Console<'_>, run: &Run) -> Cell {
     let due = console.state.agreement_on(&run.counterparty, run.day).and_then(|terms| terms.file_due_at(run.day));
     if run.files.is_empty() && due.is_some_and(|due| due <= console.now()) {
@@ -95,7 +95,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 async fn add_progress(console: &Console<'_>, page: &mut PageBuilder<'_>) {
-    // The leader alone knows how far it is; when it can not be asked, the bar has no length.
+    // Only the leader knows the progress. If it is unreachable, the bar is indeterminate.
     let response = console.request.api().get::<RunResponse>(&["reconciliations", console.request.id()], &[]).await;
     let progress = response.ok().and_then(|response| response.progress).filter(|progress| progress.of > 0);
     let phase = match progress.as_ref().map(|progress| progress.phase.as_str()) {
@@ -185,7 +185,8 @@ pub(super) async fn ours(request: PageRequest) -> PageResult {
     console.download(&["reconciliations", &party, "lines"], &[("day", &day)], &format!("ours-{party}-{day}.csv")).await
 }
 
-/// Their file in force, as it came. A bank's has account numbers, so it takes the right to see those, and the look is audited.
+/// Streams the counterparty's current file unchanged. Bank files contain account numbers, so this requires the payout
+/// permission and is audited.
 pub(super) async fn theirs(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Act::PayoutRelease).await?;
     let (run, file) = console.lookup(|state, id| state.run(id).and_then(|run| Some((run, run.file()?))))?;
@@ -196,7 +197,7 @@ pub(super) async fn theirs(request: PageRequest) -> PageResult {
     }
     let context = &request.portal.context;
     let blob = context.replica.papers().open(file.sha256).await.map_err(|error| {
-        tracing::warn!(%error, run = %run.id, "a counterparty's file can not be read");
+        tracing::warn!(%error, run = %run.id, "failed to read a reconciliation file");
         request.error_page(&EdgeCode::Unavailable.into())
     })?;
 

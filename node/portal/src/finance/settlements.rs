@@ -1,4 +1,4 @@
-//! Merchants and other counterparties: what each is paid or pays next, debts and reserves; payouts; the settlements so far.
+//! Settlement overview: next payments, debts and reserves by counterparty; payouts; recent settlements.
 
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
@@ -13,16 +13,16 @@ use crate::builder::{Cell, Form, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{BALANCES, SETTLEMENTS};
 
-/// Settlements under the list of counterparties; each of those has all of its own.
+/// Number of recent settlements and payout files shown.
 const NEWEST: usize = 20;
 
-/// True while a settlement with `party` waits for its checker.
+/// Returns true if a settlement with `party` is pending approval.
 pub(super) fn has_pending_settlement(console: &Console<'_>, party: &Counterparty) -> bool {
     let last = console.state.party(party).and_then(|party| console.state.settlement(party.last_settlement?));
     last.is_some_and(|row| row.status == SettlementStatus::Drawn)
 }
 
-/// True when a period of `party` is over, and can be settled now.
+/// Returns true if a period of `party` has ended and can be settled.
 pub(super) fn is_due(console: &Console<'_>, party: &Counterparty) -> bool {
     party.is_settled()
         && console.state.agreement_on(party, console.today()).is_some()

@@ -1,5 +1,5 @@
-//! A settlement's statement (结算单, accounting 5.5): its sum, and every line of it down to the order. Finance and the merchant
-//! see the same.
+//! Settlement statement (结算单) with totals and transactions, shared by finance and the merchant (`docs/ACCOUNTING.md`
+//! §5.5).
 
 use mpss_channels::http::ApiProblem;
 use mpss_core::accounting::statements::{Statement, StatementRow};
@@ -19,7 +19,7 @@ use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::{BALANCES, ORDERS, SETTLEMENT, SETTLEMENTS};
 use crate::view::IgnoredBody;
 
-/// Below which whoever asks finds settlements, and orders.
+/// Returns the parent paths of the settlement and order pages for the signed-in user.
 fn parent_paths(console: &Console<'_>) -> (&'static str, &'static str) {
     if console.request.own_sp().is_some() { (SETTLEMENT, "/sp/orders") } else { (SETTLEMENTS, ORDERS) }
 }
@@ -32,7 +32,7 @@ fn period(console: &Console<'_>, row: &Settlement) -> String {
     }
 }
 
-/// A settlement's period, as a link to its statement; finance is told whose it is.
+/// Returns a link to a settlement. For finance staff it also names the counterparty.
 pub(super) fn link(console: &Console<'_>, row: &Settlement) -> Cell {
     let cell = match console.request.own_sp() {
         Some(_) => Cell::text(period(console, row)),
@@ -64,7 +64,7 @@ pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'
     table
 }
 
-/// The page of a settlement as far as its lines, which [`show_lines`] adds.
+/// Starts a settlement's page with its summary. [`add_lines`] adds the transactions.
 pub(crate) fn head<'a>(console: &Console<'a>, row: &Settlement) -> PageBuilder<'a> {
     let title = format!(
         "{} · {} · {}",
@@ -100,9 +100,10 @@ pub(crate) fn head<'a>(console: &Console<'a>, row: &Settlement) -> PageBuilder<'
     page
 }
 
-/// The sum of accounting 5.3, each part signed as it counts towards the last.
+/// Returns the components of the settlement amount (`docs/ACCOUNTING.md` §5.3), signed so that they add up to the last
+/// one.
 fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
-    // By what we owe them; a channel's sum is turned round, so that what it has collected is positive.
+    // Amounts are stored as payables. A channel's are negated so that collections are positive.
     let collects = !row.counterparty.is_seller();
     let turned = |amount: Money| if collects { -amount } else { amount };
     let fees = if matches!(row.counterparty, Counterparty::Sp(_)) { -row.sums.fees } else { turned(row.sums.fees) };
@@ -136,14 +137,14 @@ fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
     parts.chain([(last, Cell::money(row.payout + row.expected).highlighted(true))]).collect()
 }
 
-/// The part of its lines that the address asks for, read from the journal, and the link to all of them as a file.
+/// Adds the requested page of transactions, read from the journal, and the CSV download link.
 pub(crate) async fn add_lines(
     console: &Console<'_>,
     page: &mut PageBuilder<'_>,
     row: &Settlement,
 ) -> Result<(), ErrorPage> {
     let (statement, (settlements, orders)) = (Statement::of_settlement(&console.state, row), parent_paths(console));
-    // Rows of no size stand for the lines, which may be millions.
+    // Zero-sized items stand in for the transactions, of which there may be millions.
     let (_, paged) = page.paginate(vec![(); usize::try_from(statement.lines()).unwrap_or(usize::MAX)]);
     let rows = statement.rows(&console.request.portal.context, ((paged.page - 1) * ROWS) as u64, ROWS).await;
 
@@ -159,7 +160,7 @@ pub(crate) async fn add_lines(
     {
         let kind = line.kind.label(console.lang);
         let what = Cell::text(if title.is_empty() { kind.to_owned() } else { format!("{kind} · {title}") });
-        // A share may be of somebody else's order.
+        // A revenue share may come from another merchant's order.
         let is_share = matches!(line.kind, LineKind::ShareIn | LineKind::ShareOut);
         let is_there = |id: &OrderId| match console.state.order(*id) {
             Some(order) => console.request.own_sp().is_none_or(|own| own == order.sp),
@@ -229,7 +230,7 @@ async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResu
     Ok(page.render(problem))
 }
 
-/// The statement again, after a change or with its refusal.
+/// Redirects to the statement after a change, or renders it with the error.
 async fn after(console: &Console<'_>, changed: Result<(), ApiProblem>) -> PageResult {
     match changed {
         Ok(()) => Ok(console.request.redirect(&format!("{SETTLEMENTS}/{}", console.request.id()))),

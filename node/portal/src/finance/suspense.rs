@@ -1,4 +1,4 @@
-//! Suspense: its balance over a month, its items by counterparty and age, and the items themselves (accounting 4.3).
+//! Suspense page: 30-day balance, ageing by counterparty, and open items (`docs/ACCOUNTING.md` §4.3).
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ use crate::builder::{Cell, Chart, Table};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{DIFFERENCES, SUSPENSE};
 
-/// Days in the plot.
+/// Number of days in the chart.
 const CHART_DAYS: u32 = 30;
 
-/// An amount of `suspense`, positive in credit, as accountants write it: without a sign, with its side.
+/// Formats a suspense amount (positive for credit) as an unsigned amount with its side.
 pub(super) fn with_side(console: &Console<'_>, amount: Money) -> Cell {
     let side = match amount.as_fen().signum() {
         1 => console.t("贷方", "credit"),
@@ -30,7 +30,7 @@ pub(super) fn balance(console: &Console<'_>) -> Cell {
     with_side(console, console.state.suspense_items().map(|row| row.item).sum())
 }
 
-/// What the sign of an amount in suspense means.
+/// Returns the legend for signed suspense amounts.
 pub(super) fn signs(console: &Console<'_>) -> &'static str {
     console.t("挂账金额正数为贷方，负数为借方。", "Positive suspense amounts are credits; negative amounts are debits.")
 }

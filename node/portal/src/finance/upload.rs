@@ -12,7 +12,7 @@ use crate::builder::{Field, Form, PageBuilder};
 use crate::lang::Lang;
 use crate::upload::Upload;
 
-/// A file that was taken.
+/// API response to an imported file.
 #[derive(Deserialize)]
 pub(crate) struct UploadResponse {
     pub(super) run_id: String,
@@ -44,13 +44,13 @@ pub(super) fn form(console: &Console<'_>) -> Form {
         .button(console.t("上传", "Upload"))
 }
 
-/// The day of a file: yesterday, unless another was filled in.
+/// Returns the business date field, which defaults to yesterday.
 pub(crate) fn day_field(console: &Console<'_>) -> Field {
     let day = console.request.form.non_empty("day").map_or_else(|| console.days_ago(1).to_string(), str::to_owned);
     Field::day("day", console.t("账务日期", "Business date")).value(day).required()
 }
 
-/// Says where a refused file is wrong, which the refusal's Chinese sentence does not.
+/// Adds the location of a file error, which only the English message contains.
 pub(crate) fn explain(console: &Console<'_>, page: &mut PageBuilder<'_>, problem: Option<&ApiProblem>) {
     if let Some(problem) = problem.filter(|problem| console.lang == Lang::Chinese && problem.code.starts_with("file_"))
     {
@@ -58,7 +58,7 @@ pub(crate) fn explain(console: &Console<'_>, page: &mut PageBuilder<'_>, problem
     }
 }
 
-/// Passes the form's file on to `path`, with those of its `fields` that say something.
+/// Streams the uploaded file to the API at `path`, with the non-empty `fields` as query parameters.
 pub(crate) async fn forward<T: DeserializeOwned>(
     console: &Console<'_>,
     upload: Option<Upload>,

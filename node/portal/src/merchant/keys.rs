@@ -1,4 +1,4 @@
-//! Keys that a merchant's requests are signed with. Only public ones are entered here: a secret has no business in a form.
+//! A merchant's request-signing keys. The form accepts public keys only.
 
 use mpss_channels::http::ApiProblem;
 use serde_json::json;

@@ -1,5 +1,4 @@
-//! A merchant's own pages, at `/sp`: products, orders, keys, and what is to be settled. The merchant is the one of whoever has
-//! signed in; what is another's is not found.
+//! Merchant console at `/sp`: products, orders, keys and settlement. Records of other merchants return 404.
 
 use axum::routing::{get, post};
 

@@ -1,4 +1,4 @@
-//! A merchant's orders: by day and status, one of them with its refund, and all of them as a file.
+//! A merchant's orders: search, details, refunds and CSV export.
 
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
@@ -19,9 +19,9 @@ use crate::layout::china_time;
 use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::view::{IgnoredBody, Order, fen};
 
-/// Orders in one file, about.
+/// Approximate maximum number of orders in an export.
 const FILE_ROWS_MAX: usize = 500_000;
-/// Milliseconds of a day.
+/// Milliseconds per day.
 const DAY_MS: u64 = 86_400_000;
 
 /// An order as its merchant sees it.
@@ -92,8 +92,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(error.as_ref()))
 }
 
-/// The orders that the address asks for, the newest first, and the time before which there may be more. The search goes on
-/// behind its first part until it has `at_least` so many.
+/// Returns the orders that match the query, newest first, and the time before which there may be more. Reads further
+/// batches until `at_least` orders are found.
 async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<(Vec<Row>, Option<LogTime>), ApiProblem> {
     let day =
         request.query.non_empty("day").map(|day| field::time("day", &format!("{day}T00:00:00+08:00"))).transpose()?;
@@ -146,12 +146,12 @@ impl Row {
     }
 }
 
-/// The same orders as CSV, for a spreadsheet.
+/// Exports the matching orders as CSV.
 pub(super) async fn file(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
     let (rows, more_before) = request.or_error_page(search(&request, sp, FILE_ROWS_MAX).await)?;
     if more_before.is_some() {
-        // A file that ends somewhere would be taken for all.
+        // A truncated export would be mistaken for a complete one.
         let text = request.t(
             "订单过多，无法一次导出。请按日期或状态筛选，或下载结算单。",
             "Too many orders to export at once. Filter by date or status, or download the settlement statement.",
@@ -171,7 +171,7 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
             csv::Cell::Plain(&row.buyer),
         ]);
     }
-    // Spreadsheets take a file for UTF-8 when it begins with this mark.
+    // Spreadsheets need the byte order mark to detect UTF-8.
     let text = ["\u{feff}".as_bytes(), &writer.take()].concat();
     let type_and_name = [
         (CONTENT_TYPE, HeaderValue::from_static("text/csv; charset=utf-8")),
@@ -180,7 +180,7 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
     Ok((StatusCode::OK, type_and_name, text).into_response())
 }
 
-/// The order in the path, when the merchant sold it.
+/// Returns the order in the path, or a 404 page if it belongs to another merchant.
 async fn own_order(request: &PageRequest, sp: SpId) -> Result<Order, ErrorPage> {
     let id = request.id().parse::<OrderId>().map_err(|_| request.not_found())?;
     let read = |state: &State| state.order(id).is_some_and(|order| order.sp == sp);

@@ -1,4 +1,4 @@
-//! A merchant's products: list, upload, change, withdrawal.
+//! A merchant's products: list, create, edit and withdraw.
 
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
@@ -117,7 +117,7 @@ pub(super) async fn upload(request: PageRequest) -> PageResult {
     }
 }
 
-/// The product in the path, when it is the merchant's own.
+/// Returns the product in the path, or a 404 page if it belongs to another merchant.
 async fn own_product(request: &PageRequest, sp: SpId) -> Result<Product, ErrorPage> {
     let found = request.api().get::<Product>(&["products", request.id()], &[]).await;
     match found {
@@ -141,7 +141,7 @@ pub(super) async fn withdraw(request: PageRequest) -> PageResult {
     submit(request, false).await
 }
 
-/// Changes the terms of a product, or withdraws it.
+/// Updates a product if `amends` is true, and withdraws it otherwise.
 async fn submit(request: PageRequest, amends: bool) -> PageResult {
     let (name, sp) = request.require_merchant()?;
     let product = own_product(&request, sp).await?;

@@ -1,5 +1,4 @@
-//! A merchant's settlement (accounting 5.5): what it is paid next and when, each payout down to the order, its fees, and where
-//! its own files differ from our books.
+//! A merchant's settlement page: next payout, statements, fees and reconciliation (`docs/ACCOUNTING.md` §5.5).
 
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
@@ -16,7 +15,7 @@ use crate::finance::{agreements, balance, differences, run, statement};
 use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::SETTLEMENT;
 
-/// Days in the plot, and files in the list.
+/// Number of days in the chart and of files in the list.
 const DAYS: u32 = 14;
 
 async fn open(request: &PageRequest) -> Result<(Console<'_>, SpId), ErrorPage> {
@@ -54,7 +53,7 @@ fn render(console: &Console<'_>, sp: SpId, problem: Option<&ApiProblem>) -> Resp
     page.render(problem)
 }
 
-/// Sales less refunds of each of the last [`DAYS`] days.
+/// Adds a chart of net sales for the last [`DAYS`] days.
 fn add_sales(request: &PageRequest, page: &mut PageBuilder<'_>, state: &State, sp: SpId) {
     let first = BusinessDay(mpss_domain::LogTime(request.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
     let sums = (first.0..first.0 + DAYS).map(|day| Some(state.sales_on(BusinessDay(day), Some(sp)).sold));
@@ -69,7 +68,7 @@ fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &
         let [what, rest @ ..] = differences::cells(console, row);
         let sides = row.theirs.iter().chain(&row.ours).flat_map(|side| [&side.our_id, &side.their_id]);
         let id = sides.into_iter().find(|id| !id.is_empty()).map_or("", String::as_str);
-        // A file may name anybody's order.
+        // An uploaded file may name another merchant's order.
         let is_own = |id: &OrderId| {
             console
                 .state
@@ -115,7 +114,7 @@ pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
     })
 }
 
-/// The settlement in the path, when it is the merchant's.
+/// Returns the settlement in the path, or a 404 page if it belongs to another counterparty.
 fn own<'a>(console: &'a Console<'_>, sp: SpId) -> Result<&'a Settlement, ErrorPage> {
     console.lookup(|state, id| state.settlement(id).filter(|row| row.counterparty == Counterparty::Sp(sp)))
 }

@@ -1,4 +1,4 @@
-//! Acts that wait for a second person, each with its consequences.
+//! Queue of pending approval requests (maker-checker).
 
 use mpss_channels::http::{ActBody, ApiProblem};
 use mpss_domain::staff::Act;
@@ -52,7 +52,7 @@ fn title<'a>(request: &PageRequest, approval: &'a ActBody) -> &'a str {
     Act::named(&approval.act).map_or(&approval.act, |act| request.t(act.rule().zh, act.rule().en))
 }
 
-/// Adds one approval request: what it would change, post and send, and the forms to decide it.
+/// Adds one approval request: its changes, postings and SMS messages, and the decision forms.
 fn add_request(request: &PageRequest, page: &mut PageBuilder<'_>, approval: &ActBody) {
     page.heading(title(request, approval));
     let mut facts = vec![

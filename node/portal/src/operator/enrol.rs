@@ -1,4 +1,4 @@
-//! The page of an invitation: a password, an authenticator, ten recovery codes.
+//! Enrolment of an invited staff user: password, authenticator and ten recovery codes.
 
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -19,7 +19,7 @@ async fn invited<'a>(request: &PageRequest, fields: &'a Fields) -> Result<(Name,
     Ok((name, invitation))
 }
 
-/// The secret is drawn for each view, so the sender of the link does not learn it by looking.
+/// Generates a new TOTP secret for each view, so that the sender of the link cannot learn it.
 pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(render(
         &request,

@@ -1,4 +1,4 @@
-//! Pages of the operator's door, at `/operator`: enrolment, sign-in with two factors, and the acts that wait.
+//! Staff pages at `/operator`: enrolment, two-factor sign-in and pending approvals.
 
 use axum::response::Response;
 use axum::routing::{get, post};

@@ -1,4 +1,4 @@
-//! Sign-in by password and one-time code; signing out at every node.
+//! Staff sign-in with password and one-time code, and sign-out on all nodes.
 
 use axum::Extension;
 use axum::response::Response;
@@ -20,7 +20,7 @@ pub(super) async fn show(request: PageRequest) -> Response {
 
 pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Response {
     let mut page = PageBuilder::new(request, request.t("登录", "Sign in"), SIGN_IN);
-    // Without the provider's code.
+    // Omits the query, which may hold the provider's authorization code.
     page.layout.other_language = format!("{SIGN_IN}?lang={}", request.lang.other().code());
     let name = Field::input("name", request.t("用户名", "User name"), "autocomplete=username");
     let password =

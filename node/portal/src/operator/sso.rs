@@ -1,5 +1,5 @@
-//! Company sign-in. Nonce and verifier are derived from the browser's cookie, so any node can finish an attempt, and no
-//! other browser can.
+//! Single sign-on with OpenID Connect. The nonce and PKCE verifier derive from the browser's cookie, so any node can
+//! complete an attempt but no other browser can.
 
 use axum::http::HeaderMap;
 use axum::http::header::HOST;
@@ -28,7 +28,7 @@ fn attempt(request: &PageRequest, headers: &HeaderMap, state: String) -> Attempt
 }
 
 fn unavailable(error: OidcError) -> ApiProblem {
-    tracing::warn!(%error, "the company's sign-in cannot be used");
+    tracing::warn!(%error, "OIDC provider unavailable");
     EdgeCode::Unavailable.into()
 }
 
@@ -52,7 +52,7 @@ pub(super) async fn begin(headers: HeaderMap, request: PageRequest) -> Response 
 pub(super) async fn back(headers: HeaderMap, request: PageRequest) -> PageResult {
     let attempt = attempt(&request, &headers, request.query.get("state").to_owned());
     let account = request.or_error_page(provider(&request).await)?.account(&attempt, request.query.get("code")).await;
-    let account = account.inspect_err(|error| tracing::warn!(%error, "a company sign-in is refused")).ok();
+    let account = account.inspect_err(|error| tracing::warn!(%error, "OIDC sign-in rejected")).ok();
     let result = request.portal.api.staff().sign_in_by_company(account.as_deref(), &request.address).await;
     let result = result.map_err(ApiProblem::from).map_err(|problem| match problem.status {
         422 => ApiProblem {

@@ -1,4 +1,4 @@
-//! Merchants that ask to be admitted, with their documents.
+//! Review of merchant applications and their documents.
 
 use mpss_channels::http::ApiProblem;
 
@@ -8,7 +8,7 @@ use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
 use crate::view::{Application, Applications};
 
-/// Applications on the page, the oldest ones: the next follow when these are decided.
+/// Number of applications shown, oldest first.
 const ROWS: &str = "50";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {

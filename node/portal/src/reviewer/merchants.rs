@@ -1,4 +1,4 @@
-//! Merchants: who sells here, and who may no longer.
+//! Merchant list, with suspension and reactivation.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! The reviewer's desk, at `/desk`: products and merchants that somebody else has entered. Whoever has signed in is who
-//! reviews; that it is not the uploader is the domain's rule.
+//! Review console at `/desk`: products, merchant applications and merchants. The domain rejects a review by the
+//! submitter.
 
 use axum::routing::{get, post};
 use mpss_channels::http::ApiProblem;
@@ -27,7 +27,7 @@ pub(crate) fn pages() -> Pages {
     ]
 }
 
-/// Has something done with one of `of`, in the name of the reviewer who has signed in.
+/// Posts `action` for the item in the path, of the API collection `of`, as the signed-in reviewer.
 async fn submit(request: &PageRequest, reviewer: &str, [of, action]: [&str; 2]) -> Result<(), ApiProblem> {
     let body = (action == "review").then(|| {
         let mut body = json!({ "decision": request.form.get("decision"), "reviewed_by": reviewer });

@@ -1,4 +1,4 @@
-//! Products, by what the reviewer can do with them.
+//! Product review lists, by status.
 
 use mpss_channels::http::ApiProblem;
 use mpss_domain::State;
@@ -9,10 +9,10 @@ use crate::labels::label;
 use crate::products::{ProductRow, rows, withdraw_form};
 use crate::request::{PageRequest, PageResult};
 
-/// Statuses, each with a list of its own; the first is shown when none is named.
+/// Statuses that have a tab. The first is the default.
 const LISTS: [&str; 5] = ["in_review", "approved", "published", "withdrawn", "rejected"];
 
-/// The list that the address or the form names.
+/// Returns the status selected by the form or the query.
 fn list_of(request: &PageRequest) -> &'static str {
     let named = request.form.non_empty("list").unwrap_or_else(|| request.query.get("list"));
     LISTS.into_iter().find(|list| *list == named).unwrap_or(LISTS[0])
@@ -101,7 +101,7 @@ pub(super) async fn withdraw(request: PageRequest) -> PageResult {
     change(request, "withdraw").await
 }
 
-/// Changes a product and goes on with the list it was in.
+/// Applies `action` to a product and redirects to the list it was in.
 async fn change(request: PageRequest, action: &str) -> PageResult {
     let reviewer = request.require_reviewer()?;
     match submit(&request, &reviewer, ["products", action]).await {

@@ -14,7 +14,7 @@ use crate::view::{Account, IgnoredBody, Subscriber};
 struct Accounts {
     p: Layout,
     accounts: Vec<Account>,
-    /// The account that a form was about, and the form: it is shown open, with its error.
+    /// The account whose form was submitted. That form is shown expanded, with its error.
     about: String,
     form: &'static str,
 }
@@ -40,11 +40,11 @@ impl Change {
 }
 
 impl PageRequest {
-    /// The accounts of whoever has signed in, the virtual one first.
+    /// Returns the subscriber's accounts, wallet first.
     pub(super) async fn accounts_of(&self, msisdn: Msisdn) -> Result<Vec<Account>, ApiProblem> {
         let found = self.api().get::<Subscriber>(&["subscribers", &msisdn.to_string()], &[]).await;
         let mut accounts = found?.accounts;
-        // The one that is used most comes first.
+        // Most used first.
         accounts
             .sort_by_key(|account| ["virtual", "communication", "bank"].iter().position(|kind| *kind == account.kind));
         Ok(accounts)

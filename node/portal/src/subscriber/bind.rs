@@ -1,4 +1,4 @@
-//! Binding a bank card (绑卡): the bank is asked, and the code of its text opens the account.
+//! Bank card binding (绑卡): the bank verifies the card, then the subscriber enters its SMS code.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -11,7 +11,7 @@ use crate::layout::{Layout, ResultBanner};
 use crate::request::{PageRequest, PageResult};
 use crate::view::{BindingRequest, IgnoredBody};
 
-/// Banks by the institution code of their head office (GB/T 8-digit code of the card network).
+/// Banks by the 8-digit card network institution code of their head office.
 const BANKS: [(&str, &str, &str); 6] = [
     ("01020000", "中国工商银行", "ICBC"),
     ("01030000", "中国农业银行", "Agricultural Bank of China"),

@@ -1,4 +1,4 @@
-//! Checkout: places an order through the public API, once for each form however often it is sent.
+//! Checkout: places an order through the API, at most once per form.
 
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
@@ -10,12 +10,12 @@ use crate::request::PageRequest;
 use crate::session::Identity;
 use crate::view::OrderResponse;
 
-/// Fields that go into the order as they were filled in, when they say something.
+/// Fields copied to the order unchanged if they are not empty.
 const COPIED_FIELDS: [&str; 6] =
     ["bill_number", "bill_amount", "recipient_name", "recipient_phone", "recipient_address", "account_kind"];
 
 pub(super) async fn place(mut request: PageRequest) -> Response {
-    // A number that signed in buys for itself, whatever the form says.
+    // A signed-in subscriber's number overrides the form.
     let number = request.subscriber().map_or_else(|| request.form.number("msisdn"), |msisdn| msisdn.to_string());
     match create_order(&request, &number).await {
         Ok((msisdn, order)) => {
@@ -39,7 +39,7 @@ async fn create_order(request: &PageRequest, number: &str) -> Result<(u64, Strin
     order.insert("product_id".to_owned(), request.id().into());
     order.insert("quantity".to_owned(), quantity.into());
     order.insert("channel".to_owned(), "web".into());
-    // The order may be taken by the national platform: where the buyer is, is here.
+    // The national platform may accept the order, so the buyer's location is explicit.
     order.insert("location".to_owned(), request.portal.context.province.to_string().into());
     for name in COPIED_FIELDS {
         if let Some(value) = request.form.non_empty(name) {

@@ -1,4 +1,4 @@
-//! Revealing the PINs of an order, after which it can not be reversed or refunded.
+//! Reveals the card PINs of an order, after which it cannot be reversed or refunded.
 
 use axum::response::Response;
 

@@ -1,4 +1,4 @@
-//! Purchase confirmation by the code of the text.
+//! Purchase confirmation by SMS code.
 
 use axum::response::Response;
 use serde_json::json;
@@ -24,7 +24,7 @@ pub(super) async fn decide(mut request: PageRequest) -> Response {
     match done {
         Ok(confirmed) => {
             if !own.authenticated && confirmed.order_id == order {
-                // Whoever has the code has the phone.
+                // The code proves possession of the phone.
                 request.begin_session(Identity::Buyer {
                     msisdn: own.msisdn.number(),
                     order: order.clone(),

@@ -1,4 +1,4 @@
-//! The first page: the balance, what one can do with it, and what the number may buy here and now.
+//! Home page: wallet balance, shortcuts and the product catalogue.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -10,23 +10,23 @@ use crate::paging::Paged;
 use crate::request::PageRequest;
 use crate::view::{Account, Catalogue, CatalogueItem};
 
-/// Products on one page; a search is offered when there are more.
+/// Products per page. Search is offered when there are more.
 const ROWS: usize = 30;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/home.html")]
 struct HomePage {
     p: Layout,
-    /// The subscriber's number; empty while it is not known.
+    /// The subscriber's number; empty if unknown.
     number: String,
-    /// Said in every link, when the number did not sign in.
+    /// True if not signed in, in which case links carry the number.
     guest: bool,
-    /// The virtual account of whoever has signed in.
+    /// The signed-in subscriber's wallet.
     wallet: Option<Account>,
-    /// The home province of a visitor.
+    /// Home province of a roaming subscriber.
     roaming_from: Option<String>,
     products: Paged<CatalogueItem>,
-    /// There are more products than one page has.
+    /// True if the products exceed one page.
     many: bool,
     /// Search words, as typed; empty for all products.
     q: String,
@@ -34,18 +34,18 @@ struct HomePage {
 }
 
 impl PageRequest {
-    /// Number whose products are shown: the signed-in subscriber's, or the one given.
+    /// Returns the signed-in subscriber's number, or the query parameter `number`.
     pub(super) fn number(&self) -> String {
         self.subscriber().map_or_else(|| self.query.number("number"), |msisdn| msisdn.to_string())
     }
 
-    /// Products that `number` may buy here and now.
+    /// Returns the products that `number` may buy in this province.
     pub(super) async fn catalogue(&self, number: &str, explain: bool) -> Result<Catalogue, ApiProblem> {
         let explain = if explain { "true" } else { "false" };
         self.api().get(&["catalogue"], &[("msisdn", number), ("explain", explain)]).await
     }
 
-    /// The virtual account of whoever has signed in; none when it is closed.
+    /// Returns the signed-in subscriber's wallet, unless it is closed.
     pub(super) async fn wallet(&self) -> Result<Option<Account>, ApiProblem> {
         let Some(msisdn) = self.subscriber() else { return Ok(None) };
         let accounts = self.accounts_of(msisdn).await?;
@@ -61,7 +61,7 @@ pub(super) async fn show(request: PageRequest) -> Response {
         Some(Err(problem)) => (None, Some(problem)),
         None => (None, None),
     };
-    // Goods are shown although the account can not be, and the other way round.
+    // The catalogue and the wallet are shown independently of each other's errors.
     let (wallet, problem) = match request.wallet().await {
         Ok(wallet) => (wallet, problem),
         Err(of_wallet) => (None, problem.or(Some(of_wallet))),

@@ -1,5 +1,5 @@
-//! Opening accounts (开户). The first one of a number is opened by a text from that phone, which proves whose it is; more of
-//! them by whoever has signed in.
+//! Account opening (开户). A number's first account is opened by SMS, which proves possession of the phone. Signed-in
+//! subscribers open further accounts here.
 
 use askama::Template;
 use mpss_channels::http::ApiProblem;
@@ -11,7 +11,7 @@ use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
 use crate::view::IgnoredBody;
 
-/// Kinds that are opened here; a bank account comes with its card.
+/// Account kinds opened on this page. Bank accounts are opened by binding a card.
 const KINDS: [&str; 2] = ["virtual", "communication"];
 
 #[derive(Template)]
@@ -19,9 +19,9 @@ const KINDS: [&str; 2] = ["virtual", "communication"];
 struct Open {
     p: Layout,
     guest: bool,
-    /// The number that texts are sent to.
+    /// The SMS service number.
     service: String,
-    /// Kinds that can still be opened.
+    /// Account kinds that the subscriber does not have yet.
     kinds: Vec<&'static str>,
 }
 

@@ -1,4 +1,4 @@
-//! Order page, for the buyer alone: whoever has signed in with its number, or has placed it in this browser.
+//! Order page, visible to the signed-in buyer or to the browser that placed the order.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -18,25 +18,25 @@ struct OrderPage {
     order: Order,
     result: ResultBanner,
     cards: Vec<Card>,
-    /// There are cards, and nobody has seen them yet.
+    /// True if the order has cards that have not been revealed.
     may_reveal: bool,
     tickets: Vec<Ticket>,
-    /// It waits for the buyer's word.
+    /// True if the order awaits the buyer's confirmation.
     needs_confirmation: bool,
-    /// The goods are on their way, and the buyer may say that they have arrived.
+    /// True if the order has shipped and the buyer may confirm receipt.
     may_receive: bool,
 }
 
-/// An order that may be shown.
+/// An order that belongs to the current user.
 pub(super) struct OwnOrder {
     pub(super) order: Order,
     pub(super) msisdn: Msisdn,
-    /// The number is surely theirs: they have given its password, or a code that was sent to it.
+    /// True if the buyer gave the payment password or an SMS code.
     pub(super) authenticated: bool,
 }
 
 impl PageRequest {
-    /// The order in the path, when it is theirs; another's is not found, whether it is there or not.
+    /// Returns the order in the path. Another buyer's order gives the same 404 page as a missing one.
     pub(super) async fn own_order(&self) -> Result<OwnOrder, Response> {
         let id = self.id();
         let buyer = self.buyer_of(id);
@@ -45,7 +45,7 @@ impl PageRequest {
             return Err(self.not_found());
         }
         let Some(caller) = buyer.map(|(msisdn, _)| msisdn).or(signed_in) else {
-            // Whether there is such an order is nobody's business; its buyer has to sign in.
+            // Does not reveal whether the order exists.
             return Err(self.message(StatusCode::NOT_FOUND, self.t("请先登录。", "Please sign in."), "not_signed_in"));
         };
         let order: Order =
@@ -72,13 +72,13 @@ pub(super) async fn show(request: PageRequest) -> Response {
     }
 }
 
-/// The page of an order; with why what was asked of it was not done.
+/// Renders an order, with the error of the last action.
 pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option<&ApiProblem>) -> Response {
     let OwnOrder { order, msisdn, authenticated } = own;
     let (mut p, status) =
         request.layout_with_error(request.t("订单", "Order"), &format!("/orders/{}", order.order_id), problem);
     let needs_confirmation = order.status == "awaiting_confirmation";
-    // Somebody who fills in the code must not lose it.
+    // A reload would discard a half-typed code.
     p.refresh = order.is_open() && !needs_confirmation && problem.is_none();
     let delivered = matches!(order.status.as_str(), "delivered" | "partly_refunded");
     let is_cards = authenticated && order.product.application == "card_sale" && delivered;
@@ -105,7 +105,7 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
     request.render(status, &OrderPage { p, order, result, cards, may_reveal, tickets, needs_confirmation, may_receive })
 }
 
-/// How the purchase came out, in the words of its application.
+/// Returns the order's outcome, worded for its product type.
 fn result_banner(p: &Layout, order: &Order) -> ResultBanner {
     match order.status.as_str() {
         "delivered" => ResultBanner::good(match order.product.application.as_str() {
@@ -126,14 +126,14 @@ fn result_banner(p: &Layout, order: &Order) -> ResultBanner {
     }
 }
 
-/// The cards of an order that its buyer has seen already: the same ones.
+/// Returns the cards of an order that have already been revealed.
 async fn revealed_cards(request: &PageRequest, order: &Order, msisdn: Msisdn) -> Result<Vec<Card>, ApiProblem> {
     reveal(request, &order.order_id, msisdn).await.map(|cards| cards.cards)
 }
 
-/// Has the cards of an order shown, the first time for ever.
+/// Reveals the cards of an order. The first call is irreversible.
 pub(super) async fn reveal(request: &PageRequest, order: &str, msisdn: Msisdn) -> Result<Cards, ApiProblem> {
-    // One request for each order: whoever reads the page again has not asked for anything else.
+    // One idempotency key per order, so that a reload repeats the same request.
     let key = request.portal.session_keys.idempotency_key(&msisdn.to_string(), &format!("cards {order}"));
     let body = json!({ "msisdn": msisdn.to_string() });
     request.api_of_buyer(msisdn).post(&["orders", order, "cards"], &key, Some(&body)).await

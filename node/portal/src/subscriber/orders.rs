@@ -1,5 +1,5 @@
-//! Orders of whoever has signed in, the newest first. They are found by the statements of the subscriber's own accounts, so
-//! those of other provinces are among them, and nobody walks through everybody's orders.
+//! The signed-in subscriber's orders, newest first. They are found through the subscriber's account statements, which
+//! include orders in other provinces and avoid a scan of all orders.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +13,9 @@ use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
 use crate::view::{Entry, Order, Statement};
 
-/// Orders on one page.
+/// Orders per page.
 const ROWS: usize = 20;
-/// Lines of each account that are looked at for them.
+/// Statement entries read per account.
 const LINES: &str = "100";
 
 #[derive(Template)]
@@ -23,12 +23,12 @@ const LINES: &str = "100";
 struct Orders {
     p: Layout,
     orders: Vec<Order>,
-    /// Address of the orders before these.
+    /// URL of the next older page.
     earlier: Option<String>,
 }
 
 impl PageRequest {
-    /// Orders by id. One that can not be shown now, because its province does not answer, is missing.
+    /// Fetches orders by id, omitting those whose province is unreachable.
     pub(super) async fn orders_by_id(&self, ids: BTreeSet<&str>) -> BTreeMap<String, Order> {
         let api = self.api();
         let requests = ids.into_iter().map(|id| {
@@ -52,7 +52,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         .render(StatusCode::OK, &Orders { p: request.layout(request.t("订单", "Orders"), "/orders"), orders, earlier }))
 }
 
-/// The newest purchases from all accounts before a time, and the time to go on before.
+/// Returns the latest purchases from all accounts before `before`, and the cursor of the next page.
 async fn purchases(
     request: &PageRequest,
     msisdn: Msisdn,
@@ -63,13 +63,13 @@ async fn purchases(
         let mut query = vec![("limit", LINES)];
         query.extend(before.map(|before| ("to", before)));
         let page: Statement = request.api().get(&["accounts", &account.account_id, "statement"], &query).await?;
-        // Of an account with more lines, what is older than these is not known yet.
+        // If an account has more entries, the merged list is complete only down to its oldest fetched entry.
         let oldest = page.entries.first().filter(|_| page.next_cursor.is_some()).map(|entry| entry.at.clone());
         seen_to = seen_to.max(oldest);
         found.extend(page.entries.into_iter().filter(|entry| entry.kind == "purchase"));
     }
     found.retain(|entry| seen_to.as_ref().is_none_or(|seen_to| entry.at >= *seen_to));
-    // Times of one form and one zone: their texts are in the order of time.
+    // Timestamps share one format and zone, so they sort as strings.
     found.sort_by(|one, other| other.at.cmp(&one.at));
     let more = found.len() > ROWS;
     found.truncate(ROWS);

@@ -1,4 +1,4 @@
-//! A new payment password, which is one for all accounts of the subscriber (改密).
+//! Changes the payment password (改密), which all accounts of a subscriber share.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -14,7 +14,7 @@ use crate::view::IgnoredBody;
 #[template(path = "portal/subscriber/password.html")]
 struct Password {
     p: Layout,
-    /// Names and labels of the fields for the new one.
+    /// Names and labels of the new-password fields.
     fields: [(&'static str, &'static str); 2],
 }
 
@@ -50,7 +50,7 @@ pub(super) async fn change(mut request: PageRequest) -> PageResult {
         let key = request.idempotency_key(&msisdn.to_string())?;
         let body = json!({ "payment_password": old, "new_payment_password": new });
         request.api().patch::<IgnoredBody>(&["accounts", account], &key, &body).await?;
-        // It has ended all sessions of the subscriber, and this one is to go on.
+        // The change revoked all sessions, so this browser signs in again.
         request.api().sign_in(&msisdn.to_string(), new).await
     };
     match done.await {

@@ -1,4 +1,4 @@
-//! One-time payment codes (付费码): shown as a picture and as digits, to machines that sell.
+//! One-time payment codes (付费码) for vending machines and gates, shown as a QR code and as digits.
 
 use askama::Template;
 use mpss_channels::http::ApiProblem;
@@ -8,7 +8,7 @@ use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
 use crate::view::PaymentCode;
 
-/// What a code pays at most when nothing else is said, in yuan.
+/// Default maximum amount, in yuan.
 const DEFAULT_AMOUNT: &str = "100.00";
 
 #[derive(Template)]
@@ -32,7 +32,7 @@ async fn render(request: &PageRequest, code: Option<PaymentCode>, problem: Optio
     Ok(request.render(status, &PayCode { p, has_wallet, amount, code }))
 }
 
-/// Shows a new code. The answer to the form is the page itself: a secret has no address.
+/// Issues a code and renders it without a redirect, so that the secret has no URL.
 pub(super) async fn issue(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let wallet = request.or_error_page(request.wallet().await)?.map(|account| account.account_id).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! One product, and the form that buys it.
+//! Product page with its checkout form.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -15,16 +15,16 @@ struct ProductPage {
     p: Layout,
     product: CatalogueItem,
     number: String,
-    /// The number has not signed in.
+    /// True if the buyer is not signed in.
     guest: bool,
     accounts: Vec<AccountOption>,
     /// The bill that was looked up and is due.
     bill: Option<Bill>,
-    /// Fields to fill in again after an error.
+    /// Input to restore after an error.
     input: CheckoutInput,
 }
 
-/// Asks whose number it is, before goods are shown to somebody who came by a link.
+/// Prompts a guest for a phone number, which determines the products on offer.
 #[derive(Template)]
 #[template(path = "portal/subscriber/number.html")]
 struct NumberPage {
@@ -33,17 +33,16 @@ struct NumberPage {
     number: String,
 }
 
-/// An account that the buyer may choose. One that can not pay now is shown as what it is: whoever froze it must not find
-/// another one charged in its place.
+/// A payment account option. An unusable account is shown disabled, so that another one is not charged unnoticed.
 struct AccountOption {
     kind: String,
     balance: Option<String>,
-    /// Its status, when it can not pay now.
+    /// The account's status, if it cannot pay.
     stopped: Option<String>,
     chosen: bool,
 }
 
-/// Submitted fields; no secret.
+/// Submitted checkout fields, without secrets.
 #[derive(Default)]
 pub(super) struct CheckoutInput {
     quantity: String,
@@ -53,7 +52,7 @@ pub(super) struct CheckoutInput {
     recipient_address: String,
     account_kind: String,
     by_sms: bool,
-    /// Taken with the form, so that a repetition stays one.
+    /// Request id of the form, which makes resubmission idempotent.
     request_id: String,
 }
 
@@ -78,7 +77,7 @@ pub(super) async fn show(request: PageRequest) -> Response {
     render(&request, &number, CheckoutInput::default(), None).await
 }
 
-/// The page of a product for `number`; with what was filled in and why it was not taken.
+/// Renders a product for `number`, with the previous input and error.
 pub(super) async fn render(
     request: &PageRequest,
     number: &str,
@@ -116,7 +115,7 @@ pub(super) async fn render(
         };
     };
     let accounts = if let Some(msisdn) = request.subscriber() {
-        // Without them the purchase still says what is wrong with the account.
+        // If the accounts are unavailable, checkout still reports account errors.
         let accounts = request.accounts_of(msisdn).await.unwrap_or_default();
         let open = accounts.into_iter().filter(|account| account.status != "closed");
         let stopped = |status: String| (status != "active").then_some(status);
@@ -159,7 +158,7 @@ pub(super) async fn render(
     request.render(status, &ProductPage { p, product, number: number.to_owned(), guest, accounts, bill, input })
 }
 
-/// The bill with this number, as its SP has it now; or why it can not be paid. `price_max` is the most in yuan that one bill may be.
+/// Fetches the bill `number` from the merchant. Fails unless it is due and at most `price_max` yuan.
 async fn due(request: &PageRequest, number: &str, price_max: &str) -> Result<Bill, FormError> {
     let found = request.api().get::<Bill>(&["products", request.id(), "bill"], &[("number", number)]).await;
     let bill =

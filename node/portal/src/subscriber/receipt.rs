@@ -1,4 +1,4 @@
-//! Confirmation that goods have arrived (确认收货).
+//! Confirmation of receipt (确认收货).
 
 use axum::response::Response;
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! The page that says how something came out which takes a moment: a transfer, a top-up, a card that is bound.
+//! Result page of an asynchronous operation: transfer, top-up or card binding.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -12,20 +12,20 @@ use crate::request::PageRequest;
 pub(super) struct ResultPage {
     pub(super) p: Layout,
     pub(super) result: ResultBanner,
-    /// Stable name of how it stands.
+    /// Status as the API spells it.
     pub(super) status: String,
-    /// In yuan, once it is known.
+    /// Amount in yuan, if known.
     pub(super) amount: Option<String>,
     pub(super) facts: Vec<(&'static str, String)>,
-    /// Where to go on, and what that is called.
+    /// Target of the link that continues.
     pub(super) next: &'static str,
     pub(super) next_name: &'static str,
-    /// A code was sent by text and is asked for here.
+    /// True if the page has a form for an SMS code.
     pub(super) needs_code: bool,
 }
 
 impl ResultPage {
-    /// Shows it; while it is open the page looks again by itself.
+    /// Renders the page, which reloads itself while the operation is in progress.
     pub(super) fn respond(mut self, request: &PageRequest, status: StatusCode) -> Response {
         self.p.refresh = self.result.icon == "wait" && self.p.error.is_none();
         request.render(status, &self)

@@ -1,4 +1,4 @@
-//! Sign-in of subscribers with number and payment password; and sign-out.
+//! Subscriber sign-in with phone number and payment password, and sign-out.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -39,7 +39,7 @@ pub(super) async fn submit(mut request: PageRequest) -> Response {
         Err(problem) => {
             let status = match problem.code.as_str() {
                 "password_locked" | "too_many_requests" => StatusCode::TOO_MANY_REQUESTS,
-                // Nobody has judged the password: callers may try again.
+                // The password was not verified, so the client may retry.
                 _ if problem.status >= 500 => {
                     StatusCode::from_u16(problem.status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE)
                 }
@@ -50,15 +50,15 @@ pub(super) async fn submit(mut request: PageRequest) -> Response {
     }
 }
 
-/// The number that is proved, and the version of its password.
+/// Verifies the credentials and returns the number and its password version.
 async fn authenticate(request: &PageRequest) -> Result<(u64, u32), ApiProblem> {
     let (portal, form) = (&request.portal, &request.form);
-    // Payment passwords are counted by number in the log; this is about one who tries many numbers.
+    // The log counts failures per number; this limits one address trying many numbers.
     if !portal.from.begin(&request.address, portal.context.seams.clock.monotonic()) {
         return Err(EdgeCode::TooManyRequests.into());
     }
     let done = portal.api.sign_in(&form.number("msisdn"), form.get("payment_password")).await;
-    // Only a wrong password, or one for nobody, is an attempt at guessing.
+    // Only wrong credentials count as failures.
     let guessed = |problem: &ApiProblem| {
         matches!(problem.code.as_str(), "wrong_password" | "account_not_found" | "password_locked")
     };
@@ -75,7 +75,7 @@ fn sign_in_error(request: &PageRequest, problem: &ApiProblem) -> FormError {
         code: code.to_owned(),
     };
     match problem.code.as_str() {
-        // Who is a subscriber is nobody's business.
+        // Does not reveal whether the number is registered.
         "wrong_password" | "account_not_found" => error("payment_password", request.t("手机号码或支付密码错误。", "Incorrect phone number or payment password."), "wrong_password"),
         "not_home" => error("msisdn", request.t("该号码为外省号码，无需登录即可购买商品。账户和交易明细请到归属省门户查询。", "This number is registered in another province. You can buy here without signing in; to see your accounts and transactions, use your home province's site."), "not_home"),
         "too_many_requests" => error("", request.t("尝试次数过多，请稍后再试。", "Too many attempts. Please try again later."), "too_many_requests"),

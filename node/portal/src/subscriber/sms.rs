@@ -1,4 +1,4 @@
-//! Delivery status of texts to a subscriber. The audit has no words of them, and so no codes.
+//! Delivery status of SMS messages to a subscriber. Message content, which may contain codes, is not stored.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -12,7 +12,7 @@ use crate::view::{SmsList, SmsStatus};
 struct SmsPage {
     p: Layout,
     texts: Vec<SmsStatus>,
-    /// Whether the SMS centre tells what becomes of texts; else none is listed.
+    /// True if the SMSC sends delivery receipts. Without them the list is empty.
     has_receipts: bool,
 }
 

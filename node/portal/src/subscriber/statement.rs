@@ -1,4 +1,4 @@
-//! The statement of an account, by days and pages.
+//! Account statement, with date filter and pagination.
 
 use askama::Template;
 use mpss_channels::http::{ApiProblem, encoded};
@@ -7,9 +7,9 @@ use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
 use crate::view::{Account, Entry, Statement};
 
-/// Lines on one page.
+/// Entries per page.
 const LINES: &str = "20";
-/// Milliseconds of a day.
+/// Milliseconds per day.
 const DAY_MS: u64 = 86_400_000;
 
 #[derive(Template)]
@@ -20,14 +20,14 @@ struct StatementPage {
     lines: Vec<Line>,
     from: String,
     until: String,
-    /// The lines before these.
+    /// URL of the next older page.
     earlier: Option<String>,
 }
 
-/// A line, named as the subscriber knows it.
+/// A statement entry with its display names.
 struct Line {
     entry: Entry,
-    /// What was bought; the kind of the entry where nothing was.
+    /// Product title, or the entry kind if there is no product.
     title: String,
     /// The merchant, or the other side of a transfer.
     with: Option<String>,
@@ -54,7 +54,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(request.render(status, &StatementPage { p, account, lines, from, until, earlier }))
 }
 
-/// The entries with their names, the newest first.
+/// Adds display names to the entries and orders them newest first.
 async fn with_titles(request: &PageRequest, entries: Vec<Entry>) -> Vec<Line> {
     let orders = request.orders_by_id(entries.iter().filter_map(Entry::order).collect()).await;
     let named = entries.into_iter().rev().map(|entry| {
@@ -73,7 +73,7 @@ async fn lines(request: &PageRequest, account: &str) -> Result<Statement, ApiPro
         Some(mpss_channels::intake::field::time(name, &format!("{text}T00:00:00+08:00")))
     };
     let from = day("from").transpose()?.map(|time| time.to_string());
-    // The day itself is part of it.
+    // The end date is inclusive.
     let until = day("until").transpose()?.map(|time| time.plus_ms(DAY_MS).to_string());
     let mut query = vec![("limit", LINES)];
     query.extend(from.as_deref().map(|from| ("from", from)));

@@ -1,4 +1,4 @@
-//! Topping the virtual account up (充值): from the subscriber's own bank card, or by a recharge card.
+//! Wallet top-up (充值) by bank card or recharge card.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -10,7 +10,7 @@ use crate::layout::{Layout, ResultBanner};
 use crate::request::{PageRequest, PageResult};
 use crate::view::TopUp;
 
-/// An amount to begin with, in yuan.
+/// Default amount, in yuan.
 const DEFAULT_AMOUNT: &str = "100.00";
 
 #[derive(Template)]

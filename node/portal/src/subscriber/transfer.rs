@@ -1,4 +1,4 @@
-//! Transfers to another phone (手机转账): whom and how much, then the question, then the password.
+//! Transfers to another phone number (手机转账): input, confirmation with the password, and result.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -17,10 +17,10 @@ use crate::view::{NumberLookup, Transfer};
 #[template(path = "portal/subscriber/transfer.html")]
 struct TransferPage {
     p: Layout,
-    /// As it was typed.
+    /// The recipient's number as entered.
     number: String,
     amount: String,
-    /// Whom it goes to, once number and amount are good: the page asks for the password then.
+    /// The recipient, once number and amount are valid. The page then prompts for the password.
     payee: Option<Payee>,
 }
 
@@ -40,7 +40,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(render_confirmation(&request, number, amount, None).await)
 }
 
-/// Asks whether it is to be done; or says what is wrong with number or amount.
+/// Renders the confirmation step, or the input step with an error.
 async fn render_confirmation(
     request: &PageRequest,
     number: String,

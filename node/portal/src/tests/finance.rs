@@ -1,4 +1,4 @@
-//! The finance desk, and a merchant's settlement.
+//! Finance console and merchant settlement pages.
 
 use mpss_core::supervision::Tree;
 use mpss_domain::accounting::Counterparty;
@@ -12,7 +12,8 @@ use super::*;
 
 const MULTIPART: &str = "multipart/form-data; boundary=cut";
 
-/// A merchant that sold three things of 1.00 yesterday. Its file counts, and from 2.00 on it takes two people.
+/// Fixture: a merchant with three orders of 1.00 yesterday. Its file is authoritative, and the approval threshold is
+/// 2.00.
 struct Fixture {
     site: Site,
     with: Counterparty,
@@ -25,7 +26,7 @@ impl Fixture {
     async fn open() -> Self {
         let (site, sp) = staff::site().await;
         let actors = site.trial.actors().await;
-        // To one in the morning, so that no midnight falls into a test.
+        // Advances to 01:00, so that no test crosses midnight.
         let to_next_day =
             || site.trial.context.replica.read(|state| state.open_day().next().start().ms_since(state.now()));
         site.trial.later(to_next_day() + 3_600_000).await;
@@ -70,7 +71,7 @@ impl Fixture {
         text
     }
 
-    /// Has a file matched in which the second order is 3.50 and the third 0.70; gives the run's page and the differences.
+    /// Uploads a file in which the second order is 3.50 and the third 0.70. Returns the run's path and the differences.
     async fn upload_mismatched_file(&self, maker: &mut Browser<'_>) -> (String, Vec<DifferenceId>) {
         let fields = [("counterparty", &*self.with.to_string()), ("day", &self.day.to_string())];
         let taken = maker.upload("/finance", "/finance/upload", &fields, &self.file([100, 350, 70])).await;
@@ -78,7 +79,7 @@ impl Fixture {
         (taken.location, self.differences().await)
     }
 
-    /// The differences of the day's run once it is matched, in the order of the orders.
+    /// Waits for the day's run and returns its differences, sorted by order.
     async fn differences(&self) -> Vec<DifferenceId> {
         let found = |state: &State| {
             let run = state.run_of(&self.with, self.day).filter(|run| state.run_status(run) == RunStatus::Differs)?;
@@ -90,14 +91,14 @@ impl Fixture {
         self.site.trial.until("the file is matched", found).await
     }
 
-    /// In fen; negative in debit, as when a merchant says that it has sold more.
+    /// Returns the suspense balance in fen; negative for a debit.
     fn suspense(&self) -> i64 {
         self.read(|state| state.suspense_items().map(|row| row.item.as_fen()).sum())
     }
 }
 
 impl Site {
-    /// Has an agreement approved at the page, and gives that page.
+    /// Submits an agreement and approves it on the approvals page, whose HTML it returns.
     async fn agree(&self, terms: Agreement) -> String {
         let (by, verb) = (Actor::claimed("mei").unwrap(), Verb::SetAgreement(terms.into()));
         self.trial.propose(Verb::AskAct(Box::new(command::AskAct { by, reason: String::new(), verb }))).await;
@@ -124,7 +125,7 @@ fn multipart(fields: &[(&str, &str)]) -> String {
 }
 
 impl Browser<'_> {
-    /// Fills in a form of `page` that has a file, and sends it.
+    /// Loads `page`, then posts `fields` and `file` to `path` as a multipart form.
     async fn upload(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> PageResponse {
         let shown = self.get(page).await;
         let hidden = [("form_token", &*shown.field("form_token")), ("request_id", &shown.field("request_id"))];
@@ -132,7 +133,7 @@ impl Browser<'_> {
             .await
     }
 
-    /// The text of a page that is there, and has each of `parts`.
+    /// Asserts that `path` returns 200 and contains all `parts`. Returns the body.
     async fn assert_contains(&mut self, path: &str, parts: &[&str]) -> String {
         let response = self.get(path).await;
         assert_eq!(response.status, StatusCode::OK, "{path}: {}", response.text);
@@ -247,7 +248,7 @@ async fn merchant_sees_only_own_settlements() {
     merchant.assert_contains("/sp/settlement", &[&own, "Approved"]).await;
     let shown =
         merchant.assert_contains(&own, &["tea &#60;b&#62;", &format!("/sp/orders/{}", fixture.orders[2])]).await;
-    assert!(!shown.contains("/finance") && !shown.contains(">mei<"), "nothing of the staff's: {shown}");
+    assert!(!shown.contains("/finance") && !shown.contains(">mei<"), "no staff details: {shown}");
     merchant.assert_contains(&format!("{own}/file"), &[&fixture.orders[0].to_string()]).await;
     let day = fixture.day.to_string();
     merchant.upload("/sp/settlement", "/sp/settlement/upload", &[("day", &day)], &fixture.file([100, 100, 99])).await;

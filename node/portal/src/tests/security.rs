@@ -1,4 +1,4 @@
-//! Sessions, forms, headers, and how pages are written.
+//! Sessions, CSRF protection, headers and escaping.
 
 use mpss_domain::command;
 
@@ -26,7 +26,7 @@ async fn forged_form_is_rejected_without_effect() {
         browser.post(&path, &form).await.assert_error(403, "form_not_ours");
     }
     assert_eq!(site.trial.commands(), before, "nothing moved");
-    // Phones that say nothing of where a form comes from have its token.
+    // Old phones send no `Origin`; the CSRF token suffices.
     browser.origin = None;
     assert_eq!(browser.post(&path, &form).await.status, StatusCode::SEE_OTHER);
 }
@@ -43,7 +43,7 @@ async fn cookies_are_host_only_and_http_only() {
         for flag in ["; HttpOnly", "; SameSite=Strict", "; Path=/"] {
             assert!(cookie.contains(flag), "{cookie}");
         }
-        assert!(!cookie.contains(&local(1).to_string()), "it is sealed");
+        assert!(!cookie.contains(&local(1).to_string()), "the cookie is encrypted");
         let page = browser.get("/accounts").await;
         assert_eq!(page.cache, "no-store");
         assert!(page.policy.starts_with("default-src 'none'; style-src 'self'"), "{}", page.policy);

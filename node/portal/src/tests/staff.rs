@@ -1,4 +1,4 @@
-//! Reviewers and people of SPs.
+//! Reviewer and merchant pages.
 
 use mpss_domain::command;
 
@@ -11,7 +11,7 @@ fn person(role: &str, sp: &str) -> PersonSettings {
     PersonSettings { password_hash, role: role.to_owned(), sp: sp.to_owned() }
 }
 
-/// Portals with a reviewer, two people in finance, an auditor, and a person of the first SP that is admitted.
+/// Starts a portal with a reviewer, two finance users, an auditor and a user of the first merchant.
 pub(super) async fn site() -> (Site, SpId) {
     let mut site = Site::open().await;
     let sp = site.sp("first").await;
@@ -64,7 +64,7 @@ async fn reviewer_cannot_approve_own_upload() {
     assert_eq!((status(own), status(others)), ("in_review".to_owned(), "published".to_owned()));
     browser.submit("/desk/sps", &format!("/desk/sps/{sp}/suspend"), &[]).await;
     assert!(site.trial.context.replica.read(|state| state.sp(sp).unwrap().suspended));
-    // The desk is not the SP's.
+    // Reviewers have no merchant pages.
     browser.get("/sp").await.assert_error(404, "not_found");
     for path in ["/desk", "/desk/applications", "/desk/sps"] {
         assert_eq!(browser.get(path).await.status, StatusCode::OK, "{path}");

@@ -11,7 +11,7 @@ async fn five_wrong_passwords_lock_the_number() {
         browser.sign_in(local(1), "000001").await.assert_error(422, "wrong_password");
     }
     browser.sign_in(local(1), RIGHT).await.assert_error(429, "password_locked");
-    // Who is a subscriber is not told.
+    // An unregistered number gives the same error.
     browser.sign_in(local(2), RIGHT).await.assert_error(422, "wrong_password");
     assert_eq!(browser.get("/accounts").await.status, StatusCode::UNAUTHORIZED);
 }
@@ -37,7 +37,7 @@ async fn resubmitted_checkout_creates_one_order() {
     assert_eq!(site.orders(), 1);
     let balance = browser.get("/accounts").await.text;
     assert!(balance.contains("48.00"), "{balance}");
-    // Back to the form, and another quantity: the first order stands, and the page says so.
+    // Resubmitting with another quantity keeps the first order and reports the conflict.
     let other = form.map(|(name, value)| (name, if name == "quantity" { "3" } else { value }));
     let rejected = browser.post(&path, &other).await;
     rejected.assert_error(422, "duplicate_request");
@@ -47,7 +47,7 @@ async fn resubmitted_checkout_creates_one_order() {
         rejected.text
     );
     assert_eq!(site.orders(), 1);
-    // A page that is loaded again is another form.
+    // A reloaded page has a new request id.
     browser.buy(product).await;
     assert_eq!(site.orders(), 2);
 }
@@ -158,7 +158,7 @@ async fn cross_site_link_and_reloaded_post_target_reach_the_page() {
     let reloaded = guest.get("/goods/P1/buy").await;
     assert_eq!((reloaded.status, reloaded.location.as_str()), (StatusCode::SEE_OTHER, "/goods/P1"));
 
-    // Browsers send no sessions with a link on another site: the page opens itself once more, and with them.
+    // Browsers send no cookies on cross-site navigation, so the page reloads itself to get them.
     let mut browser = site.signed_in(1).await;
     browser.cross_site = true;
     let linked = browser.get("/?lang=en").await;

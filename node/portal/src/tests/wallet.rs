@@ -1,4 +1,4 @@
-//! What subscribers do with their money besides buying.
+//! Bills, statements, transfers, payment codes and account management.
 
 use mpss_gateways::sp::{BillAnswer, BillStatus};
 
@@ -58,7 +58,7 @@ async fn orders_and_statement_show_product_titles() {
     let account = account.into_iter().flatten().next().unwrap();
     let statement = browser.get(&format!("/accounts/{account}")).await.text;
     assert!(statement.contains("second thing") && statement.contains("-¥1.00"), "{statement}");
-    assert!(!site.signed_in(2).await.get("/orders").await.text.contains("second thing"), "somebody else's");
+    assert!(!site.signed_in(2).await.get("/orders").await.text.contains("second thing"), "another subscriber's order");
 }
 
 #[tokio::test(start_paused = true)]
@@ -133,7 +133,10 @@ async fn payment_code_is_shown_as_qr_code() {
 #[tokio::test(start_paused = true)]
 async fn accounts_are_opened_limited_and_closed() {
     let site = Site::open().await;
-    assert!(site.browser().get("/open").await.text.contains("sms:11888?body=OPEN"), "a text proves whose number it is");
+    assert!(
+        site.browser().get("/open").await.text.contains("sms:11888?body=OPEN"),
+        "the first account is opened by SMS"
+    );
     site.browser().submit("/sign-in", "/open", &[("kind", "virtual")]).await.assert_error(401, "not_signed_in");
     site.trial.open(local(1), Money::yuan(2)).await;
     let mut browser = site.browser();
