@@ -538,7 +538,7 @@ impl PortalParts {
     fn is_unrevoked(&self, who: &Identity) -> bool {
         match who {
             Identity::Guest | Identity::Buyer { .. } => true,
-            Identity::Person { name } => self.site == Site::Everybody && self.staff(name).is_some(),
+            Identity::Person { name } => self.site == Site::Everybody && self.person(name).is_some(),
             // Checked against the state later, after rate limiting.
             Identity::Staff { .. } => self.site == Site::Staff,
             Identity::Subscriber { msisdn, password } => {

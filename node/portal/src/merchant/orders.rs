@@ -158,7 +158,8 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
         );
         return Ok(request.message(StatusCode::BAD_REQUEST, text, "invalid_choice"));
     }
-    let mut writer = csv::Writer::new(&["order_id", "at", "title", "quantity", "amount", "refunded", "status", "buyer"]);
+    let mut writer =
+        csv::Writer::new(&["order_id", "at", "title", "quantity", "amount", "refunded", "status", "buyer"]);
     for row in rows {
         writer.row(&[
             csv::Cell::Plain(&row.order_id),
