@@ -2,7 +2,7 @@
 //!
 //! HPKE (RFC 9180), base mode, DHKEM(X25519, HKDF-SHA-256), HKDF-SHA-256, ChaCha20-Poly1305. The associated data binds
 //! a ciphertext to one payment (both provinces, payment, order, payer and amount), so it cannot be reused for another.
-//! See `docs/decisions/0409-sealed-password.md`.
+//! See `docs/decisions/0409-password-encryption.md`.
 
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -43,7 +43,7 @@ const EXIT_FATAL: i32 = 4;
 /// Checked properties, each with its source.
 const STOPS_ON_SYNC_ERROR: (&str, &str) = ("a replica whose sync failed stops", "docs/ARCHITECTURE.md, invariant 3");
 const EXITS_CLEANLY_ON_FULL_DISK: (&str, &str) = ("a replica without room ends in good order", "docs/OPERATING.md");
-const NO_DAMAGE: (&str, &str) = ("a full disk is not taken for damage", "docs/decisions/0104-history.md");
+const NO_DAMAGE: (&str, &str) = ("a full disk is not taken for damage", "docs/decisions/0104-journal-gaps.md");
 /// Log messages of a node for a full disk and for a failed sync.
 const NO_SPACE: &str = "No space left on device";
 const IO_ERROR: &str = "Input/output error";

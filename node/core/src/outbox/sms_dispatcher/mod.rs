@@ -8,7 +8,7 @@
 //! ```
 //!
 //! What is in doubt is a row of the state, not of this actor: the next leader finds it and goes on by the same rules
-//! (`docs/decisions/0403-sms.md`, `docs/decisions/0411-isag-texts.md`). Only who leads holds the line: it is opened with
+//! (`docs/decisions/0403-sms.md`, `docs/decisions/0411-isag-sms.md`). Only who leads holds the line: it is opened with
 //! this actor and ends with it.
 
 use std::collections::{BTreeMap, BTreeSet};
