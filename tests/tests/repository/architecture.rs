@@ -1,149 +1,51 @@
-//! Holds the shape of the workspace: who may depend on whom, who may touch the world, and that
-//! `docs/ARCHITECTURE.md` names only what is there.
+//! Architecture rules: dependencies between crates, imports between files, crate sizes, and the paths named in
+//! `docs/ARCHITECTURE.md`. Direct use of the clock, randomness and threads is checked by clippy (`clippy.toml`).
 
 #![allow(clippy::expect_used, reason = "a test")]
 
-use std::collections::{BTreeMap, BTreeSet};
+mod cycles;
+mod imports;
+mod rules;
+mod source;
+mod tests;
+
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, MetadataCommand};
 
-/// Which of our crates a crate may build upon. Tests see everything.
-const MAY_USE: &[(&str, &[&str])] = &[
-    ("mpss-domain", &[]),
-    ("mpss-runtime", &[]),
-    ("mpss-config", &["mpss-domain"]),
-    ("mpss-routing", &["mpss-domain", "mpss-runtime"]),
-    ("mpss-cluster", &["mpss-domain", "mpss-runtime"]),
-    // The node, from the ground.
-    ("mpss-formats", &["mpss-domain"]),
-    ("mpss-secrets", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-routing"]),
-    ("mpss-tls", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-routing"]),
-    ("mpss-gateways", &["mpss-domain", "mpss-runtime", "mpss-config", "mpss-secrets"]),
-    ("mpss-simulators", &["mpss-domain", "mpss-runtime", "mpss-secrets", "mpss-gateways", "mpss-formats"]),
-    (
-        "mpss-core",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-routing",
-            "mpss-cluster",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-formats",
-        ],
-    ),
-    (
-        "mpss-test-province",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-routing",
-            "mpss-cluster",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-core",
-        ],
-    ),
-    (
-        "mpss-channels",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-routing",
-            "mpss-cluster",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-formats",
-            "mpss-core",
-        ],
-    ),
-    (
-        "mpss-portal",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-formats",
-            "mpss-core",
-            "mpss-channels",
-        ],
-    ),
-    (
-        "mpss-node",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-routing",
-            "mpss-cluster",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-formats",
-            "mpss-core",
-            "mpss-channels",
-            "mpss-portal",
-            "mpss-tls",
-        ],
-    ),
-    (
-        "mpss-devtools",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-routing",
-            "mpss-cluster",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-simulators",
-            "mpss-core",
-            "mpss-channels",
-            "mpss-tls",
-            "mpss-node",
-        ],
-    ),
-    ("mpss", &["mpss-node", "mpss-devtools"]),
-    // Above everything.
-    (
-        "mpss-simulations",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-routing",
-            "mpss-cluster",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-formats",
-            "mpss-simulators",
-            "mpss-core",
-            "mpss-channels",
-            "mpss-node",
-        ],
-    ),
-    (
-        "mpss-tests",
-        &[
-            "mpss-domain",
-            "mpss-runtime",
-            "mpss-config",
-            "mpss-routing",
-            "mpss-cluster",
-            "mpss-secrets",
-            "mpss-gateways",
-            "mpss-formats",
-            "mpss-simulators",
-            "mpss-core",
-            "mpss-channels",
-            "mpss-simulations",
-        ],
-    ),
+use rules::Limit;
+use source::Package;
+
+/// Crates that exceed a limit, with the value they must not grow beyond. An entry must go once the limit is met.
+const EXCEPTIONS: &[(&str, Limit, usize)] = &[
+    ("mpss-channels", Limit::CycleFiles, 127),
+    ("mpss-channels", Limit::Lines, 28_000),
+    ("mpss-node", Limit::CycleFiles, 36),
+    ("mpss-portal", Limit::CycleFiles, 67),
+];
+
+/// The workspace crates that each crate may depend on, without the `mpss-` prefix. Dev-dependencies are not restricted.
+const MAY_USE: &[(&str, &str)] = &[
+    ("domain", ""),
+    ("runtime", ""),
+    ("config", "domain"),
+    ("routing", "domain runtime"),
+    ("cluster", "domain runtime"),
+    ("formats", "domain"),
+    ("secrets", "domain runtime config routing"),
+    ("tls", "domain runtime config routing"),
+    ("gateways", "domain runtime config secrets"),
+    ("simulators", "domain runtime secrets gateways formats"),
+    ("core", "domain runtime config routing cluster secrets gateways formats"),
+    ("test-province", "domain runtime config routing cluster secrets gateways core"),
+    ("channels", "domain runtime config routing cluster secrets gateways formats core"),
+    ("portal", "domain runtime config secrets gateways formats core channels"),
+    ("node", "domain runtime config routing cluster secrets gateways formats core channels portal tls"),
+    ("devtools", "domain runtime config routing cluster secrets gateways simulators core channels tls node"),
+    ("mpss", "node devtools"),
+    ("simulations", "domain runtime config routing cluster secrets gateways formats simulators core channels node"),
+    ("tests", "domain runtime config routing cluster secrets gateways formats simulators core channels simulations"),
 ];
 
 /// Libraries a crate must never name, and why.
@@ -171,288 +73,71 @@ const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
     ("mpss-config", &["tokio", "openraft", "ractor", "axum"], "settings are plain data"),
 ];
 
-/// Libraries that keep secrets, for one crate alone: who reviews it has seen them all. Digests that prove nothing by
-/// themselves are anybody's; the MAC and the PIN block of ISO 8583 stay with their codec.
-const KEEP_SECRETS: &[&str] = &["hmac", "hpke", "chacha20poly1305", "argon2", "ed25519-dalek", "sm2"];
-
-/// Calls that reach the world past the seams, and the places that are the seams.
-const WORLD: &[&str] = &[
-    "Instant::now",
-    "SystemTime::now",
-    "tokio::spawn",
-    "task::spawn_blocking",
-    "tokio::time::sleep",
-    "tokio::time::timeout",
-    "tokio::time::interval",
-    "std::thread::spawn",
-    "rand::rng()",
-];
-const SEAMS: &[&str] = &[
-    "runtime/src/real",
-    "runtime/src/testing",
-    // openraft asks for its runtime here; tokio's timers are virtual when the simulator pauses them.
-    "cluster/src/raft_runtime.rs",
-    "node/simulators",
-    "node/test-province",
-    "node/devtools",
-    "node/src/command_line",
-    "node/src/telemetry.rs",
-];
-
-/// Folders of the crates that a node is made of.
-const SOURCES: &[&str] = &[
-    "domain/src",
-    "runtime/src",
-    "config/src",
-    "routing/src",
-    "cluster/src",
-    "node/secrets/src",
-    "node/tls/src",
-    "node/formats/src",
-    "node/gateways/src",
-    "node/core/src",
-    "node/channels/src",
-    "node/portal/src",
-    "node/src",
-    "node/devtools/src",
-];
+/// Cryptographic libraries that only `mpss-secrets` may use, so that one review covers them. Plain digests are not
+/// restricted; the MAC and the PIN block of ISO 8583 stay with their codec.
+const CRYPTOGRAPHY: &[&str] = &["hmac", "hpke", "chacha20poly1305", "argon2", "ed25519-dalek", "sm2"];
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tests lies in the workspace").to_path_buf()
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tests is in the workspace").to_path_buf()
 }
 
-fn rust_files(folder: &Path, found: &mut Vec<PathBuf>) {
-    let Ok(entries) = std::fs::read_dir(folder) else { return };
-    for entry in entries {
-        let path = entry.expect("a readable entry").path();
-        if path.is_dir() {
-            rust_files(&path, found);
-        } else if path.extension().is_some_and(|ending| ending == "rs") {
-            found.push(path);
-        }
-    }
+fn workspace_members() -> Vec<cargo_metadata::Package> {
+    MetadataCommand::new().manifest_path(root().join("Cargo.toml")).no_deps().exec().expect("cargo metadata").packages
 }
 
-/// The part of a file before its unit tests.
-fn without_tests(text: &str) -> &str {
-    text.split("#[cfg(test)]").next().unwrap_or(text)
+/// Returns all files and directories below `directory`.
+fn entries_below(directory: &Path) -> Vec<PathBuf> {
+    let entries = directory.read_dir().into_iter().flatten().map(|entry| entry.expect("a readable entry").path());
+    entries.flat_map(|path| entries_below(&path).into_iter().chain([path])).collect()
 }
 
 #[test]
 fn crates_depend_in_one_direction_only() {
-    let metadata =
-        MetadataCommand::new().manifest_path(root().join("Cargo.toml")).no_deps().exec().expect("cargo metadata");
-    let may_use: BTreeMap<_, BTreeSet<_>> =
-        MAY_USE.iter().map(|(who, whom)| (*who, whom.iter().copied().collect())).collect();
-    for package in &metadata.packages {
+    for package in workspace_members() {
         let name = package.name.as_str();
-        let allowed =
-            may_use.get(name).unwrap_or_else(|| panic!("{name} is not in the architecture: add it with its reason"));
+        let allowed = MAY_USE.iter().find(|(user, _)| name.trim_start_matches("mpss-") == *user);
+        let (_, allowed) = allowed.unwrap_or_else(|| panic!("{name} is missing from MAY_USE"));
         for dependency in package.dependencies.iter().filter(|dependency| dependency.kind == DependencyKind::Normal) {
-            if dependency.name.starts_with("mpss-") {
-                assert!(allowed.contains(dependency.name.as_str()), "{name} must not depend on {}", dependency.name);
+            let dependency = dependency.name.as_str();
+            if let Some(ours) = dependency.strip_prefix("mpss-") {
+                assert!(allowed.split(' ').any(|allowed| allowed == ours), "{name} must not depend on {dependency}");
             }
-            for (who, banned, why) in MUST_NOT_USE {
-                assert!(
-                    *who != name || !banned.contains(&dependency.name.as_str()),
-                    "{name} must not depend on {}: {why}",
-                    dependency.name
-                );
+            for (user, banned, reason) in MUST_NOT_USE {
+                assert!(*user != name || !banned.contains(&dependency), "{name} must not use {dependency}: {reason}");
             }
         }
     }
 }
 
 #[test]
-fn one_crate_keeps_secrets() {
-    let metadata =
-        MetadataCommand::new().manifest_path(root().join("Cargo.toml")).no_deps().exec().expect("cargo metadata");
-    let users: BTreeSet<_> = metadata
-        .packages
-        .iter()
-        .filter(|package| package.dependencies.iter().any(|library| KEEP_SECRETS.contains(&library.name.as_str())))
-        .map(|package| package.name.as_str())
-        .collect();
-    assert_eq!(users, BTreeSet::from(["mpss-secrets"]));
+fn only_the_secrets_crate_uses_cryptographic_libraries() {
+    let mut users = workspace_members();
+    users.retain(|package| package.dependencies.iter().any(|library| CRYPTOGRAPHY.contains(&library.name.as_str())));
+    assert_eq!(Vec::from_iter(users.iter().map(|package| package.name.as_str())), ["mpss-secrets"]);
 }
 
+/// One test for all of [`rules`], because parsing takes seconds and nextest runs each test in its own process.
 #[test]
-fn the_world_is_reached_through_the_seams_only() {
-    let mut found = Vec::new();
-    for name in SOURCES {
-        rust_files(&root().join(name), &mut found);
-    }
-    let mut wrong = Vec::new();
-    for path in found {
-        let relative = path.strip_prefix(root()).expect("below the root").to_string_lossy().replace('\\', "/");
-        if SEAMS.iter().any(|seam| relative.starts_with(seam))
-            || relative.ends_with("tests.rs")
-            || relative.contains("/tests/")
-        {
-            continue;
-        }
-        let text = std::fs::read_to_string(&path).expect("readable source");
-        for (number, line) in without_tests(&text).lines().enumerate() {
-            let code = line.split("//").next().unwrap_or(line);
-            for call in WORLD.iter().filter(|call| code.contains(**call)) {
-                wrong.push(format!("{relative}:{}: {call}", number + 1));
-            }
-        }
-    }
-    assert!(wrong.is_empty(), "these reach the world past the seams:\n{}", wrong.join("\n"));
-}
-
-/// Which files of the domain each of its files takes names from, by their module paths.
-fn domain_imports() -> BTreeMap<String, BTreeSet<String>> {
-    let source = root().join("domain/src");
-    let mut found = Vec::new();
-    rust_files(&source, &mut found);
-    let module = |path: &Path| {
-        let path = path.strip_prefix(&source).expect("below").with_extension("");
-        let path = path.to_string_lossy().replace('\\', "/").replace('/', "::");
-        path.trim_end_matches("::mod").to_owned()
+fn production_code_follows_the_rules() {
+    let parse = |member: cargo_metadata::Package| {
+        let targets = member.targets.iter().filter(|target| target.is_lib() || target.is_bin());
+        let crate_roots = targets.map(|target| target.src_path.strip_prefix(root()).expect("below the root"));
+        let crate_roots = Vec::from_iter(crate_roots.map(|path| path.as_str().replace('\\', "/")));
+        Package::parse(&member.name, &crate_roots, &|file| std::fs::read_to_string(root().join(file)).ok())
     };
-    let known: BTreeSet<String> = found.iter().map(|path| module(path)).collect();
-    // The longest part of a path that is a file.
-    let file_of = |path: &str| {
-        let mut path = path;
-        loop {
-            if known.contains(path) {
-                return Some(path.to_owned());
-            }
-            path = path.rsplit_once("::")?.0;
-        }
-    };
-    let mut imports = BTreeMap::new();
-    for path in &found {
-        let here = module(path);
-        if here == "lib" || here.starts_with("frozen") {
-            continue;
-        }
-        let text = std::fs::read_to_string(path).expect("readable source");
-        let code: String = without_tests(&text)
-            .lines()
-            .map(|line| line.split("//").next().unwrap_or(line))
-            .flat_map(|line| [line, "\n"])
-            .collect();
-        let mut taken = BTreeSet::new();
-        // What the file calls a module, and which one it is.
-        let mut modules = BTreeMap::new();
-        for statement in code.split("use crate::").skip(1) {
-            let statement = statement.split(';').next().expect("a statement").replace(['\n', ' '], "");
-            for name in flattened(&statement) {
-                if known.contains(&name) {
-                    modules.insert(name.rsplit("::").next().expect("a name").to_owned(), name.clone());
-                } else {
-                    taken.extend(file_of(&name));
-                }
-            }
-        }
-        for piece in code.split(|char: char| !(char.is_alphanumeric() || char == '_' || char == ':')) {
-            let Some((first, rest)) = piece.split_once("::") else { continue };
-            if first == "crate" {
-                taken.extend(file_of(rest));
-            } else if let Some(module) = modules.get(first) {
-                taken.extend(file_of(&format!("{module}::{rest}")));
-            }
-        }
-        taken.remove(&here);
-        imports.insert(here, taken);
-    }
-    imports
-}
-
-/// `a::{b, c::{d, e}}` as `a::b`, `a::c::d`, `a::c::e`.
-fn flattened(tree: &str) -> Vec<String> {
-    let Some((before, inside)) = tree.split_once('{') else {
-        return vec![tree.trim_end_matches("::self").to_owned()];
-    };
-    let inside = inside.strip_suffix('}').expect("braces close");
-    let (mut depth, mut from, mut parts) = (0, 0, Vec::new());
-    for (at, char) in inside.char_indices() {
-        match char {
-            '{' => depth += 1,
-            '}' => depth -= 1,
-            ',' if depth == 0 => {
-                parts.push(&inside[from..at]);
-                from = at + 1;
-            }
-            _ => {}
-        }
-    }
-    parts.push(&inside[from..]);
-    let parts = parts.into_iter().filter(|part| !part.is_empty());
-    parts.flat_map(|part| flattened(&format!("{before}{part}"))).collect()
-}
-
-/// Who reads a rule can read what it stands on first, and never comes back to where he began.
-#[test]
-fn no_files_of_the_domain_import_each_other_in_a_circle() {
-    let mut left = domain_imports();
-    assert!(left.len() > 100, "only {} files were found", left.len());
-    loop {
-        let ground: Vec<String> = left
-            .iter()
-            .filter(|(_, taken)| taken.iter().all(|from| !left.contains_key(from)))
-            .map(|(file, _)| file.clone())
-            .collect();
-        if ground.is_empty() {
-            break;
-        }
-        for file in ground {
-            left.remove(&file);
-        }
-    }
-    // What only leans on a circle is not part of one.
-    let circle: Vec<_> = left.keys().filter(|file| left.values().any(|taken| taken.contains(*file))).collect();
-    assert!(circle.is_empty(), "these lean on each other: {circle:?}");
-}
-
-#[test]
-fn the_ground_of_the_domain_knows_nothing_above_it() {
-    for (file, taken) in domain_imports() {
-        let may: &[&str] = match file.split("::").next() {
-            Some("base") => &["base"],
-            Some("ledger") => &["base", "ledger"],
-            _ => continue,
-        };
-        for from in taken {
-            assert!(may.contains(&from.split("::").next().expect("a room")), "{file} must not know {from}");
-        }
-    }
-}
-
-/// The state stands on data, rules stand on the state: a call of a rule names its module, and what others may do with a
-/// state is read it.
-#[test]
-fn the_state_stands_on_data_and_rules_stand_on_the_state() {
-    let source = root().join("domain/src");
-    let mut found = Vec::new();
-    rust_files(&source, &mut found);
-    for path in found {
-        let name = path.strip_prefix(&source).expect("below").to_string_lossy().replace('\\', "/");
-        let above = ["state/", "machine/", "frozen/", "lib.rs"];
-        if above.iter().any(|room| name.starts_with(room)) {
-            continue;
-        }
-        let text = std::fs::read_to_string(&path).expect("readable source");
-        let code = without_tests(&text);
-        if name.ends_with("/mod.rs") {
-            assert!(
-                !code.contains("state::State;"),
-                "{name} is what a capability keeps: rules about the state stand beside it"
-            );
-        }
-        for block in code.split("\nimpl State {").skip(1) {
-            let block = block.split("\n}").next().expect("a block");
-            for line in block.lines().filter(|line| line.starts_with("    ") && !line.starts_with("     ")) {
-                if line.contains("fn ") {
-                    assert!(line.starts_with("    pub fn "), "{name}: `{}` is a function of its module", line.trim());
-                }
-            }
-            assert!(!block.contains("(&mut self"), "{name}: a state is changed by functions of its module");
-        }
-    }
+    let threads =
+        Vec::from_iter(workspace_members().into_iter().map(|member| std::thread::spawn(move || parse(member))));
+    let packages = Vec::from_iter(threads.into_iter().map(|thread| thread.join().expect("the code parses")));
+    let domain = packages.iter().find(|package| package.name == "mpss-domain").expect("the domain crate");
+    let violations = [
+        rules::limits(&packages, EXCEPTIONS),
+        rules::domain_layers(domain),
+        rules::state_methods(domain),
+        rules::restricted_calls(&packages),
+        rules::metric_descriptions(&packages),
+    ]
+    .concat();
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 /// The name without what it stands in, without its number and in the singular.
@@ -464,20 +149,9 @@ fn bare(name: &str) -> &str {
 /// Whoever has found the rules of a capability finds its channel and its business script by the same name.
 #[test]
 fn a_capability_has_one_name() {
-    let names_in = |folder: &str| {
-        let mut names = BTreeSet::new();
-        let mut folders = vec![root().join(folder)];
-        while let Some(folder) = folders.pop() {
-            for entry in std::fs::read_dir(folder).expect("a folder") {
-                let path = entry.expect("a readable entry").path();
-                let stem = path.file_stem().expect("a name").to_string_lossy().into_owned();
-                names.insert(bare(&stem).to_owned());
-                if path.is_dir() {
-                    folders.push(path);
-                }
-            }
-        }
-        names
+    let names_in = |directory: &str| -> BTreeSet<String> {
+        let paths = entries_below(&root().join(directory));
+        paths.iter().map(|path| bare(&path.file_stem().expect("a name").to_string_lossy()).to_owned()).collect()
     };
     let (channels, scripts) = (names_in("node/channels/src/http"), names_in("domain/tests/scripts"));
     let mut capabilities = 0;
@@ -497,73 +171,14 @@ fn a_capability_has_one_name() {
     assert!(capabilities > 10, "only {capabilities} were found");
 }
 
-/// Whatever asks whether every replica can read a command stands before the one place that writes the log.
 #[test]
-fn one_place_writes_the_log() {
-    let mut found = Vec::new();
-    for name in SOURCES {
-        rust_files(&root().join(name), &mut found);
-    }
-    let writes = |path: &&PathBuf| {
-        without_tests(&std::fs::read_to_string(path).expect("readable source")).contains(".client_write(")
-    };
-    let writers: Vec<_> = found.iter().filter(writes).collect();
-    assert!(matches!(writers[..], [one] if one.ends_with("cluster/src/proposer.rs")), "{writers:?}");
-}
-
-/// A change meets its caller in `Context::propose`, so that who may ask for what can be decided in one place for every
-/// channel. What a node does of its own accord is proposed by those who drive effects.
-#[test]
-fn what_a_caller_asks_for_is_proposed_with_the_caller() {
-    let mut found = Vec::new();
-    for name in ["node/core/src", "node/channels/src", "node/portal/src"] {
-        rust_files(&root().join(name), &mut found);
-    }
-    let is_test = |path: &Path| path.components().any(|part| part.as_os_str() == "tests") || path.ends_with("tests.rs");
-    let proposes = |path: &PathBuf| {
-        let source = std::fs::read_to_string(path).expect("readable source");
-        let code: String = without_tests(&source).split_whitespace().collect();
-        code.contains("replica.propose(")
-    };
-    let found = found.iter().filter(|path| !is_test(path) && proposes(path));
-    let proposers: BTreeSet<_> = found.map(|path| path.strip_prefix(root()).expect("a file of ours")).collect();
-    let known =
-        ["actors/leadership.rs", "context.rs", "serving/payment.rs"].map(|name| Path::new("node/core/src").join(name));
-    assert_eq!(proposers, known.iter().map(PathBuf::as_path).collect());
-}
-
-/// A counter that nobody can read the meaning of is of no use at night.
-#[test]
-fn every_metric_is_explained() {
-    let mut found = Vec::new();
-    for name in SOURCES {
-        rust_files(&root().join(name), &mut found);
-    }
-    let text = std::fs::read_to_string(root().join("node/src/telemetry.rs")).expect("telemetry");
-    let mut counted = 0;
-    for path in found.into_iter().filter(|path| !path.ends_with("telemetry.rs")) {
-        let source = std::fs::read_to_string(&path).expect("readable source");
-        for call in ["counter!(", "gauge!(", "histogram!("] {
-            for after in source.split(call).skip(1) {
-                let name = after.split('"').nth(1).expect("a metric has a name");
-                assert!(text.contains(&format!("(\"{name}\", \"")), "{} tells {name} without HELP", path.display());
-                counted += 1;
+fn file_names_say_what_is_inside() {
+    for member in workspace_members() {
+        let directory = member.manifest_path.parent().expect("a manifest is in a directory").as_std_path();
+        for path in ["src", "tests"].iter().flat_map(|name| entries_below(&directory.join(name))) {
+            for vague in ["util", "utils", "helper", "helpers", "common", "misc", "manager"] {
+                assert!(!path.ends_with(format!("{vague}.rs")), "{} does not say what is inside", path.display());
             }
-        }
-    }
-    assert!(counted > 10, "only {counted} metrics were found");
-}
-
-#[test]
-fn a_reader_can_guess_the_file() {
-    let mut found = Vec::new();
-    for name in SOURCES.iter().chain(&["simulations", "tests"]) {
-        rust_files(&root().join(name), &mut found);
-    }
-    for path in found {
-        let stem = path.file_stem().expect("a file name").to_string_lossy().to_string();
-        for hiding in ["util", "utils", "helper", "helpers", "common", "misc", "manager"] {
-            assert_ne!(stem, hiding, "{} does not say what is inside", path.display());
         }
     }
 }
