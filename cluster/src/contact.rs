@@ -11,15 +11,11 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::{AsyncRuntime, Instant};
 use tokio::sync::watch;
 
+use crate::machine::Raft;
 use crate::network::link::Link;
 use crate::raft_runtime::NodeRuntime;
-use crate::replica::{Replica, ReplicaStatus, Role};
-use crate::types::Raft;
+use crate::replica_status::{ReplicaStatus, Role};
 
-/// Elections that a silence may take before it means that somebody is gone: a killed leader is followed within two.
-const PATIENCE_ELECTIONS: u32 = 3;
-/// Shortest such silence.
-const PATIENCE_MIN: Duration = Duration::from_millis(2_400);
 /// Shortest silence of a quorum in which a leader makes way. Who is heard answers when its disk has synced, and a disk may stand
 /// still for a moment.
 const MAKE_WAY_MIN: Duration = Duration::from_millis(1_600);
@@ -82,14 +78,14 @@ impl LeaderHeard {
     }
 
     /// Time since this replica leads; zero for one that was elected just now.
-    fn has_led(&self, clock: &dyn Clock) -> Duration {
+    pub(crate) fn has_led(&self, clock: &dyn Clock) -> Duration {
         since(&self.leads, clock).unwrap_or_default()
     }
 }
 
 type Moment = <NodeRuntime as AsyncRuntime>::Instant;
 
-fn silent_since(at: &Moment) -> Duration {
+pub(crate) fn silent_since(at: &Moment) -> Duration {
     Moment::now().saturating_duration_since(*at)
 }
 
@@ -133,37 +129,6 @@ impl StepAside {
                 self.link.keeps_still.store(true, Ordering::Relaxed);
                 self.clock.sleep(turn).await;
             }
-        }
-    }
-}
-
-impl Replica {
-    /// Contact with the rest of the group, as it is now.
-    #[must_use]
-    pub fn contact(&self) -> Contact {
-        let inner = &self.inner;
-        let patience = (inner.options.election_max * PATIENCE_ELECTIONS).max(PATIENCE_MIN);
-        let clock_ahead_ms = inner.clock.ahead_ms();
-        let (role, has_leader, is_alone) = {
-            let status = inner.status.borrow();
-            (status.role, status.leader.is_some(), status.voters.len() == 1)
-        };
-        if role != Role::Leader {
-            let silent = inner.leader_heard.silent(inner.clock.as_ref());
-            let is_led = role != Role::Stopped && has_leader && silent.is_some_and(|silent| silent <= patience);
-            return Contact { is_led, replicas: BTreeMap::new(), patience, clock_ahead_ms };
-        }
-        // One that was elected a moment ago has heard nobody as a leader yet.
-        let has_led = inner.leader_heard.has_led(inner.clock.as_ref());
-        let quorum = quorum_silent(&inner.raft).unwrap_or(has_led);
-        let metrics = inner.raft.metrics();
-        let seen = metrics.borrow_watched();
-        let replicas = seen.heartbeat.iter().flatten().filter(|(node, _)| **node != inner.options.node);
-        Contact {
-            is_led: is_alone || quorum <= patience,
-            replicas: replicas.map(|(node, at)| (*node, at.as_ref().map_or(has_led, |at| silent_since(at)))).collect(),
-            patience,
-            clock_ahead_ms,
         }
     }
 }

@@ -18,10 +18,10 @@ use tokio::sync::watch;
 
 use crate::Member;
 use crate::group_clock::GroupClock;
+use crate::machine::Raft;
 use crate::network::link::Link;
 use crate::network::wire::{DigestAnswer, DigestAsked, Kind};
-use crate::replica::{ReplicaStatus, Role};
-use crate::types::Raft;
+use crate::replica_status::{ReplicaStatus, Role};
 
 /// Verdict of the group on the leader's digest.
 #[derive(Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::options::Member;
+use crate::member::Member;
 
 /// A proposal without a reply.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

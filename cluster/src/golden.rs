@@ -17,12 +17,12 @@ use mpss_domain::{
 };
 
 use crate::history::row;
+use crate::member::Member;
 use crate::network::wire::{
     self, AppendAnswer, ChunkAnswer, ChunkHead, DoubtAnswer, DoubtAsked, Envelope, HistoryAnswer, HistoryAsked, Kind,
     LogEndAnswer, ProposeAnswer, ProposeRefusal, ReadIndexAnswer, Refusal as WireRefusal, StartAnswer, StartAsked,
     StartHereAnswer, TransferAnswer, TransferAsked, VersionsAnswer, VersionsAsked, VoteAnswer, VoteAsked,
 };
-use crate::options::Member;
 use crate::papers::messages::{HoldAnswer, HoldAsked, PartAnswer, PartAsked};
 use crate::stored::{
     DoubtMark, HistoryPart, Identity, KnownDisks, KnownStart, KnownStarts, LogIdRow, MembershipRow, SegmentStart,

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use crate::Member;
 use crate::network::link::{Link, LinkError};
 use crate::network::wire::{ClockAnswer, Kind};
-use crate::replica::{Replica, ReplicaStatus, Role};
+use crate::replica_status::{ReplicaStatus, Role};
 
 /// Difference up to which a replica goes by its own clock, in ms.
 const TOLERANCE_MS: i64 = 1_000;
@@ -106,14 +106,6 @@ impl Clock for GroupClock {
 
     fn sleep_until(&self, deadline: Duration) -> BoxFuture<'static, ()> {
         self.own.sleep_until(deadline)
-    }
-}
-
-impl Replica {
-    /// The clock of this replica's group, by which everything is stamped.
-    #[must_use]
-    pub fn clock(&self) -> Arc<dyn Clock> {
-        self.inner.clock.clone()
     }
 }
 

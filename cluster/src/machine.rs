@@ -15,6 +15,7 @@ use tokio::sync::watch;
 
 use crate::apply_observer::{AppliedEntry, ApplyObserver};
 use crate::codec;
+use crate::executes::Executes;
 use crate::fatal::Fatal;
 use crate::history::feeder::Feed;
 use crate::raft_runtime::NodeScope;
@@ -22,7 +23,6 @@ use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::SnapshotStore;
 use crate::stored::{SnapshotHead, StoredMembershipRow};
 use crate::types::{RaftLeader, RaftLogId, RaftPayload, Replies, SnapshotMeta, StoredMembership, Types};
-use crate::versions::Executes;
 
 /// State shared between the state machine and its readers.
 pub(crate) struct Shared {
@@ -294,3 +294,6 @@ impl RaftSnapshotBuilder<Types> for Builder {
         Ok(as_raft(built))
     }
 }
+
+/// An openraft node that applies its log to [`Machine`].
+pub(crate) type Raft = openraft::Raft<Types, Machine>;

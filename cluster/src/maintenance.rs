@@ -15,12 +15,11 @@ use crate::codec;
 use crate::cold::ColdReader;
 use crate::digests::{DigestVote, Verdict};
 use crate::log::store::LogStore;
-use crate::machine::Shared;
+use crate::machine::{Raft, Shared};
 use crate::options::ReplicaOptions;
 use crate::proposer::Queue;
-use crate::replica::{ReplicaStatus, Role};
+use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::store::SnapshotStore;
-use crate::types::Raft;
 
 /// Pause after an applied entry before its timers and digests are looked at, so that a burst of entries costs one look.
 const GATHER: Duration = Duration::from_millis(50);

@@ -5,19 +5,10 @@ use std::time::Duration;
 
 use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{ProvinceId, StateVersion, VersionRange};
-use serde::{Deserialize, Serialize};
 
 use crate::errors::StartError;
-use crate::versions::Executes;
-
-/// A replica as the others know it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Member {
-    /// Raft address: `host:port`.
-    pub raft_address: String,
-    /// Base URL of its public API: `http://host:port`.
-    pub http_url: String,
-}
+use crate::executes::Executes;
+use crate::member::Member;
 
 /// Configuration of a replica. Every figure names its unit.
 #[derive(Debug, Clone)]

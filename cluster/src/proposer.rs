@@ -23,12 +23,13 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use crate::codec;
 use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
+use crate::machine::Raft;
 use crate::network::link::{Link, LinkError};
 use crate::network::wire::{self, Kind, PROPOSE_COMMANDS_MAX, ProposeAnswer, ProposeRefusal};
 use crate::pending_reply::{PendingReply, Waiting};
 use crate::raft_runtime::NodeScope;
-use crate::replica::{ReplicaStatus, Role};
-use crate::types::{Payload, Raft};
+use crate::replica_status::{ReplicaStatus, Role};
+use crate::types::Payload;
 
 /// The longest an entry gathers while another is on its way.
 const GATHER_MAX: Duration = Duration::from_millis(5);

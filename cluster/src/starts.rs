@@ -25,7 +25,7 @@ use crate::errors::StartError;
 use crate::log::store::LogStore;
 use crate::network::link::Link;
 use crate::network::wire::{Kind, StartAnswer, StartAsked};
-use crate::replica::{ReplicaStatus, Role};
+use crate::replica_status::{ReplicaStatus, Role};
 use crate::sealed_file;
 use crate::stored::{KnownStart, KnownStarts};
 use crate::suspect_log::Gate;

@@ -10,10 +10,11 @@ use tokio::sync::watch;
 
 use crate::fatal::Fatal;
 use crate::log::store::LogStore;
+use crate::machine::Raft;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
-use crate::replica::{ReplicaStatus, Role};
-use crate::types::{Raft, RaftLogId, Types};
+use crate::replica_status::{ReplicaStatus, Role};
+use crate::types::{RaftLogId, Types};
 
 /// Starts following `raft`.
 pub(crate) fn follow(

@@ -28,11 +28,12 @@ use tokio::sync::{Notify, watch};
 use crate::Member;
 use crate::log::doubt_mark;
 use crate::log::store::LogStore;
+use crate::machine::Raft;
 use crate::network::link::Link;
 use crate::network::wire::{DoubtAnswer, DoubtAsked, Kind, LogEndAnswer};
-use crate::replica::{ReplicaStatus, Role};
+use crate::replica_status::{ReplicaStatus, Role};
 use crate::stored::{LogIdRow, VoteRow};
-use crate::types::{Raft, RaftVote};
+use crate::types::RaftVote;
 
 /// Highest known end of the group's logs; `None` inside when all logs are empty.
 type Floor = Option<Option<LogIdRow>>;

@@ -8,7 +8,6 @@ use openraft::impls::leader_id_adv::LeaderId;
 use openraft::{EntryPayload, LogId, Vote};
 
 use crate::Member;
-use crate::machine::Machine;
 use crate::raft_runtime::NodeRuntime;
 
 openraft::declare_raft_types!(
@@ -31,7 +30,6 @@ pub(crate) type RaftEntry = openraft::Entry<RaftLeader, RaftPayload>;
 pub(crate) type RaftMembership = openraft::Membership<u64, Member>;
 pub(crate) type StoredMembership = openraft::StoredMembership<RaftLeader, u64, Member>;
 pub(crate) type SnapshotMeta = openraft::SnapshotMeta<RaftLeader, u64, Member>;
-pub(crate) type Raft = openraft::Raft<Types, Machine>;
 
 /// One log entry's commands as they were encoded by whoever proposed them: encoded once, shared by
 /// log, network and state machine.

@@ -20,49 +20,18 @@ use mpss_domain::{Command, State, StateVersion, Verb, VersionRange};
 use mpss_runtime::Clock;
 use tokio::sync::watch;
 
+use crate::executes::Executes;
 use crate::machine::Shared;
 use crate::network::link::{Link, LinkError};
 use crate::network::wire::{Kind, VersionsAnswer, VersionsAsked};
 use crate::proposer::Queue;
-use crate::replica::{ReplicaStatus, Role};
+use crate::replica_status::{ReplicaStatus, Role};
 use crate::{Member, codec};
 
 /// Interval at which the leader asks for versions while an upgrade is possible.
 const ASK_INTERVAL: Duration = Duration::from_secs(1);
 /// Rounds it leaves out when there is not: then it asks only for whoever looks at the group.
 const ROUNDS_LEFT_OUT: u32 = 9;
-
-/// The versions this replica executes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Executes {
-    pub(crate) range: VersionRange,
-}
-
-impl Executes {
-    /// Every version that the program can execute, up to `max`.
-    pub(crate) fn up_to(max: StateVersion) -> Self {
-        let program = VersionRange::THIS_PROGRAM;
-        Self { range: VersionRange { newest: program.newest.min(max), ..program } }
-    }
-
-    /// All that the program executes.
-    pub(crate) fn everything() -> Self {
-        Self::up_to(StateVersion::NEWEST)
-    }
-
-    /// What is said when `what` asks for `version`, which is not executed here, and what helps.
-    pub(crate) fn objection(self, what: &str, version: StateVersion) -> String {
-        let (here, program) = (self.range, VersionRange::THIS_PROGRAM);
-        if program.contains(version) {
-            return format!(
-                "this replica executes state versions {here}; {what}: raise its state_version_max, the program \
-                 executes {program}"
-            );
-        }
-        let which = if version > program.newest { "the newer" } else { "an older" };
-        format!("this program executes state versions {here}; {what}: install {which} program")
-    }
-}
 
 /// State versions of a group, as far as they are known here.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -12,7 +12,7 @@ use super::files::{self, LogFile, LogReader};
 use crate::bulk_file::BulkFile;
 use crate::history::History;
 use crate::log::store::LogStore;
-use crate::replica::{ReplicaStatus, Role};
+use crate::replica_status::{ReplicaStatus, Role};
 use crate::sealed_file;
 use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::{self, SnapshotStore};

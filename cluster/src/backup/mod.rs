@@ -9,6 +9,7 @@
 pub(crate) mod files;
 pub(crate) mod keeper;
 pub(crate) mod papers;
+mod reached;
 pub(crate) mod replay;
 pub(crate) mod restore;
 pub(crate) mod source;
@@ -17,10 +18,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::{LogTime, State};
+use mpss_domain::LogTime;
 use mpss_runtime::{BoxFuture, Disk, Seams};
 
 use crate::options::ReplicaOptions;
+
+pub use reached::Reached;
 
 /// Where a replica keeps its backup, and how much of it.
 #[derive(Clone)]
@@ -42,23 +45,6 @@ pub enum Point {
     Time(LogTime),
     /// Everything up to this log entry.
     Entry(u64),
-}
-
-/// The last moment in a backup.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Reached {
-    /// The last log entry.
-    pub entry: u64,
-    /// Its log time.
-    pub at: LogTime,
-    /// The digest of the state after it: equal for the same entry of every replica.
-    pub digest: u128,
-}
-
-impl Reached {
-    fn by(state: &State, entry: u64) -> Self {
-        Self { entry, at: state.now(), digest: state.digest() }
-    }
 }
 
 /// A backup that can not be read or restored.

@@ -8,8 +8,9 @@ use mpss_runtime::{Clock, Disk};
 use tokio::sync::watch;
 
 use super::BackupError;
+use crate::papers::PaperId;
 use crate::papers::shelf::{self, Shelf};
-use crate::papers::{PaperError, PaperId, Papers};
+use crate::papers::{PaperError, Papers};
 
 /// Pause after an error.
 const PAUSE: Duration = Duration::from_secs(10);

@@ -4,11 +4,12 @@ use std::panic::AssertUnwindSafe;
 
 use mpss_domain::{JournalRecord, State, StateVersion};
 
+use super::Reached;
 use super::source::{self, Source};
-use super::{BackupError, Point, Reached};
+use super::{BackupError, Point};
+use crate::executes::Executes;
 use crate::snapshot::file;
 use crate::stored::LogIdRow;
-use crate::versions::Executes;
 
 /// Entries between two reports of progress.
 const TELL_ENTRIES: u64 = 10_000;

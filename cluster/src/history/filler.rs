@@ -12,7 +12,7 @@ use super::row::{Row, RowKey};
 use crate::network::link::Link;
 use crate::network::wire::{HistoryAnswer, HistoryAsked, Kind};
 use crate::raft_runtime::NodeScope;
-use crate::replica::ReplicaStatus;
+use crate::replica_status::ReplicaStatus;
 
 /// Pause when nobody could tell anything of the gaps.
 const PAUSE: Duration = Duration::from_millis(500);

@@ -16,6 +16,7 @@ use super::recovery;
 use super::segment;
 use super::store::LogStore;
 use crate::errors::StartError;
+use crate::executes::Executes;
 use crate::fatal::Fatal;
 use crate::history::History;
 use crate::history::feeder;
@@ -24,7 +25,6 @@ use crate::machine::{Machine, Parts, Shared};
 use crate::raft_runtime::NodeScope;
 use crate::snapshot::store::SnapshotStore;
 use crate::types::{Payload, RaftEntry, RaftLogId, RaftPayload, RaftVote, Types, log_id};
-use crate::versions::Executes;
 
 const SEGMENT_BYTES: u64 = 16 << 10;
 

@@ -27,15 +27,16 @@ use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
 use crate::history::History;
 use crate::log::store::LogStore;
+use crate::machine::Raft;
 use crate::machine::{self, Shared};
 use crate::papers::Papers;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
-use crate::replica::ReplicaStatus;
+use crate::replica_status::ReplicaStatus;
 use crate::snapshot::file::SnapshotFile;
 use crate::snapshot::receiver::{ChunkPlace, Receiver, Taken};
 use crate::suspect_log::Gate;
-use crate::types::{Raft, RaftLogId, RaftVote};
+use crate::types::{RaftLogId, RaftVote};
 use crate::versions::Heard;
 
 /// Journal rows in one answer, in bytes.

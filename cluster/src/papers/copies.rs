@@ -12,12 +12,13 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::mpsc;
 
+use super::PaperId;
 use super::messages::{HoldAnswer, HoldAsked, PartAnswer, PartAsked};
 use super::shelf::{self, Unfinished};
-use super::{Check, PAPER_BYTES_MAX, PaperError, PaperId, Papers};
+use super::{Check, PAPER_BYTES_MAX, PaperError, Papers};
 use crate::Member;
 use crate::network::wire::Kind;
-use crate::replica::Role;
+use crate::replica_status::Role;
 
 /// Time for one part to arrive, and for a replica to hold a small paper.
 const DEADLINE: Duration = Duration::from_secs(10);

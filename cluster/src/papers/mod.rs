@@ -12,6 +12,7 @@
 pub(crate) mod copies;
 pub(crate) mod draft;
 pub(crate) mod error;
+mod id;
 pub(crate) mod messages;
 pub(crate) mod reader;
 pub(crate) mod shelf;
@@ -25,16 +26,14 @@ use tokio::sync::watch;
 
 pub use draft::{Draft, Finished};
 pub use error::PaperError;
+pub use id::PaperId;
 pub use reader::PaperReader;
 
+use crate::machine::Raft;
 use crate::network::link::Link;
 use crate::raft_runtime::NodeScope;
-use crate::replica::ReplicaStatus;
-use crate::types::Raft;
+use crate::replica_status::ReplicaStatus;
 use shelf::Shelf;
-
-/// The SHA-256 of a paper's bytes.
-pub type PaperId = [u8; 32];
 
 /// The largest paper, in bytes.
 pub const PAPER_BYTES_MAX: u64 = 1 << 30;

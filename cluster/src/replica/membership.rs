@@ -10,10 +10,11 @@ use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 
-use super::{RETRY_PAUSE, Replica, Role};
+use super::{RETRY_PAUSE, Replica};
 use crate::errors::MembershipError;
+use crate::member::Member;
 use crate::network::link::LinkError;
-use crate::options::Member;
+use crate::replica_status::Role;
 use crate::types::Types;
 use crate::versions;
 

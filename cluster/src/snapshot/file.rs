@@ -12,8 +12,8 @@ use xxhash_rust::xxh3::Xxh3;
 use super::head::{self, corrupt};
 use crate::bulk_file::BulkFile;
 use crate::codec;
+use crate::executes::Executes;
 use crate::stored::SnapshotHead;
-use crate::versions::Executes;
 
 /// Bytes in front of the first chunk.
 pub(crate) const HEAD_BYTES: u64 = 64 << 10;

@@ -22,8 +22,8 @@ use super::file::HEAD_BYTES;
 use super::receiver::{ChunkPlace, Receiver};
 use super::store::SnapshotStore;
 use crate::errors::StartError;
+use crate::executes::Executes;
 use crate::stored::{LogIdRow, MembershipRow, SnapshotHead, StoredMembershipRow, VoteRow};
-use crate::versions::Executes;
 use crate::{codec, sealed_file};
 
 /// 2026-11-23 10:00 in China.

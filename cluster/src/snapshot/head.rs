@@ -6,9 +6,9 @@ use std::io;
 use mpss_domain::StateVersion;
 
 use crate::codec;
+use crate::executes::Executes;
 use crate::sealed_file;
 use crate::stored::SnapshotHead;
-use crate::versions::Executes;
 
 /// A snapshot by rules this replica does not execute.
 #[derive(Debug, thiserror::Error)]

@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 use super::file::{self, SnapshotFile};
 use super::head;
 use crate::errors::StartError;
+use crate::executes::Executes;
 use crate::stored::{LogIdRow, SnapshotHead};
-use crate::versions::Executes;
 
 const PREFIX: &str = "snapshot-";
 /// A snapshot that is being built from this replica's state.

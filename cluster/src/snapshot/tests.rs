@@ -14,9 +14,9 @@ use super::receiver::{ChunkPlace, Receiver, Taken};
 use super::store::SnapshotStore;
 use crate::bulk_file::SYNC_BYTES;
 use crate::errors::StartError;
+use crate::executes::Executes;
 use crate::stored::{LogIdRow, SnapshotHead, StoredMembershipRow, VoteRow};
 use crate::types::StoredMembership;
-use crate::versions::Executes;
 
 fn state(sps: u64) -> State {
     let mut state = State::new(ProvinceId::NATIONAL);

@@ -1,0 +1,46 @@
+//! Reports when a replica last received a message from the others.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver;
+
+use super::Replica;
+use crate::contact::{Contact, quorum_silent, silent_since};
+use crate::replica_status::Role;
+
+/// Elections that a silence may take before it means that somebody is gone: a killed leader is followed within two.
+const PATIENCE_ELECTIONS: u32 = 3;
+/// Shortest such silence.
+const PATIENCE_MIN: Duration = Duration::from_millis(2_400);
+
+impl Replica {
+    /// Contact with the rest of the group, as it is now.
+    #[must_use]
+    pub fn contact(&self) -> Contact {
+        let inner = &self.inner;
+        let patience = (inner.options.election_max * PATIENCE_ELECTIONS).max(PATIENCE_MIN);
+        let clock_ahead_ms = inner.clock.ahead_ms();
+        let (role, has_leader, is_alone) = {
+            let status = inner.status.borrow();
+            (status.role, status.leader.is_some(), status.voters.len() == 1)
+        };
+        if role != Role::Leader {
+            let silent = inner.leader_heard.silent(inner.clock.as_ref());
+            let is_led = role != Role::Stopped && has_leader && silent.is_some_and(|silent| silent <= patience);
+            return Contact { is_led, replicas: BTreeMap::new(), patience, clock_ahead_ms };
+        }
+        // One that was elected a moment ago has heard nobody as a leader yet.
+        let has_led = inner.leader_heard.has_led(inner.clock.as_ref());
+        let quorum = quorum_silent(&inner.raft).unwrap_or(has_led);
+        let metrics = inner.raft.metrics();
+        let seen = metrics.borrow_watched();
+        let replicas = seen.heartbeat.iter().flatten().filter(|(node, _)| **node != inner.options.node);
+        Contact {
+            is_led: is_alone || quorum <= patience,
+            replicas: replicas.map(|(node, at)| (*node, at.as_ref().map_or(has_led, |at| silent_since(at)))).collect(),
+            patience,
+            clock_ahead_ms,
+        }
+    }
+}
