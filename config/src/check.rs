@@ -6,10 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use config::{Map, Value, ValueKind};
 
 use crate::key::{Key, Kind, Name};
-use crate::key_versions::{self, VersionedKey};
 use crate::layers::{is_from_environment, variable_of};
 use crate::problem::Problem;
-use crate::relation;
 
 /// The longest value repeated in a problem, in characters.
 const SHOWN_CHARS_MAX: usize = 80;
@@ -38,16 +36,13 @@ impl Checked {
             Check { keys, sections, values: BTreeMap::new(), problems: Vec::new(), spoilt: BTreeSet::new() };
         check.table("", root);
         check.missing(root);
-        let mut checked = Self { values: check.values, problems: check.problems };
-        VersionedKey::ALL.iter().for_each(|key| key_versions::resolve(&mut checked, *key));
-        relation::check(&mut checked);
-        checked.problems.sort();
-        checked
+        Self { values: check.values, problems: check.problems }
     }
 
     /// The whole tree in its proper types, or every problem.
-    pub(crate) fn into_tree(self) -> Result<Value, Vec<Problem>> {
+    pub(crate) fn into_tree(mut self) -> Result<Value, Vec<Problem>> {
         if !self.problems.is_empty() {
+            self.problems.sort();
             return Err(self.problems);
         }
         let mut root = Value::new(None, ValueKind::Table(Map::new()));
