@@ -10,7 +10,7 @@ use mpss_runtime::Clock;
 
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};
-use crate::oracle::{AtRest, quiet};
+use crate::oracle::{AtRest, all_properties, quiet};
 use crate::people::{
     ApiSession, FinanceDesk, Flow, Goods, Habits, Rules, Scene, first_batch, live, load_cards, move_in, set_out,
 };
@@ -79,7 +79,7 @@ async fn play(plan: &RunPlan) -> Record {
         recorded: plan.recorded,
         echo: plan.echo,
     };
-    let country = Country::new(country_plan, random);
+    let country = Country::new(country_plan, random, all_properties);
     let session = ApiSession::new(&country);
     let supervisor = Supervisor::new(&session);
     let mut play = Play { country, session, supervisor, leaders: Vec::new(), open_ms: 0, healed_ms: 0 };

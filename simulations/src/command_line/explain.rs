@@ -2,8 +2,8 @@
 
 use std::io::IsTerminal;
 
-use super::PASSED;
 use super::arguments::Explain;
+use super::exit_code::PASSED;
 use crate::record::Record;
 use crate::report::explain::{ExplainOptions, tell};
 use crate::report::json;

@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::apart::{self, Outcome};
 use super::arguments::Hunt;
+use super::exit_code::{PASSED, VIOLATED};
+use super::mutants;
 use super::progress::real_time;
 use super::seeds::Seeds;
-use super::{PASSED, VIOLATED, mutants};
 use crate::record::Verdict;
 
 #[expect(clippy::print_stdout, reason = "what the command is for")]

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 mod apart;
 mod arguments;
+mod exit_code;
 mod explain;
 mod hunt;
 mod mutants;
@@ -23,13 +24,7 @@ pub use arguments::Arguments;
 use arguments::Command;
 
 use crate::{chaos, edge};
-
-/// Exit code: all properties held.
-const PASSED: u8 = 0;
-/// Exit code: a property was violated.
-const VIOLATED: u8 = 1;
-/// Exit code: the run itself failed or did not reach the required coverage. This is not a pass.
-const INCONCLUSIVE: u8 = 2;
+use exit_code::INCONCLUSIVE;
 
 /// A function that seeds the process's source of OS randomness. The binary supplies it, because a library that linked
 /// the interposing crate would freeze the clocks of every program that uses the library.

@@ -6,9 +6,10 @@ use serde::Deserialize;
 
 use super::apart::{self, Outcome};
 use super::arguments::Pinned;
+use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::Progress;
 use super::seeds::Seeds;
-use super::{INCONCLUSIVE, PASSED, VIOLATED, words};
+use super::words;
 use crate::record::Verdict;
 use crate::scenario::Scenario;
 

@@ -1,8 +1,9 @@
 //! The `run` subcommand: runs one seed in this process.
 
 use super::arguments::Run;
+use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::real_time;
-use super::{Entropy, INCONCLUSIVE, PASSED, VIOLATED, mutants, outputs, words};
+use super::{Entropy, mutants, outputs, words};
 use crate::record::Verdict;
 use crate::report::{html, json};
 use crate::run::{RunPlan, run as play};

@@ -7,8 +7,9 @@ use std::path::Path;
 
 use super::apart;
 use super::arguments::Shrink;
+use super::exit_code::{INCONCLUSIVE, PASSED};
 use super::progress::Progress;
-use super::{INCONCLUSIVE, PASSED, mutants, outputs};
+use super::{mutants, outputs};
 use crate::record::{Record, Verdict};
 use crate::scenario::{Scenario, Target, strikes};
 use crate::world::SeededRandom;

@@ -2,8 +2,9 @@
 
 use super::apart::{self, Outcome};
 use super::arguments::Sweep;
+use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::Progress;
-use super::{INCONCLUSIVE, PASSED, VIOLATED, outputs, shrink, words};
+use super::{outputs, shrink, words};
 use crate::record::Verdict;
 use crate::report::sweep::SweepSummary;
 use crate::report::{json, sweep_html};

@@ -3,8 +3,8 @@
 
 use super::apart::{self, Outcome};
 use super::arguments::Twice;
+use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::Progress;
-use super::{INCONCLUSIVE, PASSED, VIOLATED};
 
 #[expect(clippy::print_stdout, reason = "what the command is for")]
 pub(super) fn run(args: &Twice) -> Result<u8, String> {

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use mpss_node::command_line::{Align, Printer, Table};
 
-use super::PASSED;
+use super::exit_code::PASSED;
 use crate::oracle;
 use crate::record::{Record, Verdict};
 use crate::scenario::{FaultKind, NAMED, Scenario, named};

@@ -13,7 +13,7 @@ use mpss_runtime::{NodeName, Random, Seams};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::oracle::{Listener, Oracles, Seen};
+use crate::oracle::{Listener, Oracles, PropertyFactory, Seen};
 use crate::outside::{SimRails, SimSmsc, SimSps};
 use crate::tally::Tally;
 use crate::world::{Calendar, Exchanges, Network, SeededRandom, SimClock, SimSpawner, Trace};
@@ -137,12 +137,12 @@ pub(crate) fn province_of(machine: &str) -> Option<ProvinceId> {
 impl Country {
     /// A country whose machines are off. To be made inside the run's runtime.
     #[must_use]
-    pub fn new(plan: CountryPlan, random: Arc<SeededRandom>) -> Self {
+    pub(crate) fn new(plan: CountryPlan, random: Arc<SeededRandom>, properties: PropertyFactory) -> Self {
         let clock = SimClock::new();
         let trace = Trace::new(clock.clone(), plan.echo, plan.recorded);
         let tally = Tally::new();
         let calendar = Calendar::new(&clock, &plan.provinces);
-        let oracles = Oracles::new(clock.clone(), calendar.clone(), trace.clone(), &tally, plan.hot_ms > 0);
+        let oracles = Oracles::new(clock.clone(), calendar.clone(), trace.clone(), &tally, plan.hot_ms > 0, properties);
         let exchanges = Exchanges::new(plan.recorded);
         let disks = Disks::default();
         let listener = Arc::new(Listener { oracles: oracles.clone(), disks: disks.clone() });

@@ -19,7 +19,7 @@ pub(super) const SAME_ANSWERS: (&str, &str) = ("cold rows change no answer", "pr
 
 /// The twins of all provinces, in a country whose rows leave memory. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Twins {
+pub(crate) struct Twins {
     states: Arc<Mutex<BTreeMap<ProvinceId, State>>>,
     tally: Tally,
 }

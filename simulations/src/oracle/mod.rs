@@ -48,6 +48,7 @@ mod payment_codes;
 mod promises;
 mod rails;
 mod recharges;
+mod registry;
 mod replay;
 mod reversals;
 pub(crate) mod rights;
@@ -59,6 +60,9 @@ mod upp;
 mod used;
 mod versions;
 mod visibility;
+
+pub(crate) use registry::all_properties;
+pub use registry::{catalogue, quiet};
 
 /// Lines of history shown with a violation.
 const AROUND_MAX: usize = 60;
@@ -187,66 +191,8 @@ pub trait Property: Send {
     }
 }
 
-/// True when nothing is open and all replicas have applied the same.
-#[must_use]
-pub fn quiet(country: &Country) -> bool {
-    finality::is_done(country)
-        && agreement::are_level(country)
-        && versions::behind(country).is_empty()
-        && accounting::is_done(country)
-        && cold_rows::are_on_disk(country)
-}
-
-/// Names of all properties and where they come from, for a reader.
-#[must_use]
-pub fn catalogue() -> Vec<(&'static str, &'static str)> {
-    let properties = all(&Tally::new(), &Twins::new(Tally::new()));
-    properties.iter().map(|property| (property.name(), property.clause())).chain([cold_rows::SAME_ANSWERS]).collect()
-}
-
-fn all(tally: &Tally, twins: &Twins) -> Vec<Box<dyn Property>> {
-    let mut all: Vec<Box<dyn Property>> = vec![
-        Box::<rights::Rights>::default(),
-        Box::<promises::Promises>::default(),
-        Box::<log_ids::LogIds>::default(),
-        Box::<log_time::LogTimes>::default(),
-        Box::<agreement::Agreement>::default(),
-        Box::<money::Money>::default(),
-        Box::<limits::Limits>::default(),
-        Box::<one_debit::OneDebit>::default(),
-        Box::<one_answer::OneAnswer>::default(),
-        Box::<debits_at_home::DebitsAtHome>::default(),
-        Box::<visibility::Visibility>::default(),
-        Box::<reversals::Reversals>::default(),
-        Box::<late_debits::LateDebits>::default(),
-        Box::<stock::Stock>::default(),
-        Box::<card_buyers::CardBuyers>::default(),
-        Box::<ticket_checks::TicketChecks>::default(),
-        Box::<used::UsedStays>::default(),
-        Box::<bills::Bills>::default(),
-        Box::<bill_payers::BillPayers>::default(),
-        Box::new(recharges::Recharges::new(tally.clone())),
-        Box::<upp::Upp>::default(),
-        Box::new(payment_codes::PaymentCodes::new(tally.clone())),
-        Box::<texts::Texts>::default(),
-        Box::<after_commit::AfterCommit>::default(),
-        Box::new(milestones::Milestones::new(tally.clone())),
-        Box::<finality::Finality>::default(),
-        Box::<clearing::Clearing>::default(),
-        Box::new(rails::Rails::new(tally.clone())),
-        Box::<awards::Awards>::default(),
-        Box::<deliveries::Deliveries>::default(),
-        Box::<sp_work::SpWork>::default(),
-        Box::<acknowledged::Acknowledged>::default(),
-        Box::<balance_reads::BalanceReads>::default(),
-        Box::<group::Group>::default(),
-        Box::<versions::Versions>::default(),
-        Box::new(replay::Replay::new(tally.clone())),
-        Box::new(cold_rows::RowsAreKept(twins.clone())),
-    ];
-    all.extend(accounting::all(tally));
-    all
-}
+/// Creates the properties that a run checks.
+pub(crate) type PropertyFactory = fn(&Tally, &Twins) -> Vec<Box<dyn Property>>;
 
 struct Inner {
     properties: Vec<Box<dyn Property>>,
@@ -270,9 +216,16 @@ pub struct Oracles {
 impl Oracles {
     /// Properties that have seen nothing yet.
     #[must_use]
-    pub fn new(clock: SimClock, calendar: Calendar, trace: Trace, tally: &Tally, has_cold_rows: bool) -> Self {
+    pub(crate) fn new(
+        clock: SimClock,
+        calendar: Calendar,
+        trace: Trace,
+        tally: &Tally,
+        has_cold_rows: bool,
+        properties: PropertyFactory,
+    ) -> Self {
         let twins = Twins::new(tally.clone());
-        let properties = all(tally, &twins);
+        let properties = properties(tally, &twins);
         let inner = Inner { properties, applied: std::collections::BTreeMap::new(), violations: Vec::new() };
         Self {
             inner: Arc::new(Mutex::new(inner)),

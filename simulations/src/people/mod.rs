@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::fulfilment::tickets::TicketId;
-use mpss_domain::{BusinessDay, LogTime, ProvinceId};
+use mpss_domain::{BusinessDay, LogTime, Money, ProvinceId};
 
 mod api_session;
 mod bets;
@@ -31,7 +32,7 @@ mod upp;
 pub(crate) use api_session::STREET;
 pub use api_session::{Answer, ApiSession, Body, Question};
 pub use clerk::{first_batch, load_cards, pin_of};
-pub use finance::{FinanceDesk, Planted};
+pub use finance::FinanceDesk;
 pub use flows::{Flow, Habits};
 pub(crate) use scene::PASSWORD;
 pub use scene::{Goods, Person, Scene, move_in, set_out};
@@ -140,4 +141,13 @@ pub struct Told {
     pub operations: Vec<Operation>,
     /// The turns that were lived.
     pub turns: BTreeSet<String>,
+}
+
+/// An error that was put into a file, as the difference that it must become.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Planted {
+    /// Its class; a line that was left out is `ours_only` once it has had its time.
+    pub class: Class,
+    /// What they seem to have more than we, in fen.
+    pub fen: Money,
 }

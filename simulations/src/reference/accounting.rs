@@ -1,22 +1,10 @@
 //! What the reference leaves to the properties of accounting: its records and postings, and the commands by which a leader closes
 //! a day. It follows them, so that it can go on comparing trade: the places of records, and the books.
 
+use mpss_domain::JournalRecord;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{JournalRecord, Verb};
 
 use super::Reference;
-
-/// True for what a leader does by itself with CDR files and days; none of it issues an identity.
-pub(super) const fn is_of_the_close(verb: &Verb) -> bool {
-    matches!(
-        verb,
-        Verb::RecordCdrFiles(_)
-            | Verb::RecordDayCheck(_)
-            | Verb::RecordNetting(_)
-            | Verb::PostPositions(_)
-            | Verb::CertifyDay(_)
-    )
-}
 
 impl Reference {
     /// Notes the places that accounting has taken in an entry's journal; gives the records of trade.

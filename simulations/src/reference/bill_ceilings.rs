@@ -7,8 +7,8 @@ use mpss_domain::fulfilment::bills::{BillCeilings, BillCustomer, BillPolicy, Bil
 use mpss_domain::{AccountKind, LogTime, Money, Msisdn, Outcome, PasswordVerdict, Refusal, State};
 
 use super::Reference;
-use super::compare::same;
 use super::days::day_of;
+use super::difference::same;
 use super::payments::Decision;
 
 /// How a payment was authorised by the payer.

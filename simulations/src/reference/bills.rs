@@ -6,7 +6,7 @@ use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Money, OrderId, OrderStatus, Outcome, Purchase, Refusal, SpId, State};
 
 use super::Reference;
-use super::compare::same;
+use super::difference::same;
 use super::orders::Sale;
 
 impl Sale {

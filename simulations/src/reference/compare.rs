@@ -1,7 +1,6 @@
 //! Comparison of the real state with the reference model at rest: rows, texts, books.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::{Debug, Display};
 
 use mpss_domain::{
     Account, Effect, EffectId, EffectRow, LedgerAccount, LogTime, Money, Order, Payment, State, Subscriber, Transfer,
@@ -10,6 +9,7 @@ use mpss_domain::{
 use super::Reference;
 use super::accounts::Person;
 use super::days::day_of;
+use super::difference::same;
 
 /// Names each field of two rows in which they differ.
 macro_rules! differing {
@@ -316,10 +316,4 @@ fn compare_transfer(expected: &Transfer, found: &Transfer, out: &mut Vec<String>
         found,
         [id, payer, payer_account, payee, payee_home, amount, status, at, index, final_at]
     );
-}
-
-pub(super) fn same<T: PartialEq + Debug>(out: &mut Vec<String>, what: impl Display, expected: &T, found: &T) {
-    if expected != found {
-        out.push(format!("{what}: expected {expected:?}, found {found:?}"));
-    }
 }

@@ -5,15 +5,8 @@ use mpss_domain::products::{Application, Terms};
 use mpss_domain::{LogTime, Outcome, ProductId, Refusal, State};
 
 use super::Reference;
-use super::compare::same;
+use super::difference::same;
 use super::orders::Sale;
-
-/// An SP that is told now has until then.
-pub(super) fn told_until(closes_at: Option<LogTime>, now: LogTime, deadline_ms: u32) -> LogTime {
-    let usual = now.0.saturating_add(u64::from(deadline_ms));
-    let close = closes_at.map_or(u64::MAX, |closes_at| closes_at.0.max(now.0));
-    LogTime(usual.min(close))
-}
 
 impl Reference {
     /// The product; no lottery; a close that is over.

@@ -25,6 +25,7 @@ mod bills;
 mod busy_sps;
 mod compare;
 mod days;
+mod difference;
 mod draws;
 mod forgetting;
 mod goods;
@@ -48,14 +49,15 @@ mod time_passes;
 mod transfers;
 mod wallet;
 
-use mpss_domain::command;
 use mpss_domain::command::{PaymentKind, PurchaseKind};
+use mpss_domain::{EffectId, EffectRow, command};
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::accounts::transfer::IncomingTransfer;
 use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;
+use mpss_domain::products::national_goods::GoodsChange;
 use mpss_domain::products::{Product, Terms};
 use mpss_domain::sps::Sp;
 use mpss_domain::state::journal::{JournalBody, OrderedChange};
@@ -69,9 +71,7 @@ use self::answers::{Answers, Known, still_known};
 use self::bill_ceilings::{BillRules, By};
 use self::forgetting::Forgetting;
 use self::identities::Identities;
-use self::national_goods::NationalGoods;
 use self::orders::Sale;
-use self::outbox::Outbox;
 use self::payments::Decision;
 use self::pin_cards::Vault;
 use self::wallet::{Turnover, Wallet};
@@ -107,7 +107,7 @@ pub struct Reference {
     draws: BTreeMap<ProductId, Draw>,
     /// When each draw closes, as it was last said.
     closing: BTreeMap<(ProductId, DrawId), LogTime>,
-    told: sp_events::Told,
+    told: Told,
     bills: BillRules,
     orders: BTreeMap<OrderId, Sale>,
     /// Orders whose goods are on their way.
@@ -154,7 +154,7 @@ impl Reference {
             national: NationalGoods::default(),
             draws: BTreeMap::new(),
             closing: BTreeMap::new(),
-            told: sp_events::Told::default(),
+            told: Told::default(),
             bills: BillRules::default(),
             orders: BTreeMap::new(),
             on_the_way: BTreeSet::new(),
@@ -229,7 +229,7 @@ impl Reference {
         if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.verb) {
             return now(Outcome::Refused(Refusal::SpBusy), self.index);
         }
-        if accounting::is_of_the_close(&command.verb) {
+        if is_of_the_close(&command.verb) {
             return found.clone();
         }
         let Some(request) = command.request else {
@@ -447,3 +447,34 @@ fn told(reply: &Reply) -> String {
     let again = if reply.replayed { " once more" } else { "" };
     format!("{:?}{again} (entry {})", reply.outcome, reply.index)
 }
+
+/// True for what a leader does by itself with CDR files and days; none of it issues an identity.
+const fn is_of_the_close(verb: &Verb) -> bool {
+    matches!(
+        verb,
+        Verb::RecordCdrFiles(_)
+            | Verb::RecordDayCheck(_)
+            | Verb::RecordNetting(_)
+            | Verb::PostPositions(_)
+            | Verb::CertifyDay(_)
+    )
+}
+
+/// Changes to national products, as the national platform has told them.
+#[derive(Debug, Default)]
+struct NationalGoods {
+    told: Vec<GoodsChange>,
+    upto: u64,
+}
+
+/// Effects that are not done.
+#[derive(Debug, Default)]
+struct Outbox {
+    last: u64,
+    told: BTreeMap<EffectId, EffectRow>,
+    asked: BTreeMap<EffectId, EffectRow>,
+}
+
+/// Number of events of each SP.
+#[derive(Debug, Default)]
+struct Told(BTreeMap<SpId, u64>);

@@ -6,17 +6,10 @@ use std::collections::BTreeMap;
 use mpss_domain::products::national_goods::{GoodsChange, NationalProduct, TakeGoods};
 use mpss_domain::{Outcome, ProvinceId, Refusal, State};
 
-use super::Reference;
+use super::{NationalGoods, Reference};
 
 /// Changes that one command may bring.
 const AT_ONCE: usize = 500;
-
-/// Changes to national products, as the national platform has told them.
-#[derive(Debug, Default)]
-pub(super) struct NationalGoods {
-    told: Vec<GoodsChange>,
-    upto: u64,
-}
 
 impl Reference {
     pub(super) fn take_national_goods(&mut self, take: &TakeGoods) -> Result<Outcome, Refusal> {

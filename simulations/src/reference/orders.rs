@@ -14,8 +14,6 @@ use mpss_domain::{
     PaymentId, ProvinceId, RefundId, Refusal, Scope, SpId,
 };
 
-use super::draws::told_until;
-use super::outbox::asks_about;
 use super::{Reference, tells_of_a_race};
 
 /// An order in the reference model.
@@ -277,5 +275,22 @@ impl Sale {
         matches!(self.status(), OrderStatus::Reversing | OrderStatus::Reversed)
             && !self.happened(OrderEvent::Delivered)
             && !self.happened(OrderEvent::LateAcceptance)
+    }
+}
+
+/// An SP that is told now has until then.
+fn told_until(closes_at: Option<LogTime>, now: LogTime, deadline_ms: u32) -> LogTime {
+    let usual = now.0.saturating_add(u64::from(deadline_ms));
+    let close = closes_at.map_or(u64::MAX, |closes_at| closes_at.0.max(now.0));
+    LogTime(usual.min(close))
+}
+
+/// Is it the one question that moves this order on? A refund moves beside the order.
+pub(super) fn asks_about(effect: &Effect, id: OrderId) -> bool {
+    match effect {
+        Effect::DeliveryNotice { order, .. }
+        | Effect::ResolvePayment { order, .. }
+        | Effect::ReversePayment { order, .. } => *order == id,
+        _ => false,
     }
 }

@@ -1,19 +1,10 @@
 //! The outbox: effects numbered in the order of events (product §4). A text or a cancellation is done when it was sent;
 //! whatever waits for an answer is done when it is answered.
 
-use std::collections::BTreeMap;
-
 use mpss_domain::{Effect, EffectId, EffectRow, LogTime, Msisdn, OrderId, Outcome, SmsText};
 
 use super::Reference;
-
-/// Effects that are not done.
-#[derive(Debug, Default)]
-pub(super) struct Outbox {
-    last: u64,
-    pub(super) told: BTreeMap<EffectId, EffectRow>,
-    pub(super) asked: BTreeMap<EffectId, EffectRow>,
-}
+use super::orders::asks_about;
 
 impl Reference {
     /// Sends a subscriber a text in the subscriber's language.
@@ -50,15 +41,5 @@ impl Reference {
             self.outbox.told.remove(effect);
         }
         Outcome::Done
-    }
-}
-
-/// Is it the one question that moves this order on? A refund moves beside the order.
-pub(super) fn asks_about(effect: &Effect, id: OrderId) -> bool {
-    match effect {
-        Effect::DeliveryNotice { order, .. }
-        | Effect::ResolvePayment { order, .. }
-        | Effect::ReversePayment { order, .. } => *order == id,
-        _ => false,
     }
 }

@@ -10,8 +10,7 @@ use mpss_domain::{
 
 use super::bill_ceilings::{By, OfBill};
 use super::days::day_of;
-use super::purchase::{Debit, check_amount};
-use super::rules::check_visible;
+use super::purchase::{Debit, check_amount, check_visible};
 use super::{Reference, tells_of_a_race};
 
 /// Recorded decision about a payment id.

@@ -15,8 +15,8 @@ use mpss_domain::products::{Application, Product};
 use mpss_domain::{LogTime, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal, SpId, State};
 
 use super::Reference;
-use super::compare::same;
 use super::days::{day_of, first_moment};
+use super::difference::same;
 use super::orders::Sale;
 
 /// Cards in one order at most.

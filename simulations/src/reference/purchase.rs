@@ -11,8 +11,8 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::{ProductRef, ProductStatus, Terms};
 use mpss_domain::state::journal::PostingReason;
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, Effect, LedgerAccount, LogTime, Money, Msisdn, OrderId, Outcome,
-    PaymentId, ProductId, ProvinceId, Purchase, Refusal, SmsText,
+    AccountId, AccountKind, AccountSelector, Effect, HiddenBecause, LedgerAccount, LogTime, Money, Msisdn, OrderId,
+    Outcome, PaymentId, ProductId, ProvinceId, Purchase, Refusal, Scope, SmsText,
 };
 
 use super::Reference;
@@ -22,7 +22,6 @@ use super::days::day_of;
 use super::orders::Sale;
 use super::payments::Decision;
 use super::pin_cards::CARDS_PER_ORDER_MAX;
-use super::rules::check_visible;
 use super::wallet::Movement;
 
 /// May one request move this much?
@@ -255,4 +254,21 @@ impl Reference {
         }
         self.text(debit.msisdn, SmsText::Debited { order, title: debit.title.to_owned(), amount, balance });
     }
+}
+
+/// Who may see and buy a product of `owner`: a subscriber at home in `home` who is in `location`.
+pub(super) fn check_visible(
+    scope: Scope,
+    owner: ProvinceId,
+    home: ProvinceId,
+    location: ProvinceId,
+) -> Result<(), Refusal> {
+    let own_subscriber = home == owner;
+    let hidden = match scope {
+        Scope::National => return Ok(()),
+        Scope::Local => (!own_subscriber).then_some(HiddenBecause::NotItsSubscriber),
+        Scope::Roaming if own_subscriber => Some(HiddenBecause::RoamingIsForVisitors),
+        Scope::Roaming => (location != owner).then_some(HiddenBecause::NotVisitingNow),
+    };
+    hidden.map_or(Ok(()), |because| Err(Refusal::NotVisible(because)))
 }

@@ -8,7 +8,7 @@ use mpss_domain::{
 
 use super::Reference;
 use super::days::day_of;
-use super::outbox::asks_about;
+use super::orders::asks_about;
 use super::wallet::Movement;
 
 impl Reference {

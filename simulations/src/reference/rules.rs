@@ -1,9 +1,9 @@
-//! Rules that are data: ceilings and windows, and who may see and buy what (product §1, §2).
+//! Rules that are data: ceilings and windows (product §1, §2).
 
 use mpss_domain::accounts::Ceilings;
 use mpss_domain::accounts::Tier;
 use mpss_domain::accounts::policy::Policy;
-use mpss_domain::{AccountKind, HiddenBecause, Money, Outcome, ProvinceId, Refusal, Scope};
+use mpss_domain::{AccountKind, Money, Outcome, Refusal};
 
 use super::Reference;
 
@@ -53,21 +53,4 @@ fn contradicts_itself(policy: &Policy) -> bool {
         || policy.payment_bound_ms > policy.reversal_window_ms
         || policy.payment_takeover_ms > policy.payment_bound_ms;
     wrong_ceilings || nothing_locks || windows_do_not_nest
-}
-
-/// Who may see and buy a product of `owner`: a subscriber at home in `home` who is in `location`.
-pub(super) fn check_visible(
-    scope: Scope,
-    owner: ProvinceId,
-    home: ProvinceId,
-    location: ProvinceId,
-) -> Result<(), Refusal> {
-    let own_subscriber = home == owner;
-    let hidden = match scope {
-        Scope::National => return Ok(()),
-        Scope::Local => (!own_subscriber).then_some(HiddenBecause::NotItsSubscriber),
-        Scope::Roaming if own_subscriber => Some(HiddenBecause::RoamingIsForVisitors),
-        Scope::Roaming => (location != owner).then_some(HiddenBecause::NotVisitingNow),
-    };
-    hidden.map_or(Ok(()), |because| Err(Refusal::NotVisible(because)))
 }

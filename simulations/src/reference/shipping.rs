@@ -7,7 +7,7 @@ use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Effect, LogTime, Msisdn, OrderId, OrderStatus, Outcome, Refusal, SmsText, State};
 
 use super::Reference;
-use super::compare::same;
+use super::difference::same;
 use super::orders::Sale;
 
 /// Taken for received so long after they were sent.

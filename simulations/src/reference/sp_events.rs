@@ -1,19 +1,13 @@
 //! Numbered events of SPs (product §6 "SP direct"): what concerns one is everything of its orders that it has to act on
 //! or to book, counted from 1 on.
 
-use std::collections::BTreeMap;
-
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{OrderId, OrderStatus, SpId, State};
+use mpss_domain::{OrderId, OrderStatus, State};
 
 use super::Reference;
-use super::compare::same;
-
-/// Number of events of each SP.
-#[derive(Debug, Default)]
-pub(super) struct Told(BTreeMap<SpId, u64>);
+use super::difference::same;
 
 impl Reference {
     /// An order has moved on from `before`; its SP is told what it does not know.

@@ -5,7 +5,7 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::{LogTime, Money, Outcome, Refusal, State};
 
 use super::Reference;
-use super::compare::same;
+use super::difference::same;
 use super::orders::Sale;
 
 /// A ticket that nobody used is good for so long after its order was taken.

@@ -12,21 +12,12 @@ use mpss_runtime::{Clock, Random};
 use mpss_simulators::books::BookLine;
 
 use super::FinanceDesk;
-use crate::people::{Answer, Body, Question};
+use crate::people::{Answer, Body, Planted, Question};
 use crate::world::{Midnight, SeededRandom};
 
 /// Time after midnight within which a file is sent, and a late one, in ms.
 const SOON_MS: u64 = 6_000;
 const LATE_MS: u64 = 40_000;
-
-/// An error that was put into a file, as the difference that it must become.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Planted {
-    /// Its class; a line that was left out is `ours_only` once it has had its time.
-    pub class: Class,
-    /// What they seem to have more than we, in fen.
-    pub fen: Money,
-}
 
 /// One version of a file.
 struct File<'a> {

@@ -13,7 +13,6 @@ use mpss_domain::{Command, Outcome, ProvinceId, Request, State, Verb};
 use mpss_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_128;
 
-pub use self::files::Planted;
 use super::api_session::ApiSession;
 use super::proposals::propose;
 use crate::country::Country;

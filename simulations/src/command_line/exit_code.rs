@@ -1,0 +1,8 @@
+//! Exit codes of `mpss-sim`.
+
+/// Exit code: all properties held.
+pub(super) const PASSED: u8 = 0;
+/// Exit code: a property was violated.
+pub(super) const VIOLATED: u8 = 1;
+/// Exit code: the run itself failed or did not reach the required coverage. This is not a pass.
+pub(super) const INCONCLUSIVE: u8 = 2;
