@@ -5,6 +5,7 @@
 #![expect(clippy::print_stdout, reason = "a bench prints its figures")]
 #![expect(clippy::unwrap_used, reason = "a bench that cannot go on has nothing to say")]
 #![expect(clippy::float_arithmetic, reason = "figures are printed, not booked")]
+#![expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

@@ -9,6 +9,8 @@
 //!
 //! Replication knows commands, outcomes and state; it does not know what a prize is.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
 pub mod apply_observer;
 pub mod backup;
 mod bulk_file;

@@ -168,6 +168,10 @@ impl<T> Future for JoinHandle<T> {
     }
 }
 
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the simulator pauses tokio's timers; the fallbacks run only outside a node"
+)]
 impl AsyncRuntime for NodeRuntime {
     type JoinError = JoinError;
     type JoinHandle<T: OptionalSend + 'static> = JoinHandle<T>;

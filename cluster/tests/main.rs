@@ -2,6 +2,8 @@
 //!
 //! All files of this directory form one test program, which is faster to build than several.
 
+#![expect(clippy::disallowed_methods, reason = "tests do not run in the simulator")]
+
 mod backup;
 mod cold_rows;
 mod first_steps;

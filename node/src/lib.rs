@@ -7,6 +7,8 @@
 //! One folder for each step. [`node::Node`] puts them together for one process; [`command_line`] is
 //! what a person types.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
 pub mod command_line;
 pub mod node;
 pub mod telemetry;

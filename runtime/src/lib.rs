@@ -2,6 +2,8 @@
 //! them only through these traits, injected as one [`Seams`] value, so that the simulator can control them. The
 //! production implementations are in [`real`].
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
 pub mod clock;
 pub mod disk;
 pub mod memory;

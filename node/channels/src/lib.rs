@@ -8,6 +8,8 @@
 //! they enter in a call, `portal` has pages for people. Both answer overload before anything has happened, and both say
 //! in every answer whether something may have.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
 pub mod accept;
 pub mod http;
 pub mod intake;

@@ -7,6 +7,8 @@
 //!
 //! Nothing here listens on a socket: channels bring requests, and a node's program puts the parts together.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
 pub mod accounting;
 pub mod actors;
 pub mod amount;

@@ -2,6 +2,8 @@
 //! decisions and keeps no durable state. Every request carries an id that is stable across retries, so it can be resent
 //! after a lost response.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
 use std::time::Duration;
 
 use serde::Serialize;

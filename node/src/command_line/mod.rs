@@ -2,6 +2,8 @@
 //!
 //! The public items other than [`run`] are for `mpss-devtools`, which adds its own subcommands to these.
 
+#![expect(clippy::disallowed_methods, reason = "the command line does not run in the simulator")]
+
 use std::process::ExitCode;
 
 use clap::Parser;

@@ -8,6 +8,8 @@
 //!
 //! Times are seconds since 1970.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
 mod answer;
 mod callers_door;
 mod certificate;

@@ -1,6 +1,8 @@
 //! Production implementations of the runtime traits: system clock, OS entropy, threads, files and TCP. They should be
 //! named only where a node is assembled and in tests of real files and sockets; all other code uses the traits.
 
+#![expect(clippy::disallowed_methods, reason = "these are the production implementations of the traits")]
+
 pub mod clock;
 pub mod disk;
 pub mod handshake;

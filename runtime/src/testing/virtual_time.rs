@@ -3,6 +3,8 @@
 //! Under `#[tokio::test(start_paused = true)]`, time advances only while every task is waiting, so a busy machine causes
 //! neither an election nor a timeout.
 
+#![expect(clippy::disallowed_methods, reason = "drives tokio's paused clock")]
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
