@@ -1,19 +1,19 @@
-//! The pure rules of MPSS: a deterministic, replicated state machine for payments.
+//! The business rules of MPSS: a deterministic, replicated state machine for payments.
 //!
-//! One deterministic state machine owns a province's subscribers, accounts, orders, payments and
-//! books. A [`Batch`] of [`Command`]s goes in with its log position and its time, a [`Reply`] for
-//! each comes out; what the world has to be told is left behind as rows of state ([`Effect`]).
+//! One state machine owns a province's subscribers, accounts, orders, payments and ledger. [`State::apply`] takes a
+//! timestamped [`Batch`] of [`Command`]s with its log index and returns one [`Reply`] per command. Messages for
+//! external systems are queued in the state as outbox rows ([`Effect`]).
 //!
 //! ```text
 //!  Batch{at, commands} ──▶ State::apply ──▶ Applied{replies, journal}
 //!                              │
-//!                              ├─ duplicate?  the first answer again
-//!                              ├─ one verb    checks first, then one place that writes
-//!                              └─ invariants  debits = credits, nothing below its floor
+//!                              ├─ duplicate?  replay the stored reply
+//!                              ├─ rule        validate first, then write
+//!                              └─ invariants  debits = credits, no negative balance
 //! ```
 //!
-//! Nothing here reads a clock, draws a random number, does I/O or depends on the order of a hash
-//! map: every replica of a province computes equal bytes from equal log entries.
+//! This crate does not read a clock, draw random numbers, perform I/O or depend on hash map order, so all replicas of a
+//! province compute identical state from identical log entries.
 
 #![deny(clippy::float_arithmetic, clippy::disallowed_methods, clippy::disallowed_types)]
 

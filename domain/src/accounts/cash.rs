@@ -1,11 +1,11 @@
-//! Cash of stored-value accounts: it is paid out only as far as it was paid in, so that money from a bank card, a recharge
-//! card, a prize or another subscriber does not leave as cash (product §2: money goes back the way it came).
+//! Tracks the cash share of stored-value balances. Only money paid in as cash can be paid out in cash; money from a
+//! bank card, a recharge card, a prize or a transfer cannot (product §2: money is returned to its source).
 //!
 //! ```text
-//!  paid in at an agent   + amount                            an account without a row holds nothing but cash; the row
-//!  paid out at closing   − amount                            is created when other money first arrives, and counts the
+//!  paid in at an agent   + amount                            an account without a row holds only cash; the row is
+//!  paid out at closing   − amount                            created when other money first arrives, and counts the
 //!  spent                 other money first, then cash        balance at that moment as cash
-//!  refunded              cash, as far as cash was spent
+//!  refunded              cash, up to the cash spent
 //! ```
 
 use crate::accounts::Account;
@@ -14,29 +14,29 @@ use crate::base::money::Money;
 use crate::state::State;
 
 impl State {
-    /// What of an account's available balance may be paid out in cash, in fen.
+    /// Returns the part of the available balance that may be paid out in cash, in fen.
     #[must_use]
     pub fn payable_in_cash(&self, account: &Account) -> Money {
         self.accounts.cash.get(&account.id).map_or(account.available, |cash| account.available.min(*cash))
     }
 }
 
-/// What a movement means for the cash of its account.
+/// The effect of a movement on the cash share of its account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CashFlow {
-    /// It was spent, or comes back as what it was.
+    /// Money was spent, or spent money is returned.
     Unchanged,
-    /// Cash was paid in, or out when it is negative; in fen.
+    /// Cash was paid in, or paid out if negative; in fen.
     Cash(Money),
-    /// Other money came in.
+    /// Non-cash money was credited.
     OtherMoney,
 }
 
 impl CashFlow {
-    /// Keeps it, for an account that held `before` fen and holds `after`, set aside included.
+    /// Updates the cash share of an account whose balance, including holds, went from `before` to `after`.
     pub(crate) fn keep(self, state: &mut State, account: AccountId, before: Money, after: Money) {
         match self {
-            Self::Unchanged => follow_spending(state, account, before, after),
+            Self::Unchanged => track_spending(state, account, before, after),
             Self::Cash(amount) => {
                 if let Some(cash) = state.accounts.cash.get_mut(&account) {
                     *cash += amount;
@@ -53,12 +53,12 @@ impl CashFlow {
     }
 }
 
-/// Other money is spent before cash, and cash is what comes back first: so a balance is of the same kinds again after a
-/// refund, in whatever order money has come and gone.
-fn follow_spending(state: &mut State, account: AccountId, before: Money, after: Money) {
+/// Tracks spending and returns. Non-cash money is spent first and cash is returned first, so a refund restores the
+/// balance's composition regardless of the order of events.
+fn track_spending(state: &mut State, account: AccountId, before: Money, after: Money) {
     let spent = state.accounts.cash_spent.get(&account).copied().unwrap_or(Money::ZERO);
     let cash = state.accounts.cash.get(&account).copied();
-    // Less than nothing when cash comes back.
+    // Negative when cash is returned.
     let more_spent = if after < before { cash.unwrap_or(before) - after } else { -spent.min(after - before) };
     if more_spent == Money::ZERO || after < before && more_spent.is_negative() {
         return;
@@ -75,7 +75,7 @@ fn follow_spending(state: &mut State, account: AccountId, before: Money, after: 
     }
 }
 
-/// See [`State::check_all`].
+/// Checks that every cash row belongs to an account and is not negative.
 pub(crate) fn check_cash(state: &State) -> Result<(), String> {
     for (id, cash) in state.accounts.cash.iter() {
         if cash.is_negative() || state.account(*id).is_none() {

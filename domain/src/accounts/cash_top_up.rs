@@ -16,21 +16,21 @@ use crate::state::outcome::Outcome;
 use crate::{rails, sms};
 use serde::{Deserialize, Serialize};
 
-/// Top-up in cash at an agent. Home province.
+/// Cash top-up at an agent. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TopUpCash {
     /// The stored-value account to credit.
     pub account: AccountId,
     /// Amount in fen; positive.
     pub amount: Money,
-    /// The agent who took the cash, for the record.
+    /// The agent who received the cash; recorded in the journal.
     pub agent: String,
 }
 
-/// Puts cash into an account.
+/// Credits a cash top-up to a stored-value account.
 ///
 /// # Errors
-/// In this order: the amount, the account, its status, its kind, the number, the ceiling.
+/// Checks in this order: amount, account, account status, account kind, number, maximum balance.
 pub(crate) fn top_up_cash(
     state: &mut State,
     &TopUpCash { account: id, amount, ref agent }: &TopUpCash,
@@ -48,7 +48,7 @@ pub(crate) fn top_up_cash(
         return Err(Refusal::BalanceCeilingExceeded);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);
     let balance = movement::move_money(
         state,

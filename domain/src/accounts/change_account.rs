@@ -14,7 +14,7 @@ use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Change of password or limits. Home province.
+/// Changes the payment password or the limits. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ChangeAccount {
     /// The account to change.
@@ -23,23 +23,23 @@ pub struct ChangeAccount {
     pub verdict: PasswordVerdict,
     /// Verifier of the new password; `None` keeps the current one.
     pub verifier: Option<PasswordVerifier>,
-    /// New limit for one payment, in fen; `None` keeps the current one.
+    /// New per-payment limit, in fen; `None` keeps the current one.
     pub per_payment_limit: Option<Money>,
-    /// New limit for one business day, in fen; `None` keeps the current one.
+    /// New daily limit, in fen; `None` keeps the current one.
     pub daily_limit: Option<Money>,
 }
 
-/// Changes an account. Only one in use: whoever froze it feared for it.
+/// Changes an active account. A frozen account may be compromised, so it cannot be changed.
 ///
 /// # Errors
-/// In this order: the account, the password, the status, the limits.
+/// Checks in this order: account, password, status, limits.
 pub(crate) fn change_account(
     state: &mut State,
     &ChangeAccount { account: id, verdict, ref verifier, per_payment_limit: per_payment, daily_limit: daily }: &ChangeAccount,
 ) -> Result<Outcome, Refusal> {
     let verifier = verifier.as_ref();
     let msisdn = password_check::owner_of(state, id, verdict)?;
-    let account = state.account(id).expect("it has an owner");
+    let account = state.account(id).expect("the account was looked up above");
     account.check_active()?;
     let kind = account.kind;
     let limits = (per_payment.unwrap_or(account.per_payment_limit), daily.unwrap_or(account.daily_limit));
@@ -48,14 +48,14 @@ pub(crate) fn change_account(
         check_limits(limits, state.policy.ceilings(kind, tier))?;
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     if let Some(verifier) = verifier {
         let credential = &mut state.accounts.subscribers.get_mut(&msisdn).expect("it has an account").credential;
-        // The day's count stays: it is the subscriber's, not the password's.
+        // The day's failure count belongs to the subscriber, so a new password does not reset it.
         credential.version += 1;
         credential.verifier = verifier.clone();
     }
-    let account = state.accounts.by_id.get_mut(&id).expect("it has an owner");
+    let account = state.accounts.by_id.get_mut(&id).expect("the account was looked up above");
     (account.per_payment_limit, account.daily_limit) = limits;
     let password = verifier.is_some();
     movement::record_change(state, id, AccountChange::Changed { password, limits });

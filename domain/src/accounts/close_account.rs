@@ -1,12 +1,11 @@
 //! 销户, account closure (product §2).
 //!
-//! Closing is refused while money or open orders remain. A purchase that is final may still be
-//! reversed or refunded for weeks after it, and money goes back the way it came: it lands on the
-//! closed account, the subscriber is told, and closing the account once more with an agent pays it
-//! out. So no refund is lost, and nobody has to keep an account open to wait for one.
+//! Closing is refused while money or open orders remain. A final purchase can still be reversed or refunded weeks
+//! later. The money is then credited to the closed account and the subscriber is notified; closing the account again at
+//! an agent pays it out. So no refund is lost, and an account need not stay open for one.
 //!
-//! Cash is paid out only as far as it was paid in (`cash.rs`). Other money keeps an account open until it is spent; what
-//! came back to a closed one goes to the account that the subscriber has opened since.
+//! Only the cash share is paid out (`cash.rs`). Other money must be spent before closing; if it is returned to a closed
+//! account, it moves to the account that the subscriber has opened since.
 
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
@@ -23,29 +22,29 @@ use crate::state::journal::{AccountChange, PostingReason};
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// 销户, account closure. Home province.
+/// 销户, account closure. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CloseAccount {
     /// The account to close.
     pub account: AccountId,
     /// Result of checking the current payment password.
     pub verdict: PasswordVerdict,
-    /// The agent who pays the balance out in cash; without one a balance refuses the closing.
+    /// The agent who pays out the balance in cash. If `None`, the balance must be zero.
     pub pay_out_agent: Option<String>,
 }
 
-/// Closes an account, and pays its balance out in cash when an agent is named.
+/// Closes an account, and pays out its balance in cash if an agent is given.
 ///
 /// # Errors
-/// In this order: the account, the password, the status (a closed account only when nothing
-/// came back to it since), open orders, the balance, [`Refusal::BalanceNotCash`].
+/// Checks in this order: account, password, status (a closed account is accepted if money was returned to it), open
+/// orders, balance, [`Refusal::BalanceNotCash`].
 pub(crate) fn close_account(
     state: &mut State,
     &CloseAccount { account: id, verdict, ref pay_out_agent }: &CloseAccount,
 ) -> Result<Outcome, Refusal> {
     let pay_out_agent = pay_out_agent.as_deref();
     let msisdn = password_check::owner_of(state, id, verdict)?;
-    let account = state.account(id).expect("it has an owner");
+    let account = state.account(id).expect("the account was looked up above");
     let (kind, balance, cash) = (account.kind, account.available, state.payable_in_cash(account));
     let closed_before = account.status == AccountStatus::Closed;
     if !(closed_before && balance.is_positive()) {
@@ -64,7 +63,7 @@ pub(crate) fn close_account(
         return Err(Refusal::BalanceNotCash);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let pay_out = |amount, against, counterparty| Movement {
         step: Step::PayOut,
         amount,
@@ -75,7 +74,7 @@ pub(crate) fn close_account(
     };
     if cash.is_positive() {
         movement::move_money(state, id, pay_out(cash, LedgerAccount::AgentCash, None));
-        let agent = pay_out_agent.expect("without an agent a balance refuses the closing");
+        let agent = pay_out_agent.expect("a balance without an agent was refused above");
         movement::record_payout_agent(state, id, agent);
         accounting::cash_paid(state, id, msisdn, cash, agent);
     }
@@ -84,14 +83,14 @@ pub(crate) fn close_account(
         movement::credit_from_wallet(state, successor, rest, PostingReason::PayOut(id), msisdn);
     }
     if !closed_before {
-        state.accounts.by_id.get_mut(&id).expect("it has an owner").status = AccountStatus::Closed;
+        state.accounts.by_id.get_mut(&id).expect("the account was looked up above").status = AccountStatus::Closed;
         movement::record_change(state, id, AccountChange::Closed);
     }
     sms::tell::tell(state, msisdn, SmsText::AccountClosed { kind, paid_out: cash });
     Ok(open_account::view_of(state, id, cash))
 }
 
-/// The stored-value account that a subscriber has opened after closing this one.
+/// Returns the open stored-value account that the subscriber opened after closing `closed`.
 fn successor_of(state: &State, closed: AccountId, msisdn: Msisdn) -> Option<AccountId> {
     let newest = state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue))?;
     let is_open = newest.status != AccountStatus::Closed && state.link(newest.id).is_none();

@@ -1,4 +1,4 @@
-//! 账户冻结, account suspension: freezing an account and thawing it (product §2, source §6.1.3). Not a hold on an amount.
+//! 账户冻结: freezing and unfreezing an account (product §2, source §6.1.3). Unrelated to holds on an amount.
 
 use crate::accounts::AccountStatus;
 use crate::accounts::password::PasswordVerdict;
@@ -16,21 +16,21 @@ use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 
-/// 账户冻结, account suspension. Home province.
+/// 账户冻结: freezes an account at the subscriber's request. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FreezeAccount {
     /// The account to freeze.
     pub account: AccountId,
     /// Result of checking the current payment password.
     pub verdict: PasswordVerdict,
-    /// Log time at which it thaws by itself; `None`: frozen until unfrozen.
+    /// Log time at which the account is unfrozen automatically, if any.
     pub until: Option<LogTime>,
 }
 
-/// Freezes an account, for ever or until a date.
+/// Freezes an account, indefinitely or until a date.
 ///
 /// # Errors
-/// In this order: the account, the password, the status, the date.
+/// Checks in this order: account, password, status, date.
 pub(crate) fn freeze_account(
     state: &mut State,
     &FreezeAccount { account: id, verdict, until }: &FreezeAccount,
@@ -39,12 +39,12 @@ pub(crate) fn freeze_account(
     freeze(state, id, until)
 }
 
-/// Freezes an account that exists, whoever asks.
+/// Freezes an existing account without checking the caller.
 ///
 /// # Errors
-/// In this order: the status, the date.
+/// Checks in this order: status, date.
 pub(crate) fn freeze(state: &mut State, id: AccountId, until: Option<LogTime>) -> Result<Outcome, Refusal> {
-    let account = state.account(id).expect("the verb has found the account");
+    let account = state.account(id).expect("the rule has looked up the account");
     let msisdn = account.msisdn;
     if matches!(account.status, AccountStatus::Frozen { .. }) {
         return Err(Refusal::AlreadyFrozen);
@@ -52,8 +52,8 @@ pub(crate) fn freeze(state: &mut State, id: AccountId, until: Option<LogTime>) -
     account.check_active()?;
     check_thaw_date(state, until)?;
 
-    // From here it must succeed.
-    let account = state.accounts.by_id.get_mut(&id).expect("it has an owner");
+    // All checks have passed; nothing below may fail.
+    let account = state.accounts.by_id.get_mut(&id).expect("the account was looked up above");
     account.status = AccountStatus::Frozen { until };
     let kind = account.kind;
     if let Some(until) = until {
@@ -68,13 +68,15 @@ pub(crate) fn freeze(state: &mut State, id: AccountId, until: Option<LogTime>) -
     Ok(open_account::view_of(state, id, Money::ZERO))
 }
 
+/// Checks that the unfreeze date, if any, is in the future.
+///
 /// # Errors
 /// [`Refusal::ThawDateInPast`].
 pub(crate) fn check_thaw_date(state: &State, until: Option<LogTime>) -> Result<(), Refusal> {
     if until.is_some_and(|until| until <= state.now) { Err(Refusal::ThawDateInPast) } else { Ok(()) }
 }
 
-/// 解冻, end of an account suspension. Home province.
+/// 解冻: unfreezes an account at the subscriber's request. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct UnfreezeAccount {
     /// The frozen account.
@@ -83,34 +85,34 @@ pub struct UnfreezeAccount {
     pub verdict: PasswordVerdict,
 }
 
-/// Thaws an account.
+/// Unfreezes an account.
 ///
 /// # Errors
-/// In this order: the account, the password, the account is not frozen, [`Refusal::FrozenByOffice`].
+/// Checks in this order: account, password, [`Refusal::AccountNotFrozen`], [`Refusal::FrozenByOffice`].
 pub(crate) fn unfreeze_account(
     state: &mut State,
     &UnfreezeAccount { account: id, verdict }: &UnfreezeAccount,
 ) -> Result<Outcome, Refusal> {
     password_check::owner_of(state, id, verdict)?;
-    if !matches!(state.account(id).expect("it has an owner").status, AccountStatus::Frozen { .. }) {
+    if !matches!(state.account(id).expect("the account was looked up above").status, AccountStatus::Frozen { .. }) {
         return Err(Refusal::AccountNotFrozen);
     }
     if state.accounts.office_freezes.get(&id).is_some() {
         return Err(Refusal::FrozenByOffice);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     unfreeze(state, id);
     Ok(open_account::view_of(state, id, Money::ZERO))
 }
 
-/// Thaws a frozen account before its date, if it has one.
+/// Unfreezes a frozen account and cancels its unfreeze timer.
 pub(crate) fn unfreeze(state: &mut State, id: AccountId) {
     lay_aside(state, id);
-    thaw(state, id);
+    reactivate(state, id);
 }
 
-/// Ends a freeze without a word: the caller says what comes after it.
+/// Clears a freeze and its timer without a journal record or an SMS; the caller records what follows.
 pub(crate) fn lay_aside(state: &mut State, id: AccountId) {
     let account = state.accounts.by_id.get_mut(&id).expect("a frozen account is kept");
     let before = std::mem::replace(&mut account.status, AccountStatus::Active);
@@ -119,20 +121,23 @@ pub(crate) fn lay_aside(state: &mut State, id: AccountId) {
     }
 }
 
-/// The date has come until which an account was frozen.
+/// Unfreezes an account whose unfreeze date has come.
 pub(crate) fn thaw_due(state: &mut State, timer: Timer, id: AccountId) {
-    let row = state.account(id).expect("an account is kept for ever");
-    assert!(row.status == AccountStatus::Frozen { until: Some(timer.due) }, "a thawed account has no timer");
+    let row = state.account(id).expect("accounts are never removed");
+    assert!(
+        row.status == AccountStatus::Frozen { until: Some(timer.due) },
+        "an unfrozen account has no unfreeze timer"
+    );
     state.timers.remove(&timer);
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::ThawForgotten) {
         return;
     }
-    thaw(state, id);
+    reactivate(state, id);
 }
 
-/// Puts a frozen account in use again.
-fn thaw(state: &mut State, id: AccountId) {
+/// Reactivates a frozen account and notifies the subscriber.
+fn reactivate(state: &mut State, id: AccountId) {
     let account = state.accounts.by_id.get_mut(&id).expect("a frozen account is kept");
     let (msisdn, kind) = (account.msisdn, account.kind);
     account.status = AccountStatus::Active;

@@ -38,7 +38,7 @@ pub(crate) struct AccountRows {
     pub(crate) transfers: Table<TransferId, Transfer, 64>,
     /// Transfers from other provinces.
     pub(crate) incoming: Table<TransferId, IncomingTransfer, 64>,
-    /// Cash paid into a stored-value account less cash paid out, in fen. An account without a row holds only cash.
+    /// Cash share of each stored-value account, in fen. An account without a row holds only cash.
     pub(crate) cash: Table<AccountId, Money, 64>,
     /// Cash that was spent from a stored-value account and not refunded, in fen.
     pub(crate) cash_spent: Table<AccountId, Money, 64>,
@@ -46,8 +46,7 @@ pub(crate) struct AccountRows {
     pub(crate) office_freezes: Table<AccountId, String, 32>,
 }
 
-/// The three kinds of account. They stand behind one contract: reserve, capture, release, reverse,
-/// credit, query.
+/// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum AccountKind {
     /// 通信账户: the phone bill, debited by the ISMP.
@@ -59,7 +58,7 @@ pub enum AccountKind {
 }
 
 impl AccountKind {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -70,7 +69,7 @@ impl AccountKind {
     }
 }
 
-/// Real-name tier: how well the subscriber's identity is known. It decides the ceilings.
+/// Real-name tier: how well the subscriber's identity is verified. It determines the maximum limits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Tier {
     /// Number only.
@@ -78,7 +77,7 @@ pub enum Tier {
     /// Real name known to the operator.
     #[default]
     Basic = 1,
-    /// Checked in person.
+    /// Verified in person.
     Full = 2,
 }
 
@@ -86,7 +85,7 @@ impl Tier {
     /// Every tier, ascending.
     pub const ALL: [Self; 3] = [Self::Anonymous, Self::Basic, Self::Full];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -97,7 +96,7 @@ impl Tier {
     }
 }
 
-/// The language of a subscriber's text messages.
+/// The language of SMS sent to a subscriber.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Language {
     /// 中文, Chinese.
@@ -107,24 +106,24 @@ pub enum Language {
     English,
 }
 
-/// The account's life cycle.
+/// The status of an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum AccountStatus {
-    /// Waits for the subscriber's confirmation.
+    /// Awaiting the subscriber's confirmation.
     Pending,
     /// Open for new transactions.
     Active,
-    /// 账户冻结; thaws by itself when a time is given. Money that must come back still lands.
+    /// Frozen (账户冻结). Refunds and reversals are still credited.
     Frozen {
-        /// Log time at which it thaws by itself; `None`: until unfrozen.
+        /// Log time at which the account is unfrozen automatically, if any.
         until: Option<LogTime>,
     },
-    /// Closed for good.
+    /// Permanently closed.
     Closed,
 }
 
 impl AccountStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -136,39 +135,39 @@ impl AccountStatus {
     }
 }
 
-/// One account.
+/// A subscriber's account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
-    /// Its id; names the home province.
+    /// Account id; encodes the home province.
     pub id: AccountId,
     /// The subscriber's number.
     pub msisdn: Msisdn,
     /// Communication, stored value or bank.
     pub kind: AccountKind,
-    /// Where it is in its life cycle.
+    /// The current status.
     pub status: AccountStatus,
     /// Available balance in fen; stored value only.
     pub available: Money,
     /// Sum of open pre-authorisation holds in fen; stored value only.
     pub held: Money,
-    /// Limit for one payment, in fen.
+    /// Per-payment limit, in fen.
     pub per_payment_limit: Money,
-    /// Limit for one business day, in fen.
+    /// Limit per business day, in fen.
     pub daily_limit: Money,
-    /// What `used_day` has used of the daily limit, in fen.
+    /// Amount counted against the daily limit on `used_day`, in fen.
     pub used: Money,
-    /// The day `used` counts for.
+    /// The business day that `used` refers to.
     pub used_day: BusinessDay,
-    /// Orders and transfers that are not final yet and use this account.
+    /// Number of non-final orders and transfers that use this account.
     pub open_orders: u32,
-    /// Log time of the opening.
+    /// Log time at which the account was opened.
     pub opened_at: LogTime,
-    /// The newest record of this account in the journal; each record names the one before.
+    /// The account's newest journal record; each record links to the previous one.
     pub last_record: Option<RecordPosition>,
 }
 
 impl Account {
-    /// What was used of the daily limit on `today`, in fen.
+    /// Returns the amount counted against the daily limit on `today`, in fen.
     #[must_use]
     pub fn used_on(&self, today: BusinessDay) -> Money {
         if self.used_day == today { self.used } else { Money::ZERO }
@@ -187,18 +186,17 @@ impl Account {
         }
     }
 
-    /// Checks that `amount` may be debited today: status, limit per payment, limit per day, then funds, when they
-    /// are kept here.
-    /// A ceiling that policy has lowered binds at once, whatever limit the subscriber has set.
+    /// Checks that `amount` may be debited today: status, per-payment limit, daily limit, then funds if they are held
+    /// locally. A lowered policy maximum applies immediately, even if the subscriber's own limit is higher.
     ///
     /// # Errors
-    /// The first of these that refuses.
+    /// The refusal of the first check that fails.
     pub(crate) fn check_debit(
         &self,
         amount: Money,
         today: BusinessDay,
         ceilings: &Ceilings,
-        is_here: bool,
+        is_local: bool,
     ) -> Result<(), Refusal> {
         self.check_active()?;
         if amount > self.per_payment_limit.min(ceilings.per_payment) {
@@ -211,18 +209,18 @@ impl Account {
         if self.used_on(today) + amount > self.daily_limit.min(ceilings.daily) {
             return Err(Refusal::DailyLimitExceeded);
         }
-        self.check_funds(amount, is_here)
+        self.check_funds(amount, is_local)
     }
 
-    /// Checks that the available balance covers the amount. For money kept outside, the bank, ISMP or UPP decides.
+    /// Checks that the available balance covers `amount`. External funds are checked by the bank, ISMP or UPP instead.
     ///
     /// # Errors
     /// [`Refusal::InsufficientFunds`].
-    pub(crate) fn check_funds(&self, amount: Money, is_here: bool) -> Result<(), Refusal> {
-        if is_here && amount > self.available { Err(Refusal::InsufficientFunds) } else { Ok(()) }
+    pub(crate) fn check_funds(&self, amount: Money, is_local: bool) -> Result<(), Refusal> {
+        if is_local && amount > self.available { Err(Refusal::InsufficientFunds) } else { Ok(()) }
     }
 
-    /// Counts `amount` as used today.
+    /// Counts `amount` against today's limit.
     pub(crate) fn count_use(&mut self, amount: Money, today: BusinessDay) {
         self.used = self.used_on(today) + amount;
         self.used_day = today;
@@ -234,24 +232,24 @@ impl Account {
     }
 }
 
-/// One subscriber of this province.
+/// A subscriber of this province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subscriber {
     /// The subscriber number.
     pub msisdn: Msisdn,
-    /// Customer code, unique in the nation.
+    /// Nationally unique customer code.
     pub customer_code: CustomerCode,
     /// Real-name tier.
     pub tier: Tier,
-    /// The language of messages.
+    /// The language of SMS.
     pub language: Language,
-    /// The payment password's verifier, one for all accounts of the subscriber.
+    /// The payment password credential, shared by all accounts of the subscriber.
     pub credential: Credential,
-    /// The account of each kind, in the order of [`AccountKind`]; the newest when one was closed.
+    /// The newest account of each kind, indexed by [`AccountKind`].
     pub accounts: [Option<AccountId>; 3],
 }
 
-/// How a request names the account to use.
+/// The way a request selects an account: by id or by kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum AccountSelector {
     /// The account with this id.
@@ -260,13 +258,13 @@ pub enum AccountSelector {
     Kind(AccountKind),
 }
 
-/// Ceilings for one account kind and one real-name tier.
+/// Maximum limits for one account kind and real-name tier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ceilings {
-    /// Highest limit per payment a subscriber may set, and the default, in fen.
+    /// Maximum and default per-payment limit, in fen.
     pub per_payment: Money,
-    /// Highest limit per day a subscriber may set, and the default, in fen.
+    /// Maximum and default daily limit, in fen.
     pub daily: Money,
-    /// Highest balance in fen; for stored value only.
+    /// Maximum balance, in fen; stored value only.
     pub balance: Money,
 }

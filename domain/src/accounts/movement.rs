@@ -1,5 +1,5 @@
-//! Posting of subscriber money, the one place where it moves: the account's rail, the books, the statement and
-//! the daily use change together or not at all.
+//! Movements of stored value. Every balance change goes through this module, which updates the account, the ledger, the
+//! statement and the daily usage together.
 
 use crate::accounts::Account;
 use crate::accounts::cash::CashFlow;
@@ -15,12 +15,12 @@ use crate::rails::{bank_top_up, recharge};
 use crate::state::State;
 use crate::state::journal::{AccountChange, JournalBody, PostingReason, StatementLine, TopUpSource};
 
-/// Which daily limit a debit counts towards.
+/// The daily limit that a debit counts against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Counts {
-    /// Towards the account's daily limit.
+    /// The account's daily limit.
     Today,
-    /// Towards a limit of its own, such as the one of bills.
+    /// A separate limit, such as that of bills.
     Apart,
 }
 
@@ -29,21 +29,21 @@ pub(crate) enum Counts {
 pub(crate) enum Step {
     /// Debit. The caller has checked status, limits and funds.
     Debit(Counts),
-    /// Pre-authorisation hold. The caller has checked as for a debit.
+    /// Pre-authorisation hold. The caller has made the same checks as for a debit.
     Hold(Counts),
     /// Capture of held money.
     CaptureHeld,
-    /// Release of held money that counted towards that day's limit; `None` when it counted elsewhere.
+    /// Release of a hold, with the day whose limit it counted against; `None` for a separate limit.
     ReleaseHeld(Option<BusinessDay>),
-    /// Paid out in cash; no use of a limit.
+    /// Payout on closure; counts against no limit.
     PayOut,
-    /// Reversal of a debit that counted towards that day's limit; `None` when it counted elsewhere.
+    /// Reversal of a debit, with the day whose limit it counted against; `None` for a separate limit.
     Reverse(Option<BusinessDay>),
     /// Credit.
     Credit,
 }
 
-/// How the account's number of open orders changes with a movement.
+/// The effect of a movement on the account's number of open orders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OpenOrders {
     Same,
@@ -57,14 +57,14 @@ pub(crate) struct Movement {
     pub(crate) step: Step,
     pub(crate) amount: Money,
     pub(crate) reason: PostingReason,
-    /// The counter-account in the books.
+    /// The contra account in the ledger.
     pub(crate) against: LedgerAccount,
     pub(crate) counterparty: Option<Msisdn>,
     pub(crate) open_orders: OpenOrders,
 }
 
 impl Movement {
-    /// What it means for the cash of its account.
+    /// Returns the movement's effect on the account's cash share.
     fn cash_flow(&self) -> CashFlow {
         let in_cash = self.against == LedgerAccount::AgentCash;
         match (self.step, &self.reason) {
@@ -82,17 +82,17 @@ impl Movement {
     }
 }
 
-/// Changes the account's own row; gives the change of its balance.
+/// Applies a movement to the account row and returns the change of its total balance.
 fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money {
     let amount = movement.amount;
     let mut rail = StoredValue(account);
     let before = rail.query().total();
     match movement.step {
         Step::Debit(_) | Step::PayOut => {
-            rail.reserve(amount).expect("the verb has checked the funds");
+            rail.reserve(amount).expect("the rule has checked the funds");
             rail.capture(amount);
         }
-        Step::Hold(_) => rail.reserve(amount).expect("the verb has checked the funds"),
+        Step::Hold(_) => rail.reserve(amount).expect("the rule has checked the funds"),
         Step::CaptureHeld => rail.capture(amount),
         Step::ReleaseHeld(_) => rail.release(amount),
         Step::Reverse(_) => rail.reverse(amount),
@@ -101,7 +101,7 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
     let change = rail.query().total() - before;
     match movement.step {
         Step::Debit(Counts::Today) | Step::Hold(Counts::Today) => account.count_use(amount, today),
-        // A reversal undoes the use of the day; a refund is a new transaction and does not.
+        // A reversal restores the daily limit; a refund is a new transaction and does not.
         Step::Reverse(Some(day)) | Step::ReleaseHeld(Some(day)) if day == today && account.used_day == today => {
             assert!(account.used >= amount, "broken invariant: the day's use is less than what is reversed");
             account.used -= amount;
@@ -124,7 +124,7 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
 
 #[cfg(feature = "mutants")]
 impl Mutant {
-    /// What this fault makes of a balanced set of postings.
+    /// Corrupts a balanced set of postings according to this mutant.
     pub(crate) fn post(self, step: Step, mut postings: Vec<(LedgerAccount, Money)>) -> Vec<(LedgerAccount, Money)> {
         if self == Self::CreditWithoutDebit && step == Step::Credit {
             postings.truncate(1);
@@ -133,15 +133,15 @@ impl Mutant {
     }
 }
 
-/// Moves money of an account that exists; gives the available balance after it.
+/// Applies a movement to an account and returns the new available balance.
 ///
 /// # Panics
-/// When the account does not exist or a floor is broken: the verb has not checked what it must.
+/// If the account does not exist or its balance would become negative; the rule must check both first.
 pub(crate) fn move_money(state: &mut State, id: AccountId, movement: Movement) -> Money {
-    move_money_at(state, state.accounts.by_id.find(&id).expect("the verb has found the account"), movement)
+    move_money_at(state, state.accounts.by_id.find(&id).expect("the rule has looked up the account"), movement)
 }
 
-/// As [`State::move_money`], with the place of the account's row.
+/// Like [`move_money`], but takes the slot of the account's row.
 pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement) -> Money {
     let today = state.now.business_day();
     let cash = movement.cash_flow();
@@ -150,7 +150,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     let change = step(account, &movement, today);
     state.books.wallet_changed(change);
 
-    // What is set aside is still the subscriber's: nothing is posted for it.
+    // Held money still belongs to the subscriber, so a hold posts nothing.
     let mut postings = vec![(LedgerAccount::Wallet(id), -change), (movement.against, change)];
     postings.retain(|(_, amount)| *amount != Money::ZERO);
     #[cfg(feature = "mutants")]
@@ -162,7 +162,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
         amount: match movement.step {
             Step::Hold(_) => -movement.amount,
             Step::ReleaseHeld(_) => movement.amount,
-            // It left when it was set aside.
+            // The statement already showed the debit when the hold was placed.
             Step::CaptureHeld => Money::ZERO,
             _ => change,
         },
@@ -185,8 +185,8 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     balance
 }
 
-/// Credits an account with money of another wallet. The set that was posted for that one holds both; here the row and the
-/// statement follow. Gives the available balance after it.
+/// Credits an account from another wallet and returns the new available balance. The payer's movement has already
+/// posted both sides, so this updates only the account row and its statement.
 pub(crate) fn credit_from_wallet(
     state: &mut State,
     id: AccountId,
@@ -194,7 +194,7 @@ pub(crate) fn credit_from_wallet(
     reason: PostingReason,
     payer: Msisdn,
 ) -> Money {
-    let account = state.accounts.by_id.get_mut(&id).expect("the verb has found the account");
+    let account = state.accounts.by_id.get_mut(&id).expect("the rule has looked up the account");
     let before = account.available + account.held;
     StoredValue(account).credit(amount);
     state.books.wallet_changed(amount);
@@ -206,7 +206,7 @@ pub(crate) fn credit_from_wallet(
     balance
 }
 
-/// Posts between accounts of the books of which none is a subscriber's.
+/// Posts `amount` between two non-wallet ledger accounts.
 pub(crate) fn post(
     state: &mut State,
     reason: PostingReason,
@@ -219,28 +219,27 @@ pub(crate) fn post(
     state.entry.record(None, JournalBody::Posted { reason, postings, statement: None });
 }
 
-/// Records who brought the money of a top-up.
+/// Records the source of a top-up's funds.
 pub(crate) fn record_source(state: &mut State, top_up: TopUpId, source: TopUpSource) {
     state.entry.record(None, JournalBody::TopUpFrom { top_up, source });
 }
 
-/// Records which agent has paid out the balance of an account in cash.
+/// Records the agent who paid out an account's balance in cash.
 pub(crate) fn record_payout_agent(state: &mut State, account: AccountId, agent: &str) {
     state.entry.record(None, JournalBody::PaidOutBy { account, agent: agent.to_owned() });
 }
 
 /// Records a change of an account that moves no money.
 pub(crate) fn record_change(state: &mut State, id: AccountId, change: AccountChange) {
-    let account = state.accounts.by_id.get_mut(&id).expect("the verb has found the account");
+    let account = state.accounts.by_id.get_mut(&id).expect("the rule has looked up the account");
     let body = JournalBody::AccountChanged { account: id, change };
     account.last_record = Some(state.entry.record(account.last_record, body));
 }
 
-/// True when a stored-value account stays under its ceiling with `amount` more, and with what
-/// recharge cards and the bank are about to bring in. Only new money is held to it; money that comes back always
-/// lands.
+/// Returns `true` if crediting `amount` keeps a stored-value account within its maximum balance, counting pending
+/// top-ups by recharge card and bank card. Only new money is checked; returned money is always credited.
 pub(crate) fn fits_under_ceiling(state: &State, id: AccountId, amount: Money) -> bool {
-    let account = state.account(id).expect("the verb has found the account");
+    let account = state.account(id).expect("the rule has looked up the account");
     let tier = state.subscriber(account.msisdn).expect("an account belongs to a subscriber").tier;
     account.available
         + account.held

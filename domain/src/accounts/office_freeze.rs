@@ -1,5 +1,5 @@
-//! 账户冻结 by the bank or customer service (source §6.1.3): without the payment password, and no payment password ends it,
-//! which whoever has stolen the phone may know.
+//! 账户冻结 by the back office, that is, the bank or customer service (source §6.1.3). It needs no payment password,
+//! and the password cannot lift it, because the thief of a phone may know the password.
 
 use crate::accounts::{AccountStatus, freeze_account, open_account};
 use crate::base::ids::AccountId;
@@ -11,21 +11,21 @@ use crate::state::journal::OrderedChange;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// 账户冻结 by customer service or the bank, without the payment password. Home province.
+/// 账户冻结 by customer service or the bank, without the payment password. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FreezeByOffice {
     /// The account to freeze.
     pub account: AccountId,
-    /// Log time at which it thaws by itself; `None`: frozen until unfrozen.
+    /// Log time at which the account is unfrozen automatically, if any.
     pub until: Option<LogTime>,
-    /// The operator or bank that asks, for the record.
+    /// The requesting operator or bank; recorded in the journal.
     pub by: String,
 }
 
-/// Freezes an account for an office. A freeze of the subscriber's own gives way to it.
+/// Freezes an account for the back office, replacing any freeze by the subscriber.
 ///
 /// # Errors
-/// In this order: the account, the status, the date.
+/// Checks in this order: account, status, date.
 pub(crate) fn freeze_by_office(
     state: &mut State,
     &FreezeByOffice { account: id, until, ref by }: &FreezeByOffice,
@@ -43,19 +43,19 @@ pub(crate) fn freeze_by_office(
     Ok(outcome)
 }
 
-/// 解冻 by customer service or the bank. Home province.
+/// 解冻 by customer service or the bank. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct UnfreezeByOffice {
     /// The frozen account.
     pub account: AccountId,
-    /// The operator or bank that asks, for the record.
+    /// The requesting operator or bank; recorded in the journal.
     pub by: String,
 }
 
-/// Ends the freeze of an office.
+/// Lifts a back-office freeze.
 ///
 /// # Errors
-/// In this order: the account; [`Refusal::AccountNotFrozen`], also when the subscriber has frozen it.
+/// In this order: [`Refusal::AccountNotFound`]; [`Refusal::AccountNotFrozen`], also if the subscriber froze it.
 pub(crate) fn unfreeze_by_office(
     state: &mut State,
     &UnfreezeByOffice { account: id, ref by }: &UnfreezeByOffice,
@@ -63,13 +63,13 @@ pub(crate) fn unfreeze_by_office(
     state.account(id).ok_or(Refusal::AccountNotFound)?;
     state.accounts.office_freezes.get(&id).ok_or(Refusal::AccountNotFrozen)?;
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     freeze_account::unfreeze(state, id);
     state.entry.record_ordered(OrderedChange::Unfrozen(id), by, "");
     Ok(open_account::view_of(state, id, Money::ZERO))
 }
 
-/// See [`State::check_all`].
+/// Checks that every account with a back-office freeze is frozen.
 pub(crate) fn check_office_freezes(state: &State) -> Result<(), String> {
     for (id, by) in state.accounts.office_freezes.iter() {
         let is_frozen = state.account(*id).is_some_and(|row| matches!(row.status, AccountStatus::Frozen { .. }));

@@ -19,30 +19,30 @@ use crate::state::journal::AccountChange;
 use crate::state::outcome::{AccountView, Outcome};
 use serde::{Deserialize, Serialize};
 
-/// 开户, account opening. Home province.
+/// 开户, account opening. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct OpenAccount {
     /// The subscriber's number.
     pub msisdn: Msisdn,
     /// Kind of account to open.
     pub kind: AccountKind,
-    /// Real-name tier of a new subscriber; a known one keeps theirs (`real_name.rs`).
+    /// Real-name tier of a new subscriber; an existing subscriber's tier is unchanged (`real_name.rs`).
     pub tier: Tier,
-    /// Language of messages.
+    /// Language of SMS.
     pub language: Language,
     /// Verifier of the new payment password; used when the subscriber has none yet.
     pub verifier: PasswordVerifier,
     /// Result of checking the payment password; used when the subscriber has one.
     pub verdict: PasswordVerdict,
-    /// Limit for one payment, in fen; `None`: the ceiling.
+    /// Per-payment limit, in fen; `None` for the maximum.
     pub per_payment_limit: Option<Money>,
-    /// Limit for one business day, in fen; `None`: the ceiling.
+    /// Daily limit, in fen; `None` for the maximum.
     pub daily_limit: Option<Money>,
     /// The external source of the funds, which the proposer has verified; `None` for stored value that is kept here.
     pub funding: Option<FundingSource>,
 }
 
-/// Checks these limits (per payment, per day) against the ceilings.
+/// Checks a per-payment and a daily limit against the policy's maximums.
 ///
 /// # Errors
 /// [`Refusal::InvalidLimit`], then [`Refusal::LimitAboveCeiling`].
@@ -56,20 +56,20 @@ pub(crate) fn check_limits((per_payment, daily): (Money, Money), ceilings: &Ceil
     Ok(())
 }
 
-/// Opens an account. A subscriber who closed one may open a new one; it gets a new id, and what
-/// still comes back to the closed one stays apart.
+/// Opens an account. A subscriber who closed an account may open a new one with a new id; later refunds still go to the
+/// closed account.
 ///
 /// # Errors
-/// In this order: the number ([`State::check_home_is_here`]), the kind, the account exists, the
-/// password of a subscriber who has one, the limits.
+/// Checks in this order: number ([`home_check::check_home_is_here`]), kind, existing account, password of an existing
+/// subscriber, limits.
 pub(crate) fn open_account(state: &mut State, opening: &OpenAccount) -> Result<Outcome, Refusal> {
     if opening.kind != opening.funding.as_ref().map_or(AccountKind::StoredValue, FundingSource::account_kind) {
         home_check::check_home_is_here(state, opening.msisdn)?;
         return Err(Refusal::AccountKindUnsupported);
     }
     let id = open(state, opening)?;
-    if let Some(means) = opening.funding.clone() {
-        state.rails.links.insert(id, Link { means, open_calls: 0 });
+    if let Some(funding) = opening.funding.clone() {
+        state.rails.links.insert(id, Link { means: funding, open_calls: 0 });
     }
     Ok(view_of(state, id, Money::ZERO))
 }
@@ -85,12 +85,12 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
         if same_kind.is_some_and(|account| account.status != AccountStatus::Closed) {
             return Err(Refusal::AccountExists);
         }
-        // The day's limit is the subscriber's, and not this account's alone.
+        // Carry today's usage over, so that reopening does not reset the daily limit.
         if let Some(closed) = same_kind {
             used = (closed.used, closed.used_day);
         }
-        let told = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-        password_check::check_password(state, subscriber, told, opening.verdict)?;
+        let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
+        password_check::check_password(state, subscriber, newest, opening.verdict)?;
     }
     let tier = real_name::tier_at_opening(state.accounts.subscribers.get(&msisdn), tier);
     let ceilings = state.policy.ceilings(kind, tier);
@@ -98,7 +98,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     let per_payment = opening.per_payment_limit.unwrap_or(ceilings.per_payment.min(daily));
     check_limits((per_payment, daily), ceilings)?;
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let id: AccountId = state.ids.issue(state.now, state.province);
     if known.is_none() {
         register(state, opening);
@@ -128,7 +128,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     Ok(id)
 }
 
-/// Makes a subscriber of a number: a customer code and the payment password.
+/// Creates the subscriber, with a customer code and the payment password.
 fn register(state: &mut State, opening: &OpenAccount) {
     state.accounts.customers += 1;
     let subscriber = Subscriber {
@@ -148,10 +148,10 @@ fn register(state: &mut State, opening: &OpenAccount) {
     state.accounts.subscribers.insert(opening.msisdn, subscriber);
 }
 
-/// An account as it is now, for the reply to what changed it. What was used is told for today, so
-/// that the answer can be given again on another day.
+/// Returns a snapshot of the account as a command's outcome. The usage is normalised to today, so that the reply can be
+/// replayed on a later day.
 pub(crate) fn view_of(state: &State, id: AccountId, paid_out: Money) -> Outcome {
-    let mut account = state.account(id).expect("the verb has found the account").clone();
+    let mut account = state.account(id).expect("the rule has looked up the account").clone();
     let today = state.now.business_day();
     (account.used, account.used_day) = (account.used_on(today), today);
     Outcome::Account(Box::new(AccountView { account, paid_out }))

@@ -1,17 +1,17 @@
-//! The payment password as the state machine sees it: a keyed tag it can not search, and a verdict
-//! that the edge reached. The password itself never comes here.
+//! Payment passwords in the state machine, which sees only an HMAC tag and the result of the proposer's verification,
+//! never the password itself.
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::time::{BusinessDay, LogTime};
 
-/// What is kept of a payment password: `HMAC-SHA-256(pepper, domain ‖ subscriber ‖ salt ‖ password)`.
-/// The pepper is in the edge's memory only, so a leaked snapshot can not be searched.
+/// The stored form of a payment password: `HMAC-SHA-256(pepper, domain ‖ subscriber ‖ salt ‖ password)`. The pepper is
+/// not part of the state, so a leaked snapshot cannot be brute-forced.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PasswordVerifier {
     /// Number of the pepper that the tag was made with.
     pub pepper: u16,
-    /// Random, new with each password.
+    /// Random salt, new for each password.
     pub salt: [u8; 16],
     /// The HMAC-SHA-256 tag.
     pub tag: [u8; 32],
@@ -23,27 +23,27 @@ impl std::fmt::Debug for PasswordVerifier {
     }
 }
 
-/// What the edge found when it compared a password with a subscriber's verifier. Right or wrong, it
-/// is always proposed: only `apply` counts and locks, so parallel guesses learn nothing.
+/// The result of the proposer's comparison of a password with the subscriber's verifier. It is proposed even if the
+/// password is wrong: only `apply` counts failures and locks, so parallel guesses gain nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PasswordVerdict {
-    /// The version of the verifier that was compared; 0 when the edge knew no subscriber.
+    /// The version of the verifier that was compared; 0 if the proposer found no subscriber.
     pub verifier_version: u32,
-    /// True when the password matched that verifier.
+    /// Whether the password matched that verifier.
     pub matches: bool,
 }
 
 /// A subscriber's verifier and the count of wrong attempts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credential {
-    /// Rises with each change of the password; starts at 1.
+    /// Starts at 1 and increases with each password change.
     pub version: u32,
-    /// The verifier in force.
+    /// The current verifier.
     pub verifier: PasswordVerifier,
-    /// Wrong passwords on `failures_day`.
+    /// Number of wrong passwords on `failures_day`.
     pub failures: u8,
-    /// The business day that `failures` counts for.
+    /// The business day that `failures` refers to.
     pub failures_day: BusinessDay,
-    /// End of the lock, in log time; zero when not locked.
+    /// Log time at which the lock ends; in the past if the password is not locked.
     pub locked_until: LogTime,
 }

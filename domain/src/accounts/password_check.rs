@@ -1,5 +1,5 @@
-//! Payment password check, counted and locked where it is ordered by the log (product §2): an
-//! attempt is counted before it is answered, so nobody guesses faster by asking in parallel.
+//! Payment password lockout (product §2). A failed attempt is counted in the log before the caller gets a response, so
+//! parallel requests cannot bypass the attempt limit.
 
 use crate::accounts::movement;
 use crate::accounts::password::{Credential, PasswordVerdict};
@@ -15,7 +15,7 @@ use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Counts a wrong attempt; gives the end of the lock when this one locks.
+/// Counts a failed attempt and returns the end of the lock if this attempt triggers one.
 fn count_failure(credential: &mut Credential, now: LogTime, max: u8) -> Option<LogTime> {
     let today = now.business_day();
     if credential.failures_day != today {
@@ -29,12 +29,11 @@ fn count_failure(credential: &mut Credential, now: LogTime, max: u8) -> Option<L
     })
 }
 
-/// Judges a verdict. Locked comes first, even for a right password; then whether the verdict is
-/// about the password in force (if not, nothing is counted); then right or wrong. `account` is
-/// the one whose statement tells of a lock.
+/// Applies the result of a password verification. A lock refuses even a correct password, and a result for an outdated
+/// verifier is not counted as a failure. A new lock is recorded in the statement of `account`.
 ///
 /// # Errors
-/// [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`] or [`Refusal::WrongPassword`].
+/// In this order: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`].
 pub(crate) fn check_password(
     state: &mut State,
     subscriber: Slot,
@@ -49,7 +48,7 @@ pub(crate) fn check_password(
         return Err(Refusal::PasswordChanged);
     }
     if verdict.matches {
-        // The day's count stays: else a guesser had four tries between any two of the owner's payments.
+        // Success does not reset the count; otherwise an attacker would get four guesses after each payment.
         return Ok(());
     }
     let max = state.policy.password_failures_max;
@@ -61,20 +60,20 @@ pub(crate) fn check_password(
     Err(Refusal::WrongPassword)
 }
 
-/// Authentication by the payment password alone, for a sign-in. Home province.
+/// Verifies the payment password for a sign-in. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CheckPassword {
     /// The subscriber's number.
     pub msisdn: Msisdn,
-    /// Result of checking the password at the edge.
+    /// Result of the proposer's password verification.
     pub verdict: PasswordVerdict,
 }
 
-/// Judges a verdict for whoever signs in: nothing comes of a right one but that it was right.
+/// Applies a password verification for a sign-in. A correct password changes nothing.
 ///
 /// # Errors
-/// As [`State::check_home_is_here`]; [`Refusal::AccountNotFound`] of who never had an account; then what
-/// [`State::check_password`] refuses.
+/// In this order: those of [`home_check::check_home_is_here`]; [`Refusal::AccountNotFound`] if the number never had an
+/// account; those of [`check_password`].
 pub(crate) fn check_password_alone(
     state: &mut State,
     &CheckPassword { msisdn, verdict }: &CheckPassword,
@@ -82,15 +81,15 @@ pub(crate) fn check_password_alone(
     home_check::check_home_is_here(state, msisdn)?;
     let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
     let accounts = state.accounts.subscribers.at(subscriber).accounts;
-    let told = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-    check_password(state, subscriber, told, verdict)?;
+    let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
+    check_password(state, subscriber, newest, verdict)?;
     Ok(Outcome::Done)
 }
 
-/// The account of a command that names one, when the password is right.
+/// Checks the password of the account's owner and returns the owner's number.
 ///
 /// # Errors
-/// [`Refusal::AccountNotFound`], then what [`State::check_password`] refuses.
+/// [`Refusal::AccountNotFound`], then those of [`check_password`].
 pub(crate) fn owner_of(state: &mut State, account: AccountId, verdict: PasswordVerdict) -> Result<Msisdn, Refusal> {
     let msisdn = state.account(account).ok_or(Refusal::AccountNotFound)?.msisdn;
     let subscriber = state.accounts.subscribers.find(&msisdn).expect("an account belongs to a subscriber");

@@ -1,4 +1,4 @@
-//! Payer checks of the home province, for an order taken anywhere (product §5; source §6.3).
+//! The home province's checks of a payer, for an order served by any province (product §5; source §6.3).
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::password::PasswordVerdict;
@@ -11,30 +11,30 @@ use crate::fulfilment::bills::{BillCustomer, BillPayer, allowance};
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 
-/// How the payer approved a payment, and so which limits apply.
+/// The payer's authorisation of a payment, which determines the limits that apply.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Approval {
     /// By the payment password; the account's limits apply.
     Password(PasswordVerdict),
-    /// A customer's bill, with or without the password; the ceilings of bills apply.
+    /// A customer's bill, with or without the password; the limits for bills apply.
     Bill(Option<BillCustomer>, Option<PasswordVerdict>),
     /// By purchase confirmation (二次确认); the account's limits apply.
     Consent,
 }
 
-/// The payer, the account, and where their rows stand.
+/// A checked payer: the account and the slots of its rows.
 #[derive(Clone, Copy)]
 pub(crate) struct Payer {
     pub(crate) id: AccountId,
     pub(crate) account: Slot,
     pub(crate) subscriber: Slot,
-    /// The rail that reaches the money; `None` for stored value.
+    /// The rail of an external account; `None` for local stored value.
     pub(crate) rail: Option<RailName>,
-    /// Set when a bill is paid: how its payer is known.
+    /// For a bill payment, the customer and how the payer was authenticated.
     pub(crate) bill: Option<BillPayer>,
 }
 
-/// A payment that all checks have passed.
+/// A payment that has passed all checks.
 pub(crate) struct Debit {
     pub(crate) payment: PaymentId,
     pub(crate) order: OrderId,
@@ -46,14 +46,14 @@ pub(crate) struct Debit {
     pub(crate) against: LedgerAccount,
     pub(crate) open_orders: OpenOrders,
     pub(crate) title: String,
-    /// Only place a pre-authorisation hold; the capture follows.
+    /// Whether to place only a pre-authorisation hold, to be captured later.
     pub(crate) hold: bool,
 }
 
-/// Checks that this subscriber may pay the amount from this account.
+/// Checks that the subscriber may pay `amount` from the selected account.
 ///
 /// # Errors
-/// In the order of the list of [`crate::orders::purchase`], from 7 on.
+/// Steps 7 to 11 of the list in [`crate::orders::purchase`].
 pub(crate) fn check_payer(
     state: &mut State,
     msisdn: Msisdn,
@@ -61,7 +61,7 @@ pub(crate) fn check_payer(
     approval: Approval,
     amount: Money,
 ) -> Result<Payer, Refusal> {
-    // Found once: nothing of the way to the debit adds or takes out a subscriber or an account.
+    // The slots stay valid until the debit, because no subscriber or account is inserted or removed in between.
     let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
     let id = match selector {
         AccountSelector::Id(id) => Some(id),
@@ -101,16 +101,16 @@ pub(crate) fn check_payer(
         }
     }
     let (row, owner) = (state.accounts.by_id.at(account), state.accounts.subscribers.at(subscriber));
-    let (today, is_here) = (state.now.business_day(), rail.is_none());
+    let (today, is_local) = (state.now.business_day(), rail.is_none());
     let bill = match approval {
         Approval::Password(_) | Approval::Consent => {
-            row.check_debit(amount, today, state.policy.ceilings(row.kind, owner.tier), is_here)?;
+            row.check_debit(amount, today, state.policy.ceilings(row.kind, owner.tier), is_local)?;
             None
         }
         Approval::Bill(customer, verdict) => {
             row.check_active()?;
             allowance::check_bill_ceilings(state, owner, row.kind, amount)?;
-            row.check_funds(amount, is_here)?;
+            row.check_funds(amount, is_local)?;
             Some(BillPayer { customer, verifier_version: verdict.map(|verdict| verdict.verifier_version) })
         }
     };

@@ -1,43 +1,43 @@
-//! Policy: ceilings and windows that are data, replicated, with a version (product §2, §4).
+//! The replicated, versioned policy: maximum limits and time windows (product §2, §4).
 
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::{AccountKind, Ceilings, Tier};
 use crate::base::money::Money;
 
-/// Ceilings for sums over many requests, far from the ends of 64 bits: 10 thousand million yuan.
+/// Upper limit for sums over many requests, far from 64-bit overflow: 10 billion yuan.
 pub(crate) const AMOUNT_SUM_MAX: Money = Money::yuan(10_000_000_000);
 
-/// Replicated, versioned rules that are data.
+/// Replicated, versioned parameters of the rules.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
-    /// Rises with each policy; decisions name it.
+    /// Increases with each new policy.
     pub version: u32,
-    /// By account kind (communication, stored value, bank) and tier (anonymous, basic, full).
+    /// Maximum limits by account kind (communication, stored value, bank) and tier (anonymous, basic, full).
     pub ceilings: [[Ceilings; 3]; 3],
-    /// Wrong passwords in one business day that lock the password.
+    /// Number of wrong passwords in one business day that locks the password.
     pub password_failures_max: u8,
-    /// A reversal is possible for this long after the payment, in ms; after that only a refund.
+    /// Time after a payment during which it can be reversed, in ms. Afterwards it can only be refunded.
     pub reversal_window_ms: u64,
-    /// Answers are repeated for the same request id for this long, in ms of log time.
+    /// Minimum time for which a repeated request id gets the stored reply, in ms of log time.
     pub duplicate_window_ms: u64,
-    /// Orders, payments and transfers that reached their end are kept this long, in ms.
+    /// Retention period of final orders, payments and transfers, in ms.
     pub retention_ms: u64,
-    /// An order whose payment has no answer after this is taken over by the leader's effect worker, in ms.
+    /// Time without a payment result after which the leader's effect worker takes over the order, in ms.
     pub payment_takeover_ms: u64,
-    /// An order whose payment is still unknown after this is reversed, in ms.
+    /// Time without a payment result after which the order is reversed, in ms.
     pub payment_bound_ms: u64,
 }
 
 impl Policy {
-    /// The ceilings for an account.
+    /// Returns the maximum limits for an account kind and tier.
     #[must_use]
     pub fn ceilings(&self, kind: AccountKind, tier: Tier) -> &Ceilings {
         &self.ceilings[kind as usize][tier as usize]
     }
 
-    /// True when the policy does not contradict itself. Ceilings are positive amounts that one request may
-    /// name, the one per payment not above the one per day; windows nest; something locks.
+    /// Returns `true` if the policy is consistent: amounts are in range, no per-payment limit exceeds its daily limit,
+    /// the time windows nest, and the password lockout is enabled.
     #[must_use]
     pub fn is_consistent(&self) -> bool {
         let ceilings = self.ceilings.iter().flatten().all(|ceilings| {

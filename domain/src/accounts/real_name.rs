@@ -1,6 +1,5 @@
-//! 实名等级, real-name tiers: who has checked a subscriber's identity records what was found. Nobody vouches for themselves:
-//! opening an account changes no tier, and a new subscriber begins with what the
-//! operator knows of every number, [`Tier::Basic`], or less.
+//! 实名等级, real-name tiers. A tier is raised only by recording an identity check, never by the subscriber's own
+//! claim: opening an account does not change it, and a new subscriber starts at no more than [`Tier::Basic`].
 
 use crate::accounts::{Subscriber, Tier, movement};
 use crate::base::ids::{AccountId, Msisdn};
@@ -12,27 +11,27 @@ use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// The tier of whoever opens an account and says `claimed`.
+/// Returns the tier of a subscriber who opens an account and claims the tier `claimed`.
 pub(crate) fn tier_at_opening(known: Option<&Subscriber>, claimed: Tier) -> Tier {
     known.map_or(claimed.min(Tier::Basic), |subscriber| subscriber.tier)
 }
 
-/// Result of an identity check of a subscriber. Home province.
+/// Records the result of a subscriber's identity check. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordTier {
     /// The subscriber's number.
     pub msisdn: Msisdn,
-    /// The tier that the check has shown.
+    /// The tier that the check established.
     pub tier: Tier,
-    /// Name of whoever checked the documents, as the caller gives it; kept in the journal.
+    /// Name of the user who checked the documents, as given by the caller; recorded in the journal.
     pub checked_by: String,
 }
 
-/// Records a subscriber's tier, and looks at prizes that waited for a higher ceiling. Its ceilings hold at once; limits that are
-/// above them stay as they are set and bind no more than the ceilings do.
+/// Records a subscriber's tier and retries prizes that were waiting for a higher maximum balance. The tier's maximums
+/// apply immediately; account limits above them are kept but capped.
 ///
 /// # Errors
-/// In this order: the number ([`home_check::check_home_is_here`]); [`Refusal::AccountNotFound`] for who is no subscriber.
+/// Those of [`home_check::check_home_is_here`], then [`Refusal::AccountNotFound`] for an unknown subscriber.
 pub(crate) fn record_tier(
     state: &mut State,
     RecordTier { msisdn, tier, checked_by }: &RecordTier,
@@ -40,7 +39,7 @@ pub(crate) fn record_tier(
     home_check::check_home_is_here(state, *msisdn)?;
     let subscriber = state.accounts.subscribers.get_mut(msisdn).ok_or(Refusal::AccountNotFound)?;
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     subscriber.tier = *tier;
     let newest: AccountId = subscriber.accounts.into_iter().flatten().max().expect("a subscriber has had an account");
     let change = AccountChange::TierRecorded { tier: *tier, checked_by: checked_by.clone() };

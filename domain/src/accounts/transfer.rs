@@ -1,5 +1,5 @@
-//! 手机转账, phone-to-phone transfer: its record and life cycle (product §3). The payer's home province debits and
-//! drives; the payee's home province credits.
+//! 手机转账, phone-to-phone transfer: records and statuses (product §3). The payer's home province debits and
+//! coordinates; the payee's home province credits.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,19 +8,19 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 
-/// Life cycle of a transfer in the payer's home province.
+/// The status of a transfer in the payer's home province.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TransferStatus {
-    /// Payer debited; the payee's home province is asked to credit.
+    /// The payer is debited; the credit is requested from the payee's home province.
     Crediting,
-    /// Both sides done. Final.
+    /// Debited and credited. Final.
     Completed,
-    /// The payee's side refused; the payer has the money back. Final.
+    /// The payee's province refused, and the money was returned to the payer. Final.
     Returned(Refusal),
 }
 
 impl TransferStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -31,10 +31,10 @@ impl TransferStatus {
     }
 }
 
-/// A transfer as the payer's home province keeps it.
+/// A transfer as stored in the payer's home province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {
-    /// Its id; names the payer's home province.
+    /// Transfer id; encodes the payer's home province.
     pub id: TransferId,
     /// The payer's number.
     pub payer: Msisdn,
@@ -46,7 +46,7 @@ pub struct Transfer {
     pub payee_home: ProvinceId,
     /// Amount in fen.
     pub amount: Money,
-    /// Where it is in its life cycle.
+    /// The current status.
     pub status: TransferStatus,
     /// Log time of the debit.
     pub at: LogTime,
@@ -54,11 +54,11 @@ pub struct Transfer {
     pub index: u64,
     /// Log time and log index at which it became final; `None` while it is open.
     pub final_at: Option<(LogTime, u64)>,
-    /// The effect whose answer it waits for; 0 when none.
+    /// The effect whose response is pending; 0 if none.
     pub waits_for: EffectId,
 }
 
-/// A transfer from another province as the payee's home province keeps it.
+/// A transfer from another province, as stored in the payee's home province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IncomingTransfer {
     /// Transfer id; issued by the payer's home province.
@@ -67,7 +67,7 @@ pub struct IncomingTransfer {
     pub payee: Msisdn,
     /// Amount in fen.
     pub amount: Money,
-    /// The account credited, or why not. Never changes.
+    /// The account credited, or the refusal. Never changes.
     pub result: Result<AccountId, Refusal>,
     /// Log time of that decision.
     pub at: LogTime,

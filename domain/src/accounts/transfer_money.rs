@@ -1,10 +1,10 @@
-//! 手机转账, phone-to-phone transfer (product §3). The payer's home province debits and drives; the
-//! payee's home credits.
+//! 手机转账, phone-to-phone transfer: the rules (product §3). The payer's home province debits and coordinates; the
+//! payee's home province credits.
 //!
 //! ```text
 //!  one province   debit and credit in one step
-//!  two provinces  payer's home: debit, `crediting` ─▶ payee's home: credit or refuse, for good
-//!                 ─▶ payer's home: completed, or the money comes back
+//!  two provinces  payer's home: debit, `crediting` ─▶ payee's home: credit or refuse, irrevocably
+//!                 ─▶ payer's home: completed or returned
 //! ```
 
 use crate::accounting::events as accounting;
@@ -27,7 +27,7 @@ use crate::state::outcome::Outcome;
 use crate::{rails, sms};
 use serde::{Deserialize, Serialize};
 
-/// Transfer from a subscriber of this province. Payer's home.
+/// Transfers money to another subscriber. Runs in the payer's home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TransferOrder {
     /// The payer's number.
@@ -36,7 +36,7 @@ pub struct TransferOrder {
     pub payee: Msisdn,
     /// The payee's home province, by the number plan.
     pub payee_home: ProvinceId,
-    /// Epoch of the number plan that gave `payee_home`.
+    /// Epoch of the number plan from which `payee_home` was resolved.
     pub epoch: u64,
     /// Amount in fen.
     pub amount: Money,
@@ -44,7 +44,7 @@ pub struct TransferOrder {
     pub verdict: PasswordVerdict,
 }
 
-/// Credit of a transfer from another province. Payee's home province.
+/// Credits a transfer from another province. Runs in the payee's home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CreditTransfer {
     /// Transfer id; issued by the payer's home province.
@@ -55,55 +55,57 @@ pub struct CreditTransfer {
     pub payee: Msisdn,
     /// Amount in fen.
     pub amount: Money,
-    /// Epoch of the number plan that it was routed by.
+    /// Epoch of the number plan used for routing.
     pub epoch: u64,
 }
 
-fn close_one(account: &mut Account) {
+fn decrement_open_orders(account: &mut Account) {
     account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
 }
 
-/// Transfers money.
+/// Debits the payer, and either credits a local payee or queues the credit for the payee's province.
 ///
 /// # Errors
-/// In this order: the amount; [`Refusal::PayerIsPayee`]; the payer's number and home; the payee's
-/// number and home; the payer's account, password, status, limits and funds as for a purchase;
-/// and when the payee is at home here too, what [`State::check_payee`] refuses.
-pub(crate) fn transfer_money(state: &mut State, asked: &TransferOrder) -> Result<Outcome, Refusal> {
-    asked.amount.check_request()?;
-    if asked.payer == asked.payee {
+/// Checks in this order: amount; [`Refusal::PayerIsPayee`]; the payer's number and home; the payee's number and home;
+/// the payer's account, password, status, limits and funds, as for a purchase; and [`check_payee`] for a local payee.
+pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Result<Outcome, Refusal> {
+    command.amount.check_request()?;
+    if command.payer == command.payee {
         return Err(Refusal::PayerIsPayee);
     }
-    home_check::check_home_is_here(state, asked.payer)?;
-    if asked.payee_home.is_national() {
+    home_check::check_home_is_here(state, command.payer)?;
+    if command.payee_home.is_national() {
         return Err(Refusal::NotHome);
     }
-    home_check::check_home(state, asked.payee, asked.payee_home, asked.epoch)?;
+    home_check::check_home(state, command.payee, command.payee_home, command.epoch)?;
     let stored_value = AccountSelector::Kind(AccountKind::StoredValue);
     let payer =
-        payer::check_payer(state, asked.payer, stored_value, Approval::Password(asked.verdict), asked.amount)?.id;
+        payer::check_payer(state, command.payer, stored_value, Approval::Password(command.verdict), command.amount)?.id;
     rails::calls::check_kept_here(state, payer)?;
-    let payee_here =
-        if asked.payee_home == state.province { Some(check_payee(state, asked.payee, asked.amount)?) } else { None };
+    let local_payee = if command.payee_home == state.province {
+        Some(check_payee(state, command.payee, command.amount)?)
+    } else {
+        None
+    };
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let id: TransferId = state.ids.issue(state.now, state.province);
     let mut transfer = Transfer {
         id,
-        payer: asked.payer,
+        payer: command.payer,
         payer_account: payer,
-        payee: asked.payee,
-        payee_home: asked.payee_home,
-        amount: asked.amount,
+        payee: command.payee,
+        payee_home: command.payee_home,
+        amount: command.amount,
         status: TransferStatus::Crediting,
         at: state.now,
         index: state.index,
         final_at: None,
         waits_for: EffectId(0),
     };
-    match payee_here {
+    match local_payee {
         Some(payee) => {
-            transfer_here(state, &transfer, payee);
+            transfer_locally(state, &transfer, payee);
             transfer.status = TransferStatus::Completed;
             transfer.final_at = Some((state.now, state.index));
         }
@@ -113,7 +115,7 @@ pub(crate) fn transfer_money(state: &mut State, asked: &TransferOrder) -> Result
     Ok(Outcome::Transfer(id))
 }
 
-/// Debits the payer for a payee at home elsewhere; gives the effect that forwards the credit.
+/// Debits the payer of a transfer to another province and returns the effect that forwards the credit.
 fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
     let &Transfer { id, payee, payee_home, amount, .. } = transfer;
     let balance = movement::move_money(
@@ -134,7 +136,7 @@ fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
 }
 
 /// Moves money between two wallets of this province.
-fn transfer_here(state: &mut State, transfer: &Transfer, payee_account: AccountId) {
+fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: AccountId) {
     let &Transfer { id, payer, payee, amount, .. } = transfer;
     let sent = movement::move_money(
         state,
@@ -155,11 +157,11 @@ fn transfer_here(state: &mut State, transfer: &Transfer, payee_account: AccountI
     sms::tell::tell(state, payee, SmsText::TransferReceived { transfer: id, payer, amount, balance });
 }
 
-/// Checks that this payee may be credited with this amount.
+/// Checks that the payee may be credited with `amount` and returns the account.
 ///
 /// # Errors
-/// In this order: [`Refusal::PayeeNotFound`] (also when the account is closed), [`Refusal::PayeeNotActive`],
-/// [`Refusal::AccountKindUnsupported`] for one that the UPP keeps, [`Refusal::PayeeCeilingExceeded`].
+/// In this order: [`Refusal::PayeeNotFound`] (also if the account is closed), [`Refusal::PayeeNotActive`],
+/// [`Refusal::AccountKindUnsupported`] for an account held at the UPP, [`Refusal::PayeeCeilingExceeded`].
 fn check_payee(state: &State, payee: Msisdn, amount: Money) -> Result<AccountId, Refusal> {
     let account = state
         .select_account(payee, AccountSelector::Kind(AccountKind::StoredValue))
@@ -173,31 +175,30 @@ fn check_payee(state: &State, payee: Msisdn, amount: Money) -> Result<AccountId,
     Ok(account.id)
 }
 
-/// Credits a transfer from another province. The first decision is kept with the transfer id and
-/// never changes, a refusal of any kind included: the payer's side gives the money back on it, so
-/// a copy that arrives later must not credit.
+/// Credits a transfer from another province. The first decision is stored under the transfer id and is final, even a
+/// transient refusal: the payer's province returns the money on a refusal, so a late duplicate must not credit.
 ///
 /// # Errors
-/// In this order: [`Refusal::PaymentMismatch`] for a transfer of our own or a known id with
-/// other content; the known decision; [`Refusal::RequestTooOld`] when one could have been
-/// forgotten, the only answer that decides nothing; then [`Refusal::Unresolved`] for one that comes
-/// too late, the amount, the payee's number and home, and what [`State::check_payee`] refuses.
-pub(crate) fn credit_transfer(state: &mut State, asked: &CreditTransfer) -> Result<Outcome, Refusal> {
-    let Some(payer_home) = asked.transfer.province().filter(|home| *home != state.province) else {
+/// In this order: [`Refusal::PaymentMismatch`] for a transfer of this province or a known id with different content;
+/// the stored decision; [`Refusal::RequestTooOld`] if a decision may have been pruned, the only response that decides
+/// nothing; [`Refusal::Unresolved`] if the transfer is past retention; then the checks of the amount, the payee's
+/// number and home, and [`check_payee`].
+pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Result<Outcome, Refusal> {
+    let Some(payer_home) = command.transfer.province().filter(|home| *home != state.province) else {
         return Err(Refusal::PaymentMismatch);
     };
-    if let Some(known) = state.accounts.incoming.get(&asked.transfer) {
-        if known.payee != asked.payee || known.amount != asked.amount {
+    if let Some(known) = state.accounts.incoming.get(&command.transfer) {
+        if known.payee != command.payee || known.amount != command.amount {
             return Err(Refusal::PaymentMismatch);
         }
         return known.result.map(Outcome::Credited);
     }
-    if state.can_be_forgotten(asked.transfer.issued_at()) {
+    if state.can_be_forgotten(command.transfer.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
-    let result = check_credit(state, asked);
+    let result = check_credit(state, command);
     if let Ok(account) = result {
-        let &CreditTransfer { transfer, payer, payee, amount, .. } = asked;
+        let &CreditTransfer { transfer, payer, payee, amount, .. } = command;
         let balance = movement::move_money(
             state,
             account,
@@ -214,41 +215,41 @@ pub(crate) fn credit_transfer(state: &mut State, asked: &CreditTransfer) -> Resu
         sms::tell::tell(state, payee, SmsText::TransferReceived { transfer, payer, amount, balance });
     }
     let row = IncomingTransfer {
-        id: asked.transfer,
-        payee: asked.payee,
-        amount: asked.amount,
+        id: command.transfer,
+        payee: command.payee,
+        amount: command.amount,
         result,
         at: state.now,
         index: state.index,
     };
-    state.accounts.incoming.insert(asked.transfer, row);
+    state.accounts.incoming.insert(command.transfer, row);
     result.map(Outcome::Credited)
 }
 
-fn check_credit(state: &State, asked: &CreditTransfer) -> Result<AccountId, Refusal> {
-    if state.is_too_old(asked.transfer.issued_at()) {
-        // Nobody counts on it any more, and it is sure that it was never credited: the payer's
-        // province gives the money back on this, which is kept like any other decision.
+fn check_credit(state: &State, command: &CreditTransfer) -> Result<AccountId, Refusal> {
+    if state.is_too_old(command.transfer.issued_at()) {
+        // The transfer is past retention but provably was never credited. This refusal is stored like any other
+        // decision, and the payer's province returns the money.
         return Err(Refusal::Unresolved);
     }
-    asked.amount.check_request()?;
+    command.amount.check_request()?;
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }
-    home_check::check_home(state, asked.payee, state.province, asked.epoch)?;
-    check_payee(state, asked.payee, asked.amount)
+    home_check::check_home(state, command.payee, state.province, command.epoch)?;
+    check_payee(state, command.payee, command.amount)
 }
 
-/// The answer of the payee's home province to a transfer. Payer's home province.
+/// Records the response of the payee's home province to a transfer. Runs in the payer's home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordTransferCredit {
-    /// The transfer that was answered.
+    /// The transfer.
     pub transfer: TransferId,
-    /// Credited, or the refusal; then the payer gets the money back.
+    /// `Ok` if credited; on a refusal the money is returned to the payer.
     pub result: Result<(), Refusal>,
 }
 
-/// Records what the payee's province answered. Harmless when repeated: the first answer stands.
+/// Records the response of the payee's province. Idempotent: the first response is final.
 ///
 /// # Errors
 /// [`Refusal::TransferNotFound`].
@@ -263,8 +264,8 @@ pub(crate) fn record_transfer_credit(
     state.end_effect(transfer.waits_for);
     match result {
         Ok(()) => {
-            let account = state.accounts.by_id.get_mut(&transfer.payer_account).expect("an account is kept for ever");
-            close_one(account);
+            let account = state.accounts.by_id.get_mut(&transfer.payer_account).expect("accounts are never removed");
+            decrement_open_orders(account);
         }
         #[cfg(feature = "mutants")]
         Err(_) if state.is_mutant(crate::base::mutant::Mutant::HoldNeverReleased) => {}
@@ -278,7 +279,7 @@ pub(crate) fn record_transfer_credit(
     Ok(Outcome::Transfer(id))
 }
 
-/// The money comes back as if it had never left.
+/// Returns a refused transfer to the payer as a reversal, which also restores the daily limit.
 fn return_transfer(state: &mut State, transfer: &Transfer) {
     let &Transfer { id, payee, payee_home, amount, .. } = transfer;
     let balance = movement::move_money(

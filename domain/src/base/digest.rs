@@ -1,7 +1,7 @@
-//! Digests that replicas compare: of what every log entry did (running), and of all rows (content).
+//! Digests for detecting replica divergence: a running digest over log entries, and a content digest over all rows.
 //!
-//! Values are fed through serde in one fixed form (little-endian, lengths as 64 bits, variants by
-//! number), so equal values give equal digests whatever machine or compiler made the replica.
+//! Values are hashed through serde in a fixed encoding (little-endian, 64-bit lengths, variants by index), so digests
+//! do not depend on the machine or the compiler.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use serde::ser::Serialize;
 use serde::{Deserialize, Serializer, ser};
 use xxhash_rust::xxh3::Xxh3;
 
-/// Log entries whose digest is kept, so that a leader's digest can be compared a while later.
+/// Number of recent log entries whose digest is kept for comparison with the leader's.
 pub const DIGESTS_KEPT: usize = 4_096;
 
 /// The digests of the last [`DIGESTS_KEPT`] log entries.
@@ -31,8 +31,8 @@ impl DigestRing {
     }
 }
 
-/// The digest of one log entry in the making. The buffer holds what one command left behind, so it
-/// stays in the processor's cache; it is reused, and no part of the state.
+/// Incremental digest of the log entry being applied. The buffer holds the output of one command only, so it stays in
+/// the CPU cache. It is reused and is not part of the replicated state.
 #[derive(Default)]
 pub(crate) struct EntryDigest {
     bytes: Vec<u8>,
@@ -56,13 +56,13 @@ impl EntryDigest {
         feed(&mut self.bytes, value);
     }
 
-    /// A command is done: what it left behind goes into the hash.
+    /// Flushes the output of the finished command into the hash.
     pub(crate) fn end_command(&mut self) {
         self.hasher.update(&self.bytes);
         self.bytes.clear();
     }
 
-    /// Chains what was fed to the digest before.
+    /// Returns the digest of the entry, chained to the previous digest `before`, and resets the hasher.
     pub(crate) fn chain(&mut self, before: u128) -> u128 {
         self.feed(&before);
         self.end_command();
@@ -72,7 +72,7 @@ impl EntryDigest {
     }
 }
 
-/// The digest of values one behind the other, however many bytes they are.
+/// Streaming digest of a sequence of values of any size.
 #[derive(Default)]
 pub(crate) struct ContentDigest(Buffered);
 
@@ -87,15 +87,15 @@ impl ContentDigest {
     }
 }
 
-/// Bytes on their way into a hash, in pieces that are worth its while.
+/// A write buffer in front of the hasher, which is faster on large chunks.
 #[derive(Default)]
 struct Buffered {
     bytes: Vec<u8>,
     hasher: Xxh3,
 }
 
-/// Size of such a piece.
-const PIECE_BYTES: usize = 16 << 10;
+/// Buffer size at which [`Buffered`] is flushed, in bytes.
+const CHUNK_BYTES: usize = 16 << 10;
 
 impl Buffered {
     fn flush(&mut self) {
@@ -108,11 +108,11 @@ pub(crate) fn feed<B: Bytes, T: Serialize + ?Sized>(bytes: &mut B, value: &T) {
     value.serialize(Feed(bytes)).expect("feeding a digest can only fail on values that MPSS does not have");
 }
 
-/// Where bytes go.
+/// A sink for serialized bytes.
 pub(crate) trait Bytes {
     fn put(&mut self, bytes: &[u8]);
 
-    /// The bytes that follow are those of a struct of this name.
+    /// Called with the name of a struct before its bytes are written.
     fn begins(&mut self, _name: &'static str) {}
 }
 
@@ -125,7 +125,7 @@ impl Bytes for Vec<u8> {
 impl Bytes for Buffered {
     fn put(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
-        if self.bytes.len() >= PIECE_BYTES {
+        if self.bytes.len() >= CHUNK_BYTES {
             self.flush();
         }
     }
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn different_values_are_fed_differently() {
+    fn different_values_have_different_digests() {
         let values = [
             digest_of(&("ab", "c")),
             digest_of(&("a", "bc")),
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_digests_are_kept() {
+    fn ring_keeps_only_newest_digests() {
         let mut ring = DigestRing::default();
         let last = DIGESTS_KEPT as u64 + 10;
         for index in (0..=last).filter(|index| index % 7 != 0) {
@@ -361,8 +361,8 @@ mod tests {
     }
 
     #[test]
-    fn a_digest_is_the_same_on_every_machine() {
-        // Frozen: replicas of two versions compare these.
+    fn digest_matches_golden_value() {
+        // This value must never change: replicas of different releases compare digests.
         assert_eq!(digest_of(&(7_u64, Some("支付"), [Money::fen(-5)])), GOLDEN);
     }
 

@@ -1,9 +1,9 @@
-//! Ids, times and amounts as text, written digit by digit: `write!` with padded numbers takes five times as long, and an
-//! answer has two dozen of them.
+//! Fast decimal formatting of ids, times and amounts. `write!` with padded numbers is five times slower, and one
+//! response contains about two dozen of them.
 
 use std::fmt;
 
-/// The longest is a time in a year of nine digits.
+/// Buffer capacity in bytes. The longest output is a timestamp with a nine-digit year.
 const BYTES_MAX: usize = 32;
 
 /// `00` to `99`.
@@ -29,7 +29,7 @@ pub(crate) fn fill(digits: &mut [u8], mut number: u64) {
     }
 }
 
-/// A short ASCII text on the stack.
+/// A short ASCII string on the stack.
 #[derive(Default)]
 pub(crate) struct Digits {
     bytes: [u8; BYTES_MAX],
@@ -37,7 +37,7 @@ pub(crate) struct Digits {
 }
 
 impl Digits {
-    /// Adds an ASCII character.
+    /// Appends an ASCII character.
     #[inline]
     pub(crate) fn letter(&mut self, letter: u8) -> &mut Self {
         self.bytes[self.length] = letter;
@@ -45,7 +45,7 @@ impl Digits {
         self
     }
 
-    /// Adds a number, with leading zeros up to `WIDTH` digits.
+    /// Appends a number, zero-padded to at least `WIDTH` digits.
     #[inline]
     pub(crate) fn number<const WIDTH: usize>(&mut self, number: u64) -> &mut Self {
         if number >= const { 10_u64.pow(WIDTH as u32) } {
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_padded_and_never_cut() {
+    fn numbers_are_padded_and_never_truncated() {
         for number in [0, 7, 99, 100, 999, 1_000, 123_456, u64::MAX] {
             let mut text = Digits::default();
             assert_eq!(text.letter(b'-').number::<3>(number).as_bytes(), format!("-{number:03}").as_bytes());

@@ -8,7 +8,7 @@ use bincode::error::DecodeError;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Most memory that one decoded value may claim, in bytes, so that a corrupt length cannot exhaust memory.
+/// Memory limit for one decoded value, in bytes, so that a corrupt length cannot exhaust memory.
 const DECODE_BYTES_MAX: usize = 64 << 20;
 
 const CONFIG: Configuration<LittleEndian, Varint, Limit<DECODE_BYTES_MAX>> =

@@ -1,15 +1,14 @@
-//! Issues identities from log time: equal logs issue equal identities, and none is issued twice even
-//! when log time stands still.
+//! Deterministic id generator. Ids are derived from log time, and are unique even if log time does not advance.
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{IssuedId, ProvinceId};
 use crate::base::time::LogTime;
 
-/// Identities count milliseconds from here; an earlier log time is lifted to it.
+/// The id epoch, 2020-01-01 UTC, in Unix ms. Earlier log times are clamped to it.
 const FIRST_MS: u64 = 1_577_836_800_000;
 
-/// The last identity issued: its millisecond, and its serial number inside that millisecond.
+/// Generator state: the millisecond and the serial number of the last id issued.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct IdSource {
     ms: u64,
@@ -17,8 +16,8 @@ pub(crate) struct IdSource {
 }
 
 impl IdSource {
-    /// The next identity of `province` at `now`. When a millisecond is used up the next one is
-    /// begun, ahead of log time.
+    /// Returns the next id of `province` at `now`. When the serial numbers of a millisecond are exhausted, the
+    /// generator moves to the next millisecond, ahead of log time.
     pub(crate) fn issue<I: IssuedId>(&mut self, now: LogTime, province: ProvinceId) -> I {
         let at = now.0.max(FIRST_MS);
         if at > self.ms {
@@ -38,10 +37,10 @@ mod tests {
     use crate::base::ids::OrderId;
 
     #[test]
-    fn never_issues_twice_while_log_time_stands_still() {
+    fn ids_are_unique_at_constant_log_time() {
         let province = ProvinceId::new(44).expect("Guangdong");
         let mut source = IdSource::default();
-        // Times before 2020 share one millisecond, so they must roll on as well.
+        // Times before 2020 are clamped to one millisecond, so they must roll over as well.
         for now in [LogTime(0), LogTime(1_000), LogTime(1_795_437_296_789)] {
             let mut last: OrderId = source.issue(now, province);
             for _ in 0..200_000 {

@@ -1,5 +1,5 @@
-//! Identifiers. Orders, payments and whatever else is issued sort by time and name the province
-//! that issued them (product §4).
+//! Identifiers. Generated ids, such as those of orders and payments, sort by time and encode the issuing province
+//! (product §4).
 
 use std::fmt;
 use std::str::FromStr;
@@ -22,25 +22,25 @@ impl ProvinceId {
         63, 64, 65,
     ];
 
-    /// The province with this code, or `None` when there is no such province.
+    /// Returns the province with this code, or `None` if there is none.
     #[must_use]
     pub fn new(code: u8) -> Option<Self> {
         (code == 0 || Self::ALL.binary_search(&code).is_ok()).then_some(Self(code))
     }
 
-    /// The numeric code.
+    /// Returns the numeric code.
     #[must_use]
     pub const fn code(self) -> u8 {
         self.0
     }
 
-    /// True for the national platform.
+    /// Returns `true` for the national platform.
     #[must_use]
     pub const fn is_national(self) -> bool {
         self.0 == 0
     }
 
-    /// The Chinese name.
+    /// Returns the Chinese name.
     #[must_use]
     pub const fn name_zh(self) -> &'static str {
         match self.0 {
@@ -79,7 +79,7 @@ impl ProvinceId {
         }
     }
 
-    /// The English name.
+    /// Returns the English name.
     #[must_use]
     pub const fn name_en(self) -> &'static str {
         match self.0 {
@@ -143,28 +143,28 @@ impl FromStr for ProvinceId {
 pub struct Msisdn(u64);
 
 impl Msisdn {
-    /// The number, or `None` unless it has 11 digits and starts with 1.
+    /// Returns the number, or `None` unless it has 11 digits and starts with 1.
     #[must_use]
     pub const fn new(number: u64) -> Option<Self> {
         if number >= 10_000_000_000 && number < 20_000_000_000 { Some(Self(number)) } else { None }
     }
 
-    /// In the place of a subscriber, in a call that moves none's money.
+    /// Placeholder for calls that involve no subscriber.
     pub(crate) const NOBODY: Self = Self(0);
 
-    /// The 11 digits as a number.
+    /// Returns the 11 digits as an integer.
     #[must_use]
     pub const fn number(self) -> u64 {
         self.0
     }
 
-    /// The first seven digits, by which the number plan is looked up.
+    /// Returns the first seven digits, the lookup key of the number plan.
     #[must_use]
     pub const fn prefix(self) -> u32 {
         (self.0 / 10_000) as u32
     }
 
-    /// The number with its middle hidden, as it may appear in logs: `189****1234`.
+    /// Returns the number with its middle digits masked, for logs: `189****1234`.
     #[must_use]
     pub fn masked(self) -> String {
         format!("{}****{:04}", self.0 / 100_000_000, self.0 % 10_000)
@@ -178,15 +178,15 @@ impl fmt::Display for Msisdn {
 }
 
 impl fmt::Debug for Msisdn {
-    /// Masked: debug output ends in logs.
+    /// Masks the number, because debug output is written to logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.masked())
     }
 }
 
 impl Msisdn {
-    /// A number as people and telephones write it: with blanks, dashes, dots or brackets between its digits, full-width, with
-    /// marks around it that nobody sees, and with `00` for `+`. `None` when it is no subscriber's.
+    /// Parses a number leniently: accepts spaces, dashes, dots, brackets, full-width digits, invisible formatting
+    /// characters and `00` for `+`. Returns `None` if it is not a subscriber number.
     #[must_use]
     pub fn as_written(text: &str) -> Option<Self> {
         let bare = without_grouping(text);
@@ -196,7 +196,7 @@ impl Msisdn {
 
 impl FromStr for Msisdn {
     type Err = IdError;
-    /// Accepts `+86`, `86` and `tel:` in front and normalises them away.
+    /// Accepts and strips the prefixes `tel:`, `+86` and `86`.
     fn from_str(text: &str) -> Result<Self, IdError> {
         const WHAT: IdError = IdError("a subscriber number has 11 digits and starts with 1");
         let text = text.strip_prefix("tel:").unwrap_or(text);
@@ -209,8 +209,8 @@ impl FromStr for Msisdn {
     }
 }
 
-/// Digits as people type and copy them: full-width ones become plain, and what groups or surrounds them goes, such as blanks,
-/// dashes, dots, brackets and marks of the direction of writing. All other letters stay.
+/// Normalises typed or pasted digits: converts full-width characters to ASCII and removes separators such as spaces,
+/// dashes, dots, brackets and bidirectional marks. Other characters are kept.
 #[must_use]
 pub fn without_grouping(text: &str) -> String {
     let groups = |letter: char| {
@@ -221,7 +221,7 @@ pub fn without_grouping(text: &str) -> String {
     text.chars().map(half_width).filter(|letter| !groups(*letter)).collect()
 }
 
-/// The ASCII letter that a full-width one stands for; all others stay.
+/// Converts a full-width character to its ASCII equivalent; returns other characters unchanged.
 #[must_use]
 pub fn half_width(letter: char) -> char {
     match letter {
@@ -231,19 +231,19 @@ pub fn half_width(letter: char) -> char {
     }
 }
 
-/// One subscriber's code, unique in the nation: province, serial number, check digit (Luhn).
+/// A subscriber's nationally unique customer code: province, serial number and Luhn check digit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CustomerCode(u64);
 
 impl CustomerCode {
-    /// The code of the `serial`-th subscriber of a province.
+    /// Returns the code of the `serial`-th subscriber of a province.
     #[must_use]
     pub fn issue(province: ProvinceId, serial: u64) -> Self {
         let body = u64::from(province.code()) * 10_000_000_000 + serial % 10_000_000_000;
         Self(body * 10 + luhn_check_digit(body))
     }
 
-    /// The code as a number (13 digits, leading zeros left out).
+    /// Returns the 13-digit code as an integer.
     #[must_use]
     pub const fn number(self) -> u64 {
         self.0
@@ -267,26 +267,26 @@ impl fmt::Display for CustomerCode {
     }
 }
 
-/// The parts of an issued identity: 41 bits of milliseconds since 2020-01-01 UTC, 7 bits of province,
-/// 16 bits of serial number inside the millisecond.
+/// 2020-01-01 UTC in Unix ms. A generated id consists of 41 bits of milliseconds since this epoch, 7 bits of province
+/// and a 16-bit serial number within the millisecond.
 const EPOCH_2020_MS: u64 = 1_577_836_800_000;
 
 const SERIAL_BITS: u32 = 16;
 
 const PROVINCE_BITS: u32 = 7;
 
-/// What every issued identity shares.
+/// Common interface of generated ids.
 pub trait IssuedId: Copy + Ord + fmt::Display {
-    /// The letter its text starts with.
+    /// The first letter of the id's string form.
     const LETTER: char;
 
-    /// The identity with these bits.
+    /// Creates an id from its bits.
     fn from_bits(bits: u64) -> Self;
 
-    /// The identity's 64 bits; they sort by time.
+    /// Returns the id's 64 bits, which sort by time.
     fn bits(self) -> u64;
 
-    /// The identity issued at `at` by `province` as number `serial` inside that millisecond.
+    /// Creates the id that `province` issues at `at` as number `serial` within that millisecond.
     fn issue(at: LogTime, province: ProvinceId, serial: u16) -> Self {
         let ms = at.0.saturating_sub(EPOCH_2020_MS);
         Self::from_bits(
@@ -294,18 +294,18 @@ pub trait IssuedId: Copy + Ord + fmt::Display {
         )
     }
 
-    /// Log time at which it was issued.
+    /// Returns the log time at which the id was issued.
     fn issued_at(self) -> LogTime {
         LogTime((self.bits() >> (SERIAL_BITS + PROVINCE_BITS)) + EPOCH_2020_MS)
     }
 
-    /// The province that issued it. `None` for bits that no province could have issued.
+    /// Returns the issuing province, or `None` if the bits hold no valid province code.
     fn province(self) -> Option<ProvinceId> {
         ProvinceId::new((self.bits() >> SERIAL_BITS) as u8 & 0x7f)
     }
 }
 
-/// An issued id of any kind, where records and files name one of several.
+/// A type-erased generated id, for records and files that can refer to several kinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct AnyId {
     bits: u64,
@@ -313,13 +313,13 @@ pub struct AnyId {
 }
 
 impl AnyId {
-    /// The same id without its type.
+    /// Erases the type of `id`.
     #[must_use]
     pub fn of<I: IssuedId>(id: I) -> Self {
         Self { bits: id.bits(), letter: I::LETTER as u8 }
     }
 
-    /// The same id with its type; `None` when it is of another kind.
+    /// Returns the typed id, or `None` if it is of another kind.
     #[must_use]
     pub fn as_id<I: IssuedId>(self) -> Option<I> {
         (self.letter == I::LETTER as u8).then(|| I::from_bits(self.bits))
@@ -337,19 +337,19 @@ impl AnyId {
         self.bits
     }
 
-    /// See [`IssuedId::issued_at`].
+    /// Returns the log time at which the id was issued.
     #[must_use]
     pub fn issued_at(self) -> LogTime {
         OrderId(self.bits).issued_at()
     }
 
-    /// See [`IssuedId::province`].
+    /// Returns the issuing province, or `None` if the bits hold no valid province code.
     #[must_use]
     pub fn province(self) -> Option<ProvinceId> {
         OrderId(self.bits).province()
     }
 
-    /// Appends its text.
+    /// Appends the string form to `out`.
     pub(crate) fn push_to(self, out: &mut Vec<u8>) {
         out.extend_from_slice(self.text().as_bytes());
     }
@@ -373,7 +373,7 @@ impl AnyId {
 impl fmt::Display for AnyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = self.text();
-        // A letter that came over the wire may be any byte.
+        // A deserialized letter can be any byte.
         if self.letter.is_ascii() { text.write(f) } else { f.write_str(&String::from_utf8_lossy(text.as_bytes())) }
     }
 }
@@ -415,7 +415,7 @@ fn parse_issued(letter: char, text: &str) -> Option<u64> {
     Some((ms << (SERIAL_BITS + PROVINCE_BITS)) | (u64::from(province.code()) << SERIAL_BITS) | u64::from(serial))
 }
 
-/// Names that others give: up to 32 printable ASCII characters without spaces.
+/// Defines externally assigned names: up to 32 printable ASCII characters without spaces.
 macro_rules! given_names {
     ($($(#[$doc:meta])* $name:ident $what:literal;)*) => {$(
         $(#[$doc])*
@@ -450,7 +450,7 @@ macro_rules! given_names {
 }
 
 given_names! {
-    /// The name of a person, a token or a channel.
+    /// The name of a staff user, a token or a channel.
     StaffName "a name has 1 to 32 visible ASCII characters";
     /// Batch id; issued by the SP.
     BatchId "a batch id has 1 to 32 printable ASCII characters without spaces";
@@ -458,7 +458,7 @@ given_names! {
     BillNumber "a bill number has 1 to 32 printable ASCII characters without spaces";
     /// Draw number (期次); issued by the SP.
     DrawId "a draw id has 1 to 32 printable ASCII characters without spaces";
-    /// Goods reference; issued by the SP that uploads them.
+    /// An SP's own reference for a product that it uploads.
     GoodsReference "a reference has 1 to 32 printable ASCII characters without spaces";
     /// Tracking number of a parcel; issued by the carrier.
     TrackingNumber "a tracking number has 1 to 32 printable ASCII characters without spaces";
@@ -466,7 +466,7 @@ given_names! {
     UppNumber "a number of the UPP has 1 to 32 printable ASCII characters without spaces";
     /// Id of a key that an SP signs with; unique within the SP.
     SpKeyId "a key id has 1 to 32 printable ASCII characters without spaces";
-    /// Name of the layout of a counterparty's files.
+    /// Name of a counterparty's file layout.
     LayoutName "a layout's name has 1 to 32 printable ASCII characters without spaces";
 }
 
@@ -514,11 +514,11 @@ issued_ids! {
     TopUpId 'U' "a top-up id looks like U20260101120000000-44-00001";
     /// A service provider; issued where it was admitted.
     SpId 'S' "an SP id looks like S20260101120000000-44-00001";
-    /// An application for the admission of an SP; issued by the province that took it.
+    /// An SP's application for admission; issued by the province that received it.
     SpApplicationId 'L' "an SP application id looks like L20260101120000000-44-00001";
-    /// An act that needs a second person.
+    /// An approval request (maker-checker).
     ActId 'M' "an act id looks like M20260101120000000-44-00001";
-    /// A card that a bank binds to a number; issued by the number's home province.
+    /// A binding of a bank card to a number; issued by the number's home province.
     BindingId 'B' "a binding id looks like B20260101120000000-44-00001";
     /// A call to an external system; issued by the home province.
     CallId 'C' "a call id looks like C20260101120000000-44-00001";
@@ -526,56 +526,56 @@ issued_ids! {
     AwardId 'W' "an award id looks like W20260101120000000-44-00001";
     /// A binding request (绑卡申请); issued by the home province.
     BindingRequestId 'Q' "a wish id looks like Q20260101120000000-44-00001";
-    /// A product; issued where it was uploaded, which is where it is sold.
+    /// A product; issued by the province where it is uploaded and sold.
     ProductId 'G' "a product id looks like G20260101120000000-44-00001";
-    /// The reconciliation of one counterparty and one day.
+    /// A reconciliation run for one counterparty and one day.
     RunId 'X' "a run id looks like X20260101120000000-44-00001";
-    /// Something that two books do not agree on.
+    /// A difference found by reconciliation.
     DifferenceId 'D' "a difference id looks like D20260101120000000-44-00001";
     /// An adjustment of differences.
     AdjustmentId 'J' "an adjustment id looks like J20260101120000000-44-00001";
     /// A settlement with a counterparty.
     SettlementId 'N' "a settlement id looks like N20260101120000000-44-00001";
-    /// An instruction to the bank.
+    /// A payout instruction file for the bank.
     PayoutFileId 'I' "a payout file id looks like I20260101120000000-44-00001";
 }
 
-/// The number of an effect; ascending in the order of events.
+/// The sequence number of an effect, in creation order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct EffectId(pub u64);
 
-/// Where a record stands: log index and place inside the entry. Ascending in the order of events.
+/// The position of a journal record: log index and offset within the entry. Positions sort chronologically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RecordPosition(u64);
 
 impl RecordPosition {
-    const PLACE_BITS: u32 = 16;
+    const OFFSET_BITS: u32 = 16;
 
-    /// The `place`-th record of log entry `index`.
+    /// Returns the position of the `offset`-th record of log entry `index`.
     #[must_use]
-    pub const fn new(index: u64, place: u16) -> Self {
-        Self((index << Self::PLACE_BITS) | place as u64)
+    pub const fn new(index: u64, offset: u16) -> Self {
+        Self((index << Self::OFFSET_BITS) | offset as u64)
     }
 
-    /// The log entry.
+    /// Returns the log index.
     #[must_use]
     pub const fn index(self) -> u64 {
-        self.0 >> Self::PLACE_BITS
+        self.0 >> Self::OFFSET_BITS
     }
 
-    /// The place inside the entry.
+    /// Returns the offset within the entry.
     #[must_use]
     pub const fn place(self) -> u16 {
         (self.0 & 0xffff) as u16
     }
 
-    /// Log index and place packed into one number.
+    /// Returns the log index and the offset packed into one integer.
     #[must_use]
     pub const fn number(self) -> u64 {
         self.0
     }
 
-    /// The position with this number.
+    /// Creates a position from its packed form.
     #[must_use]
     pub const fn from_number(number: u64) -> Self {
         Self(number)
@@ -587,15 +587,15 @@ impl RecordPosition {
 pub enum RailName {
     /// 通信账户: the phone bill, charged by the ISMP.
     Communication,
-    /// 银行账户, real-time: a purchase (0200) takes the money at once.
+    /// 银行账户, real-time: a purchase (0200) debits immediately.
     BankRealTime,
     /// 银行账户, pre-freeze: a hold (0100), completed after the delivery.
     BankPreFreeze,
-    /// 充值卡平台: recharge cards, whose money comes in. No account stands on it.
+    /// 充值卡平台: recharge cards. Inbound only; backs no account.
     Recharge,
-    /// 虚拟账户 that the UPP keeps: reserved, then captured.
+    /// 虚拟账户 held at the UPP: reserved, then captured.
     Upp,
-    /// 备付金存管银行: payouts, which go by file and are answered by the bank's statement. No account stands on it.
+    /// 备付金存管银行, the custody bank: payouts, sent by file and confirmed by the bank statement. Backs no account.
     Custody,
 }
 
@@ -604,7 +604,7 @@ impl RailName {
     pub const ALL: [Self; 5] =
         [Self::Communication, Self::BankRealTime, Self::BankPreFreeze, Self::Recharge, Self::Upp];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -623,7 +623,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_issued_id_names_its_province_and_sorts_by_time() {
+    fn issued_id_encodes_province_and_sorts_by_time() {
         let province = ProvinceId::new(44).expect("Guangdong");
         let at = LogTime(1_795_437_296_789);
         let first = OrderId::issue(at, province, 17);

@@ -1,4 +1,4 @@
-//! Money, identities, time, tables, digests, refusals: what every rule is made of. No payment word stands here.
+//! Basic types that all rules use: money, ids, time, tables, digests and refusals. Contains no payment logic.
 
 pub mod digest;
 mod digits;

@@ -1,4 +1,4 @@
-//! Money: whole fen in 64 bits, never a float, never silently wrapped.
+//! Monetary amounts as 64-bit integers of fen, with checked arithmetic.
 
 use std::fmt;
 use std::iter::Sum;
@@ -15,47 +15,47 @@ pub struct Money(i64);
 impl Money {
     /// Zero fen.
     pub const ZERO: Self = Self(0);
-    /// The largest amount any single request may name: 10 million yuan. It keeps every sum of
-    /// request amounts far from the ends of 64 bits.
+    /// The largest amount that one request may specify: 10 million yuan. It keeps sums of request amounts far from
+    /// 64-bit overflow.
     pub const REQUEST_MAX: Self = Self(1_000_000_000);
 
-    /// An amount of `fen`.
+    /// Creates an amount from fen.
     #[must_use]
     pub const fn fen(fen: i64) -> Self {
         Self(fen)
     }
 
-    /// An amount of whole yuan.
+    /// Creates an amount from whole yuan.
     #[must_use]
     pub const fn yuan(yuan: i64) -> Self {
         Self(yuan * 100)
     }
 
-    /// The amount in fen.
+    /// Returns the amount in fen.
     #[must_use]
     pub const fn as_fen(self) -> i64 {
         self.0
     }
 
-    /// True above zero.
+    /// Returns `true` if the amount is greater than zero.
     #[must_use]
     pub const fn is_positive(self) -> bool {
         self.0 > 0
     }
 
-    /// True below zero.
+    /// Returns `true` if the amount is less than zero.
     #[must_use]
     pub const fn is_negative(self) -> bool {
         self.0 < 0
     }
 
-    /// The amount without its sign.
+    /// Returns the absolute value.
     #[must_use]
     pub const fn abs(self) -> Self {
         Self(self.0.abs())
     }
 
-    /// Checks that one request may move this amount.
+    /// Checks that the amount is valid for a single request.
     ///
     /// # Errors
     /// [`Refusal::AmountOutOfRange`] unless it is positive and at most [`Money::REQUEST_MAX`].
@@ -63,19 +63,19 @@ impl Money {
         if self.is_positive() && self <= Self::REQUEST_MAX { Ok(()) } else { Err(Refusal::AmountOutOfRange) }
     }
 
-    /// Sum, or `None` past 64 bits.
+    /// Returns the sum, or `None` on overflow.
     #[must_use]
     pub fn checked_add(self, other: Self) -> Option<Self> {
         self.0.checked_add(other.0).map(Self)
     }
 
-    /// Difference, or `None` past 64 bits.
+    /// Returns the difference, or `None` on overflow.
     #[must_use]
     pub fn checked_sub(self, other: Self) -> Option<Self> {
         self.0.checked_sub(other.0).map(Self)
     }
 
-    /// Product with a quantity, or `None` past 64 bits.
+    /// Returns the amount multiplied by `quantity`, or `None` on overflow.
     #[must_use]
     pub fn checked_mul(self, quantity: u32) -> Option<Self> {
         self.0.checked_mul(i64::from(quantity)).map(Self)
@@ -85,18 +85,18 @@ impl Money {
 impl std::ops::Add for Money {
     type Output = Self;
     /// # Panics
-    /// Past 64 bits: amounts are bounded by [`Money::REQUEST_MAX`] at the door, so this is a bug.
+    /// On overflow, which is a bug: request amounts are limited to [`Money::REQUEST_MAX`].
     fn add(self, other: Self) -> Self {
-        self.checked_add(other).expect("amounts are bounded at the door")
+        self.checked_add(other).expect("amount overflow")
     }
 }
 
 impl std::ops::Sub for Money {
     type Output = Self;
     /// # Panics
-    /// Past 64 bits: amounts are bounded by [`Money::REQUEST_MAX`] at the door, so this is a bug.
+    /// On overflow, which is a bug: request amounts are limited to [`Money::REQUEST_MAX`].
     fn sub(self, other: Self) -> Self {
-        self.checked_sub(other).expect("amounts are bounded at the door")
+        self.checked_sub(other).expect("amount overflow")
     }
 }
 
@@ -126,7 +126,7 @@ impl Sum for Money {
 }
 
 impl fmt::Display for Money {
-    /// Yuan with two places: `12.30`, `-0.05`.
+    /// Formats as yuan with two decimals: `12.30`, `-0.05`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (mut text, fen) = (Digits::default(), self.0.unsigned_abs());
         if self.0 < 0 {
@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn prints_yuan_with_two_places() {
+    fn displays_yuan_with_two_decimals() {
         for (fen, text) in
             [(0, "0.00"), (5, "0.05"), (-5, "-0.05"), (1_230, "12.30"), (i64::MIN, "-92233720368547758.08")]
         {
@@ -150,8 +150,8 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "bounded at the door")]
-    fn a_sum_past_64_bits_stops_the_machine() {
+    #[should_panic(expected = "amount overflow")]
+    fn overflowing_sum_panics() {
         let _ = Money::fen(i64::MAX) + Money::fen(1);
     }
 }

@@ -1,18 +1,18 @@
-//! Deliberate faults, compiled in only with the feature `mutants`: what a proof must find.
+//! Mutants: deliberate bugs that the tests and simulations must detect. Compiled only with the feature `mutants`.
 
 use std::sync::OnceLock;
 
 macro_rules! mutants {
     ($($(#[doc = $doc:literal])* $name:ident = $word:literal;)*) => {
-        /// One deliberate fault.
+        /// A deliberate bug.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Mutant { $($(#[doc = $doc])* $name,)* }
 
         impl Mutant {
-            /// All faults.
+            /// All mutants.
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// Its name on a command line.
+            /// Returns the name used on the command line.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$name => $word,)* }
@@ -22,102 +22,102 @@ macro_rules! mutants {
 }
 
 mutants! {
-    /// The serving side forgets to book what a home province paid: clearing does not net to zero.
+    /// The serving province does not post a home province's payment, so clearing does not net to zero.
     ClearingOneSide = "clearing-one-side";
-    /// A repeated request is taken for a new one: it debits twice.
+    /// A retried request is treated as new and debits twice.
     DoubleDebitOnRetry = "double-debit-on-retry";
-    /// Money is credited and nothing debited for it: the replica stops.
+    /// A credit is posted without its debit, which stops the replica.
     CreditWithoutDebit = "credit-without-debit";
-    /// A payment that comes after its own reversal debits all the same.
+    /// A payment that arrives after its own reversal still debits.
     LateDebitRevives = "late-debit-revives";
-    /// A transfer that the payee's province refuses stays set aside: the payer never gets it back.
+    /// A transfer that the payee's province refuses is never returned to the payer.
     HoldNeverReleased = "hold-never-released";
-    /// `apply` does not look at the daily limit; whoever proposes has looked at it before.
+    /// `apply` does not check the daily limit, as if the proposer's check were enough.
     LimitOutsideApply = "limit-outside-apply";
-    /// A province debits subscribers who are at home elsewhere under its own number plan.
+    /// A province debits subscribers whose home is another province according to its own number plan.
     DebitAtWrongProvince = "debit-at-wrong-province";
-    /// Answers of SPs are recorded in the order of a hash map.
+    /// Delivery responses of SPs are recorded in hash map order.
     DigestByMapOrder = "digest-by-map-order";
-    /// A payment that is reversed a second time gives the money back a second time.
+    /// A repeated reversal returns the money a second time.
     ReversedTwice = "reversed-twice";
-    /// A roaming product is sold to the province's own subscribers too.
+    /// A roaming product is also sold to the province's own subscribers.
     RoamingSoldToLocals = "roaming-sold-to-locals";
-    /// Nobody is told of a freeze or a thaw.
+    /// The subscriber is not notified when an account is frozen.
     FreezeNotTold = "freeze-not-told";
-    /// A thaw date passes and nothing happens.
+    /// An account stays frozen after its unfreeze date.
     ThawForgotten = "thaw-forgotten";
-    /// A call outside that is not answered is taken for refused: nothing undoes it.
+    /// An external call that times out is treated as declined and is not reversed.
     TimeoutTakenForRefusal = "timeout-taken-for-refusal";
-    /// A call outside that is given up is not undone.
+    /// An external call that is abandoned is not reversed.
     UnknownNotUndone = "unknown-not-undone";
-    /// An award number that comes again, or another one, awards the same bet once more.
+    /// A repeated or different award number awards the same bet again.
     BetAwardedTwice = "bet-awarded-twice";
-    /// A bet can be reversed although it was awarded.
+    /// A bet can be reversed after it was awarded.
     AwardedBetReversed = "awarded-bet-reversed";
-    /// `apply` does not look at the stock of cards; whoever proposes has looked at it before.
+    /// `apply` does not check the card stock, as if the proposer's check were enough.
     StockOutsideApply = "stock-outside-apply";
-    /// A card that was shown to its buyer can be reversed, and is for sale again.
+    /// A card that was revealed to its buyer can be reversed and returns to stock.
     CardReturnedThoughShown = "card-returned-though-shown";
-    /// A ticket that was checked is good for another check.
+    /// A used ticket is accepted again.
     TicketCheckedTwice = "ticket-checked-twice";
-    /// An order can be reversed, and its tickets refunded, though they were used.
+    /// An order can be reversed or refunded after its tickets were used.
     UsedTicketGivenBack = "used-ticket-given-back";
-    /// `apply` does not look whether a bill is paid; whoever proposes has asked the SP before.
+    /// `apply` does not check whether a bill is already paid, as if the proposer's query to the SP were enough.
     BillPaidTwice = "bill-paid-twice";
-    /// Any bill goes without the password, and not only those of customers paid for before.
+    /// Any bill can be paid without the password, not only bills of previously paid customers.
     AnyBillWithoutPassword = "any-bill-without-password";
-    /// What a bill has used of a day is never given back.
+    /// The daily allowance that a bill payment used is never restored.
     BillUseKept = "bill-use-kept";
-    /// An SP is sold more than it can deliver in time.
+    /// An SP receives more orders than it can deliver in time.
     SpOversold = "sp-oversold";
-    /// What a recharge card is worth is credited when the card is set aside, used or not.
+    /// The value of a recharge card is credited when the card is reserved, whether or not it is then used.
     RechargeCreditedBeforeUse = "recharge-credited-before-use";
-    /// A recharge card of which nobody knows whether it was used is not credited past the bound.
+    /// A recharge card whose use is unknown is not credited after the timeout.
     RechargeLostPastBound = "recharge-lost-past-bound";
-    /// An order number of the UPP that comes again is paid again.
+    /// A repeated UPP order number is paid again.
     UppOrderPaidTwice = "upp-order-paid-twice";
-    /// An order of the UPP that was reversed before it came is paid when it comes.
+    /// A UPP order that arrives after its own reversal is still paid.
     LateUppPaymentRevives = "late-upp-payment-revives";
-    /// A one-time payment code pays again and again in its minute.
+    /// A one-time payment code can pay repeatedly until it expires.
     CodePaysTwice = "code-pays-twice";
-    /// What completes or undoes a call is asked of the card that has come in the place of the call's.
+    /// The capture or reversal of a call uses the replacement card instead of the call's original card.
     ReplacedCardAsked = "replaced-card-asked";
-    /// The UPP is not told how a payment that was pending has ended.
+    /// The UPP is not notified of the result of a pending payment.
     UppNotTold = "upp-not-told";
-    /// A top-up by bank card in real-time mode is credited when it is asked for, before the bank has answered.
+    /// A top-up by bank card in real-time mode is credited on request, before the bank responds.
     BankTopUpCreditedUnanswered = "bank-top-up-credited-unanswered";
-    /// The CDR file that a day cut ends has the number of the one before it.
+    /// The CDR file closed by a day cut reuses the number of the previous file.
     CdrFileNumberTwice = "cdr-file-number-twice";
-    /// An SP's sale is written when the order is paid, not when it is delivered.
+    /// An SP's clearing entry is written at payment instead of at delivery.
     SaleLineBeforeDelivery = "sale-line-before-delivery";
     /// The first command after midnight is applied before the day is cut.
     CutAfterFirstCommand = "cut-after-first-command";
-    /// An item that is written off is closed, and nothing is posted for it.
+    /// A written-off item is closed without a posting.
     ItemClosedWithoutPosting = "item-closed-without-posting";
-    /// An adjustment that is approved a second time is posted a second time.
+    /// An adjustment that is approved twice is posted twice.
     CorrectionPostedTwice = "correction-posted-twice";
     /// A delivery is priced by the fee plan of the next day.
     FeeByTomorrowsPlan = "fee-by-tomorrows-plan";
-    /// The asking province writes its lines under its own day.
+    /// The requesting province dates its clearing entries with its own business day.
     DayNamedByAskingSide = "day-named-by-asking-side";
-    /// An order or a payment that has left memory is taken for one that never was.
+    /// An evicted order or payment is treated as nonexistent.
     ColdTakenForUnknown = "cold-taken-for-unknown";
-    /// A request whose answer has left memory is taken for a new one.
+    /// A request whose stored reply was evicted is treated as new.
     ColdRequestTakenForNew = "cold-request-taken-for-new";
-    /// The proof for a cold row may be that of any page.
+    /// The proof of an evicted row is accepted with any page.
     ProofOfAnyPage = "proof-of-any-page";
-    /// A row that has come back and left again may come back as it was the first time.
+    /// A row that was recalled and evicted again can be recalled in its outdated version.
     OlderRowTakenBack = "older-row-taken-back";
 }
 
 impl Mutant {
-    /// The fault of this name.
+    /// Returns the mutant with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|mutant| mutant.name() == name)
     }
 
-    /// True when this fault is planted everywhere in this process.
+    /// Returns `true` if this mutant is enabled for the whole process.
     #[must_use]
     pub fn is_planted(self) -> bool {
         planted() == Some(self)
@@ -126,13 +126,13 @@ impl Mutant {
 
 static EVERYWHERE: OnceLock<Mutant> = OnceLock::new();
 
-/// Plants a fault in every state this process makes or reads from now on, for a demonstration whose
-/// states are made deep inside replicas. The first call decides.
+/// Enables `mutant` in every state that this process creates or deserializes from now on, including those inside
+/// replicas. Only the first call has an effect.
 pub fn plant_everywhere(mutant: Mutant) {
     let _ = EVERYWHERE.set(mutant);
 }
 
-/// What a new state begins with.
+/// Returns the process-wide mutant, which new states start with.
 pub(crate) fn planted() -> Option<Mutant> {
     EVERYWHERE.get().copied()
 }

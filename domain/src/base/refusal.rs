@@ -1,11 +1,11 @@
-//! Refusals: outcomes with a stable number and name. A number is never reused or removed.
+//! Refusals: business errors with a stable number and code. A number is never reused or removed.
 //!
 //! ```text
 //!  OrderNotFound = 6001 "order_not_found" missing "订单不存在" "There is no such order.";
-//!  │               │    │                 │       └─ for the subscriber, and for the caller
-//!  │               │    │                 └─ retry: may succeed later unchanged; never: will not; missing: names nothing
-//!  │               └────┴─ stable number and name on the wire
-//!  └─ its place in the log: new lines stand at the end
+//!  │               │    │                 │       └─ messages for the subscriber and for the caller
+//!  │               │    │                 └─ retry: a retry may succeed; never: it will not; missing: not found
+//!  │               └────┴─ stable number and code in the API
+//!  └─ encoded in the log by position: add new variants at the end
 //! ```
 
 use serde::{Deserialize, Serialize};
@@ -14,57 +14,57 @@ use crate::base::time::LogTime;
 
 macro_rules! refusals {
     ($($(#[$doc:meta])* $name:ident $(($data:ty))? = $number:literal $code:literal $kind:ident $zh:literal $en:literal;)*) => {
-        /// Why a request was refused. Nothing moved.
+        /// The reason why a request was refused. No money has moved.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
         pub enum Refusal { $($(#[$doc])* $name $(($data))?,)* }
 
         impl Refusal {
-            /// The stable number.
+            /// Returns the stable number.
             #[must_use]
             pub const fn number(self) -> u16 {
                 match self { $(refusals!(@pat $name $(($data))?) => $number,)* }
             }
 
-            /// The stable name.
+            /// Returns the stable code.
             #[must_use]
             pub const fn code(self) -> &'static str {
                 match self { $(refusals!(@pat $name $(($data))?) => $code,)* }
             }
 
-            /// True when the same request may succeed later without being changed.
+            /// Returns `true` if the same request may succeed later.
             #[must_use]
             pub const fn retryable(self) -> bool {
                 match self { $(refusals!(@pat $name $(($data))?) => refusals!(@retry $kind),)* }
             }
 
-            /// True when what the request names does not exist.
+            /// Returns `true` if the request refers to something that does not exist.
             #[must_use]
             pub const fn is_missing(self) -> bool {
                 match self { $(refusals!(@pat $name $(($data))?) => refusals!(@missing $kind),)* }
             }
 
-            /// One Chinese sentence for the subscriber.
+            /// Returns the Chinese message for the subscriber.
             #[must_use]
             pub const fn text_zh(self) -> &'static str {
                 match self { $(refusals!(@pat $name $(($data))?) => $zh,)* }
             }
 
-            /// One English sentence for the caller.
+            /// Returns the English message for the caller.
             #[must_use]
             pub const fn text_en(self) -> &'static str {
                 match self { $(refusals!(@pat $name $(($data))?) => $en,)* }
             }
 
-            /// The refusal with this number, when it is one that carries no data.
+            /// Returns the refusal with this number, or `None` if there is none or it carries data.
             #[must_use]
             pub fn plain(number: u16) -> Option<Self> {
                 match number { $($number => refusals!(@plain $name $(($data))?),)* _ => None }
             }
 
-            /// Every number and name, ascending by number.
+            /// The number and code of every refusal, ascending by number.
             pub const TABLE: &'static [(u16, &'static str)] = &[$(($number, $code),)*];
 
-            /// Everything that is said of each refusal, ascending by number.
+            /// The description of every refusal, ascending by number.
             pub const LIST: &'static [RefusalText] =
                 &[$(RefusalText { number: $number, code: $code, retryable: refusals!(@retry $kind), zh: $zh, en: $en },)*];
         }
@@ -79,18 +79,18 @@ macro_rules! refusals {
     (@missing $other:ident) => { false };
 }
 
-/// What is said of a refusal, for whoever explains it.
+/// The description of a refusal, for documentation and error messages.
 #[derive(Debug, Clone, Copy)]
 pub struct RefusalText {
     /// The stable number.
     pub number: u16,
-    /// The stable name.
+    /// The stable code.
     pub code: &'static str,
-    /// True when the same request may succeed later without being changed.
+    /// Whether the same request may succeed later.
     pub retryable: bool,
-    /// One Chinese sentence for the subscriber.
+    /// The Chinese message for the subscriber.
     pub zh: &'static str,
-    /// One English sentence for the caller.
+    /// The English message for the caller.
     pub en: &'static str,
 }
 
@@ -98,14 +98,14 @@ refusals! {
     /// The request id was used before with other content.
     DuplicateRequest = 1001 "duplicate_request" never "请求号已被使用"
         "This request id was used before with other content.";
-    /// The identity is older than what is still remembered, so it can not be told from a repetition.
+    /// The id is older than the retention period, so a duplicate cannot be detected.
     RequestTooOld = 1002 "request_too_old" never "请求已过期" "The request is too old to be told from a repetition.";
 
-    /// No range of the number plan holds the number.
+    /// No range of the number plan contains the number.
     UnknownNumber = 2001 "unknown_number" missing "号码不存在" "The number is not in the number plan.";
     /// The number belongs to another operator.
     ForeignOperator = 2002 "foreign_operator" never "不是中国电信用户" "The number belongs to another operator.";
-    /// This province is not the number's home under its number plan; look it up again.
+    /// This province is not the number's home under its number plan; the sender must route again.
     NotHome = 2003 "not_home" retry "非归属省，请重新查询"
         "This province is not the number's home province; try again.";
 
@@ -124,28 +124,28 @@ refusals! {
     /// Orders that use the account are still open.
     OpenOrdersRemain = 3007 "open_orders_remain" retry "尚有未完成的订单"
         "Orders that use the account are still open.";
-    /// The limit asked for is above the ceiling of the account's kind and tier.
+    /// The requested limit exceeds the maximum for the account's kind and tier.
     LimitAboveCeiling = 3008 "limit_above_ceiling" never "限额超过上限"
         "The limit is above the ceiling of the account's kind and tier.";
-    /// The amount is above the account's limit for one payment.
+    /// The amount exceeds the account's per-payment limit.
     PerPaymentLimitExceeded = 3009 "per_payment_limit_exceeded" never "超过单笔限额"
         "The amount exceeds the account's per-payment limit.";
-    /// The amount does not fit into what is left of today's limit.
+    /// The amount exceeds the remainder of today's limit.
     DailyLimitExceeded = 3010 "daily_limit_exceeded" retry "超过当日限额"
         "The amount exceeds what is left of today's limit.";
     /// The available balance is smaller than the amount.
     InsufficientFunds = 3011 "insufficient_funds" retry "余额不足" "The available balance is too low.";
-    /// The balance would rise above the ceiling of the account's kind and tier.
+    /// The balance would exceed the maximum for the account's kind and tier.
     BalanceCeilingExceeded = 3012 "balance_ceiling_exceeded" retry "超过余额上限"
         "The balance would exceed its ceiling.";
     /// The account is not frozen.
     AccountNotFrozen = 3013 "account_not_frozen" never "账户未冻结" "The account is not frozen.";
-    /// The thaw date lies in the past.
+    /// The unfreeze date is in the past.
     ThawDateInPast = 3014 "thaw_date_in_past" never "解冻日期已过" "The unfreeze date lies in the past.";
-    /// Accounts of this kind can not be used for this operation.
+    /// Accounts of this kind cannot be used for this operation.
     AccountKindUnsupported = 3015 "account_kind_unsupported" never "不支持该账户类型"
         "This kind of account cannot be used here.";
-    /// A limit is not positive, or the one per payment is above the one per day.
+    /// A limit is not positive, or the per-payment limit exceeds the daily limit.
     InvalidLimit = 3016 "invalid_limit" never "限额无效"
         "The limit is not positive, or the one per payment is above the one per day.";
     /// The account is frozen already.
@@ -153,10 +153,10 @@ refusals! {
 
     /// The payment password is wrong; the attempt was counted.
     WrongPassword = 4001 "wrong_password" never "支付密码错误" "The payment password is wrong.";
-    /// Too many wrong passwords today; locked until the log time given.
+    /// Too many wrong passwords today; locked until the given log time.
     PasswordLocked(LogTime) = 4002 "password_locked" retry "支付密码已锁定"
         "The payment password is locked after too many wrong attempts.";
-    /// The password was changed while the request was under way; not counted, send again.
+    /// The password changed while the request was in flight. The attempt was not counted and can be retried.
     PasswordChanged = 4003 "password_changed" retry "支付密码已变更，请重试"
         "The payment password was changed meanwhile; send the request again.";
 
@@ -168,18 +168,18 @@ refusals! {
     ProductNotFound = 5003 "product_not_found" missing "商品不存在" "There is no such product.";
     /// The product is not on sale.
     ProductNotPublished = 5004 "product_not_published" never "商品未上架" "The product is not on sale.";
-    /// The product is not for this subscriber, here and now.
+    /// The product's scope excludes this subscriber at the current location.
     NotVisible(HiddenBecause) = 5005 "not_visible" never "您当前无法购买该商品"
         "The product is not available to this subscriber here and now.";
     /// The product is out of stock.
     OutOfStock = 5006 "out_of_stock" retry "商品已售罄" "The product is out of stock.";
-    /// Whoever uploaded a product must not review it.
+    /// The uploader of a product must not review it.
     ReviewedByUploader = 5007 "reviewed_by_uploader" never "上传人不得审核"
         "The uploader of a product must not review it.";
     /// The product's status does not allow this step.
     WrongProductStatus = 5008 "wrong_product_status" never "商品状态不允许该操作"
         "The product's status does not allow this step.";
-    /// A national product is uploaded at the national platform, any other at a province.
+    /// National products are uploaded at the national platform, all others at a province.
     WrongPlaceForScope = 5009 "wrong_place_for_scope" never "商品范围与平台不符"
         "A national product is uploaded at the national platform, any other at a province.";
     /// The SP exists already or is not suspended.
@@ -189,12 +189,12 @@ refusals! {
     OrderNotFound = 6001 "order_not_found" missing "订单不存在" "There is no such order.";
     /// There is no such payment.
     PaymentNotFound = 6002 "payment_not_found" missing "支付不存在" "There is no such payment.";
-    /// The payment was reversed, or cancelled before it came.
+    /// The payment was reversed, possibly before it arrived.
     AlreadyReversed = 6003 "already_reversed" never "已冲正" "The transaction was already reversed.";
-    /// The reversal window is over; a refund is possible.
+    /// The reversal window has closed; a refund is still possible.
     ReversalWindowClosed = 6004 "reversal_window_closed" never "已超过冲正期限"
         "The reversal window is over; a refund is possible.";
-    /// More would be refunded than was paid.
+    /// The refunds would exceed the amount paid.
     RefundExceedsPaid = 6005 "refund_exceeds_paid" never "退款超过可退金额" "More would be refunded than was paid.";
     /// The order's status does not allow this step.
     WrongOrderStatus = 6006 "wrong_order_status" retry "订单状态不允许该操作"
@@ -202,15 +202,15 @@ refusals! {
     /// The payment id was used before with other content.
     PaymentMismatch = 6007 "payment_mismatch" never "支付内容不一致"
         "The payment id was used before with other content.";
-    /// The amount is not positive or above what one request may move.
+    /// The amount is not positive or exceeds the maximum for one request.
     AmountOutOfRange = 6008 "amount_out_of_range" never "金额超出范围"
         "The amount is not positive, or above what one request may move.";
-    /// The order was refunded in part; what remains can only be refunded.
+    /// The order was partly refunded, so the rest can be refunded but not reversed.
     PartlyRefunded = 6009 "partly_refunded" never "订单已部分退款"
         "The order was refunded in part; what remains can only be refunded.";
-    /// The price the buyer saw is not the price in force.
+    /// The price that the buyer saw is not the current price.
     PriceChanged = 6010 "price_changed" retry "价格已变更" "The price has changed.";
-    /// The other side never answered within the bound; nothing was kept of the payment.
+    /// The other side did not respond before the timeout; the payment was cancelled.
     Unresolved = 6011 "unresolved" retry "交易超时未完成，已撤销"
         "The home province did not answer in time; nothing was kept of the payment.";
 
@@ -218,77 +218,77 @@ refusals! {
     PayerIsPayee = 7001 "payer_is_payee" never "不能向自己转账" "Payer and payee are the same.";
     /// The payee has no stored-value account.
     PayeeNotFound = 7002 "payee_not_found" never "收款账户不存在" "The payee has no stored-value account.";
-    /// The payee's account takes no part in new transactions now.
+    /// The payee's account is not active.
     PayeeNotActive = 7003 "payee_not_active" retry "收款账户不可用"
         "The payee's account cannot take part in transactions now.";
-    /// The payee's balance would rise above its ceiling.
+    /// The payee's balance would exceed its maximum.
     PayeeCeilingExceeded = 7004 "payee_ceiling_exceeded" retry "收款账户超过余额上限"
         "The payee's balance would exceed its ceiling.";
     /// There is no such transfer.
     TransferNotFound = 7005 "transfer_not_found" missing "转账不存在" "There is no such transfer.";
 
-    /// The number plan offered is not newer than the one in force.
+    /// The number plan is not newer than the active one, or its ranges are not ascending.
     PlanNotNewer = 9001 "plan_not_newer" never "号段表版本未更新"
         "The number plan offered is not newer than the one in force.";
-    /// The policy offered is not newer than the one in force, or contradicts itself.
+    /// The policy is not newer than the active one, or is inconsistent.
     PolicyNotNewer = 9002 "policy_not_newer" never "策略版本未更新"
         "The policy offered is not newer than the one in force, or contradicts itself.";
 
-    // In the log and in snapshots a refusal is known by its place: new ones are added at the end.
+    // The log and snapshots encode a refusal by its position: add new ones at the end.
 
-    /// A newer program is being installed and does not decide yet.
+    /// The command needs a state version that is not active yet, or the log entry is full.
     NotYet = 10001 "not_yet" retry "系统升级中，请稍后重试" "A newer program is being installed; ask again.";
     /// The bank, ISMP or UPP is unreachable; no request was sent.
     RailUnavailable = 10002 "rail_unavailable" retry "支付渠道暂不可用，请稍后重试"
         "The system that holds the account's money (bank, ISMP or UPP) is unreachable; no request was sent.";
-    /// The bank, ISMP or UPP declined and gives no reason.
+    /// The bank, ISMP or UPP declined without a reason.
     DeclinedOutside = 10003 "declined_outside" never "支付渠道拒绝交易"
         "The system that holds the account's money (bank, ISMP or UPP) declined.";
-    /// The card can not be used: expired, lost, or not for this.
+    /// The card is expired, lost or not permitted for this transaction.
     CardUnusable = 10004 "card_unusable" never "银行卡不可用" "The card cannot be used.";
     /// The phone line is not in service.
     LineNotInService = 10005 "line_not_in_service" never "号码未在服务状态" "The phone line is not in service.";
-    /// No card waits to be bound to this number.
+    /// No binding is awaiting confirmation for this number.
     BindingNotFound = 10006 "binding_not_found" missing "没有待确认的银行卡绑定"
         "No card is waiting to be bound to this number.";
-    /// The code is not the one in the text; it was counted.
+    /// The code does not match the one sent by SMS; the attempt was counted.
     WrongCode = 10007 "wrong_code" never "验证码错误" "The code does not match the one in the text message.";
 
     /// The SP's award number was used before with other content.
     AwardMismatch = 10101 "award_mismatch" never "派奖内容不一致"
         "The SP's award number was used before with other content.";
-    /// The order is no delivered bet of this subscriber with this SP.
+    /// The order is not a delivered bet of this subscriber with this SP.
     NotABet = 10102 "not_a_bet" never "订单不可派奖"
         "The order is not a delivered bet of this subscriber with this SP.";
-    /// An award of this bet stands.
+    /// The bet already has an award.
     AlreadyAwarded = 10103 "already_awarded" never "该订单已派奖" "The bet already has an award.";
-    /// The SP's prize pool holds less.
+    /// The SP's prize pool is insufficient.
     PoolTooSmall = 10104 "pool_too_small" retry "奖池余额不足" "The SP's prize pool is too small.";
     /// There is no such award.
     AwardNotFound = 10105 "award_not_found" missing "派奖记录不存在" "There is no such award.";
     /// The award's status does not allow this step.
     WrongAwardStatus = 10106 "wrong_award_status" never "派奖状态不允许该操作"
         "The award's status does not allow this step.";
-    /// Whoever asked for an award must not approve it.
+    /// The requester of an award must not approve it.
     ApprovedByAsker = 10107 "approved_by_asker" never "申请人不得审批"
         "Whoever entered an award must not approve it.";
-    /// The bet was awarded: it can not be undone.
+    /// The bet was awarded, so it cannot be reversed or refunded.
     OrderAwarded = 10108 "order_awarded" never "订单已派奖，不能冲正或退款"
         "The bet was awarded: it can be neither reversed nor refunded.";
 
-    /// The product, or the order, is not sold from a vault of cards.
+    /// The product or order is not sold from the card vault.
     NotFromVault = 10201 "not_from_vault" never "不是库存卡类商品" "The product is not sold from a vault of cards.";
-    /// A batch is empty, or holds more lines than one request may bring.
+    /// The batch is empty or exceeds the maximum size of one request.
     BatchSize = 10202 "batch_size" never "批次为空或超过上限"
         "The batch is empty, or holds more cards than one request may bring.";
     /// The batch was loaded before with other content.
     BatchMismatch = 10203 "batch_mismatch" never "批次号已被使用" "The batch was loaded before with other content.";
     /// Only the buyer of an order may see its cards.
     NotTheBuyer = 10204 "not_the_buyer" never "不是该订单的购买人" "Only the buyer of an order may see its cards.";
-    /// The cards were shown to the buyer, so the order can not be undone.
+    /// The cards were revealed to the buyer, so the order cannot be reversed or refunded.
     CardShown = 10205 "card_shown" never "卡密已查看，不能撤销或退款"
         "The cards were revealed to the buyer; the order can be neither reversed nor refunded.";
-    /// Cards, tickets and bills are refunded whole.
+    /// Cards, tickets and bills can only be refunded in whole units.
     WholePiecesOnly = 10206 "whole_pieces_only" never "只能按整张退款"
         "Cards, tickets and bills can only be refunded in full.";
 
@@ -296,41 +296,41 @@ refusals! {
     TicketNotFound = 10301 "ticket_not_found" never "票不存在" "There is no such ticket.";
     /// The ticket was refunded, or its order reversed.
     TicketVoid = 10302 "ticket_void" never "票已作废" "The ticket was refunded, or its order reversed.";
-    /// The ticket was checked before, at the time given.
+    /// The ticket was already used, at the given log time.
     TicketUsed(LogTime) = 10303 "ticket_used" never "票已使用" "The ticket was already checked.";
 
-    /// No recharge card has this PIN; it was counted.
+    /// No recharge card has this PIN; the attempt was counted.
     RechargeCardUnknown = 10401 "recharge_card_unknown" never "充值卡密码错误"
         "No recharge card has this PIN; the attempt was counted.";
     /// The recharge card was used before.
     RechargeCardUsed = 10402 "recharge_card_used" never "充值卡已被使用" "The recharge card was used before.";
-    /// The last day of the recharge card is over.
+    /// The recharge card has expired.
     RechargeCardExpired = 10403 "recharge_card_expired" never "充值卡已过期" "The recharge card has expired.";
-    /// Another top-up by the same card is under way.
+    /// Another top-up with the same card is in progress.
     RechargeCardInUse = 10404 "recharge_card_in_use" retry "该充值卡正在充值中"
         "Another top-up with this recharge card is in progress.";
-    /// The recharge platform does not let the card be used: not activated, or locked there.
+    /// The recharge platform reports the card as not activated or locked.
     RechargeCardBlocked = 10405 "recharge_card_blocked" never "充值卡未激活或已锁定"
         "The recharge card was not activated, or is locked.";
-    /// Too many wrong PINs of recharge cards today; locked until the log time given.
+    /// Too many wrong recharge card PINs today; locked until the given log time.
     RechargeLocked(LogTime) = 10406 "recharge_locked" retry "充值卡密码多次输入错误，充值卡充值已锁定"
         "Too many wrong PINs of recharge cards today.";
-    /// So many recharge cards are being checked for the account that no more is asked at once.
+    /// The account has the maximum number of recharge card top-ups in progress.
     RechargesUnderWay = 10407 "recharges_under_way" retry "充值卡充值处理中，请稍后再试"
         "Too many recharge cards are being checked for this account.";
     /// There is no such top-up by recharge card or bank card.
     TopUpNotFound = 10408 "top_up_not_found" missing "充值记录不存在"
         "There is no such top-up by recharge card or bank card.";
 
-    /// The product is paid by the number of a bill.
+    /// The product requires a bill number.
     BillNeeded = 10451 "bill_needed" never "该商品须按账单缴费" "This product needs a bill number.";
-    /// The product is no bill payment.
+    /// The product is not a bill payment.
     NotForBills = 10452 "not_for_bills" never "该商品不是缴费业务" "This product is not a bill payment.";
     /// Another order is paying this bill.
     BillBeingPaid = 10453 "bill_being_paid" retry "账单正在缴费中" "Another order is paying this bill.";
-    /// The bill was paid here.
+    /// The bill was already paid through this platform.
     BillPaid = 10454 "bill_paid" never "账单已缴费" "The bill is already paid.";
-    /// The bill does not go without the password: it is too large for that, or the first of this customer.
+    /// The bill requires the password: it is too large, or the first one for this customer.
     PasswordNeeded = 10455 "password_needed" never "请输入支付密码" "The payment password is required for this bill.";
 
     /// The UPP's order number was used before with other content.
@@ -339,41 +339,41 @@ refusals! {
     /// There is no order of the UPP with this number.
     UppOrderNotFound = 10502 "upp_order_not_found" missing "统一支付平台订单不存在"
         "There is no order of the UPP with this number.";
-    /// The UPP's order was declined: there is nothing to confirm or to give back.
+    /// The UPP's order was declined, so there is nothing to confirm or refund.
     UppOrderNotPaid = 10503 "upp_order_not_paid" never "统一支付平台订单未支付"
         "The UPP's order was declined; there is nothing to confirm or to give back.";
     /// The UPP's refund number was used before with another amount.
     UppRefundMismatch = 10504 "upp_refund_mismatch" never "统一支付平台退款金额不一致"
         "The UPP's refund number was used before with another amount.";
 
-    /// Goods are sent to somebody: name, telephone number and address are missing.
+    /// The product is shipped, but the recipient's name, phone number and address are missing.
     RecipientNeeded = 10551 "recipient_needed" never "请填写收货人、电话和地址"
         "The recipient's name, phone number and address are required.";
-    /// Nothing is sent for this order or product.
+    /// The order or product involves no shipping.
     NotShippedGoods = 10552 "not_shipped_goods" never "该商品无需寄送" "This product is not shipped.";
-    /// The goods are not on their way yet.
+    /// The order has not been shipped yet.
     NotShipped = 10553 "not_shipped" retry "商品尚未发货" "The goods have not been shipped yet.";
-    /// The goods are on their way: money goes back by a refund.
+    /// The order was shipped, so it can be refunded but not reversed.
     AlreadyShipped = 10554 "already_shipped" never "商品已发货，请申请退款"
         "The goods have been shipped; the order can only be refunded.";
 
-    /// The draw is closed: no bet is taken any more.
+    /// The draw is closed to bets.
     DrawClosed = 10571 "draw_closed" never "本期投注已截止" "The draw is closed; no more bets are accepted.";
-    /// The product is no lottery.
+    /// The product is not a lottery.
     NotALottery = 10572 "not_a_lottery" never "该商品不是彩票" "This product is not a lottery.";
-    /// A draw closes in the future.
+    /// The closing time of the draw is not in the future.
     DrawInPast = 10573 "draw_in_past" never "截止时间已过" "A draw must close in the future.";
 
-    /// The binding was refused, has lapsed or was ended.
+    /// The binding was refused, has expired or was revoked.
     BindingEnded = 10601 "binding_ended" never "银行卡绑定已结束"
         "The binding was refused, has expired or was ended.";
-    /// No subscriber asked for a card to be bound under this id and number.
+    /// There is no binding request with this id and number.
     BindingRequestNotFound = 10611 "wish_not_found" missing "绑卡申请不存在"
         "There is no card-binding request with this id and number.";
-    /// The bank has not answered yet about a card that the subscriber asked for.
+    /// The bank has not yet responded to an earlier binding request.
     BindingRequestWaits = 10612 "wish_waits" retry "绑卡申请处理中，请等待银行答复"
         "The bank has not answered the card-binding request yet.";
-    /// The binding request was answered before, or has lapsed.
+    /// The binding request was already decided or has expired.
     BindingRequestOver = 10613 "wish_over" never "绑卡申请已结束"
         "The card-binding request was already answered, or has expired.";
 
@@ -382,18 +382,18 @@ refusals! {
         "The payment code is not valid; the attempt was counted.";
     /// The payment code was used before.
     PaymentCodeUsed = 10622 "payment_code_used" never "付费码已使用" "The payment code was already used.";
-    /// The payment code's minute is over.
+    /// The payment code has expired; it is valid for one minute.
     PaymentCodeExpired = 10623 "payment_code_expired" never "付费码已过期" "The payment code has expired.";
-    /// The amount is above what the payment code may pay.
+    /// The amount exceeds the payment code's limit.
     AmountAboveCode = 10624 "amount_above_code" never "超过付费码金额上限"
         "The amount exceeds what the payment code allows.";
-    /// So many payment codes of the subscriber are open that no more is issued at once.
+    /// The subscriber has the maximum number of unused payment codes.
     PaymentCodesOpen = 10625 "payment_codes_open" retry "未使用的付费码过多，请稍后再试"
         "Too many payment codes are open; no more are issued now.";
-    /// Too many unknown payment codes were presented today; locked until the log time given.
+    /// Too many unknown payment codes were presented today; locked until the given log time.
     PaymentCodesLocked(LogTime) = 10626 "payment_codes_locked" retry "付费码错误次数过多，已锁定"
         "Too many invalid payment codes were presented today.";
-    /// Only what is paid per use is paid by a code.
+    /// Only pay-per-use products can be paid with a payment code.
     NotPayPerUse = 10627 "not_pay_per_use" never "该商品不支持付费码支付"
         "Only pay-per-use products can be paid by a payment code.";
 
@@ -401,66 +401,66 @@ refusals! {
     NoBankAccount = 10631 "no_bank_account" never "未开通银行账户"
         "The subscriber has no bank account: no card is bound.";
 
-    /// The key does not fit its algorithm.
+    /// The key is not valid for its algorithm.
     SpKeyUnusable = 10701 "sp_key_unusable" never "密钥与算法不符" "The key is not valid for this algorithm.";
-    /// The key would end before it begins, or has ended.
+    /// The key's validity period is empty or in the past.
     SpKeyPeriod = 10702 "sp_key_period" never "密钥有效期无效"
         "The key would expire before it becomes valid, or has expired.";
     /// The SP has, or had, another key with this id.
     SpKeyExists = 10703 "sp_key_exists" never "密钥标识已被使用" "The SP has, or had, another key with this id.";
-    /// The SP has as many keys as one may have.
+    /// The SP has the maximum number of keys.
     SpKeysFull = 10704 "sp_keys_full" retry "密钥数量超过上限" "The SP has reached the largest number of keys.";
     /// The SP has no such key.
     SpKeyNotFound = 10705 "sp_key_not_found" missing "密钥不存在" "The SP has no such key.";
-    /// The key has ended.
+    /// The key has expired or was revoked.
     SpKeyEnded = 10706 "sp_key_ended" never "密钥已失效" "The key has ended.";
-    /// More different words of one number came in a short time than are looked at.
+    /// The number has exceeded the rate limit for inbound SMS.
     TooManyWords = 10741 "too_many_words" retry "短信指令过于频繁，请稍后再试"
         "Too many different messages came from this number in a short time.";
-    /// The SP has uploaded another product under this goods reference.
+    /// The SP has uploaded another product under this reference.
     GoodsReferenceUsed = 10761 "goods_reference_used" never "商户商品编号已被使用"
         "The SP has uploaded another product under this reference.";
-    /// The price is above what an SP of this risk grade may ask.
+    /// The price exceeds the limit of the SP's risk grade.
     PriceAboveGrade = 10762 "price_above_grade" never "价格超过商户风险等级上限"
         "The price exceeds the limit of the SP's risk grade.";
-    /// Changes of national goods that do not follow what is known here.
+    /// The changes to national products do not continue from the last change applied here.
     GoodsChangesOutOfOrder = 10763 "goods_changes_out_of_order" never "全国商品变更不连续"
         "The changes to national products do not follow what is known here.";
-    /// The business licence is missing, or a kind of document is there twice.
+    /// The business licence is missing, or a kind of document is given twice.
     DocumentsIncomplete = 10764 "documents_incomplete" never "商户资质材料不完整"
         "The business licence is missing, or a kind of document is given twice.";
-    /// The last day of a document is over.
+    /// A document has expired.
     DocumentExpired = 10765 "document_expired" never "商户资质材料已过期" "A document has expired.";
     /// The SP's settlement account is missing.
     SettlementAccountMissing = 10766 "settlement_account_missing" never "缺少商户结算账户"
         "The settlement account is missing.";
-    /// There is no such application of an SP.
+    /// There is no such SP application.
     SpApplicationNotFound = 10767 "sp_application_not_found" missing "商户入驻申请不存在"
         "There is no such SP application.";
     /// The application's status does not allow this step.
     SpApplicationOver = 10768 "sp_application_over" never "商户入驻申请状态不允许该操作"
         "The status of the SP application does not allow this step.";
-    /// Whoever entered an SP or its document must not admit it.
+    /// The user who entered an SP or its document must not approve it.
     AdmittedByAsker = 10769 "admitted_by_asker" never "录入人不得审核商户"
         "Whoever entered an SP or its document must not approve it.";
 
-    /// No purchase waits for this subscriber's confirmation.
+    /// No purchase is awaiting this subscriber's confirmation.
     NothingToConfirm = 10781 "nothing_to_confirm" never "没有待确认的交易"
         "No purchase is waiting for this subscriber's confirmation.";
-    /// The subscriber has as many open confirmations as are allowed at once.
+    /// The subscriber has the maximum number of open confirmations.
     ConfirmationsOpen = 10782 "confirmations_open" retry "待确认的交易过多，请稍后再试"
         "Too many purchases are waiting for this subscriber's confirmation.";
-    /// The subscriber declined the purchase, or gave wrong codes.
+    /// The subscriber declined the purchase, or sent too many wrong codes.
     ConfirmationRefused = 10783 "confirmation_refused" never "用户未同意支付"
         "The subscriber declined, or entered wrong codes.";
     /// The subscriber did not confirm in time.
     ConfirmationExpired = 10784 "confirmation_expired" never "用户未在规定时间内确认"
         "The subscriber did not confirm in time.";
 
-    /// Part of the balance did not come in as cash, so it is not paid out in cash.
+    /// Part of the balance was not paid in as cash, so it cannot be paid out in cash.
     BalanceNotCash = 10801 "balance_not_cash" never "余额中有非现金充值的款项，不能提取现金，请先用于消费"
         "Part of the balance did not come in as cash and cannot be paid out in cash; spend it first.";
-    /// The product has had no such draw, or its bets are no longer kept.
+    /// The product has no such draw, or its bets were pruned.
     DrawUnknown = 10802 "draw_unknown" missing "期次不存在" "There is no such draw of this product.";
     /// The draw was cancelled by its SP.
     DrawCancelled = 10803 "draw_cancelled" never "本期已取消" "The draw was cancelled.";
@@ -468,118 +468,118 @@ refusals! {
     /// The bank or customer service has frozen the account; the payment password does not unfreeze it.
     FrozenByOffice = 10811 "frozen_by_office" never "账户由银行或客服冻结，请联系银行或客服解冻"
         "The account was frozen by the bank or customer service; only they can unfreeze it.";
-    /// The uploader of the goods is named, so the reviewer must be.
+    /// The product's uploader is named, so the reviewer must be named too.
     ReviewerUnnamed = 10812 "reviewer_unnamed" never "商品的上传人已署名，审核人也须署名"
         "The uploader of the product is named, so the reviewer must be named too.";
     /// The SP has more orders than it can deliver in time; nothing was debited.
     SpBusy = 10813 "sp_busy" retry "商户繁忙，请稍后再试"
         "The merchant has more orders than it can deliver in time. Try again shortly.";
 
-    /// The table of acts does not allow it.
+    /// The caller has no role with this permission.
     NotPermitted = 11001 "not_permitted" never "无权执行此操作" "The caller has no role for this act.";
-    /// Maker and checker are one person, by whatever credential.
+    /// The checker is the same user as the maker, even if the credentials differ.
     DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作" "The maker of an act cannot approve it.";
-    /// Never asked, or more than a week ago.
+    /// The approval request does not exist or is more than a week old.
     ActNotFound = 11003 "act_not_found" missing "复核事项不存在" "There is no such act.";
-    /// It was approved or rejected before.
+    /// The approval request was already approved or rejected.
     ActDecided = 11004 "act_decided" never "该事项已复核" "The act has been decided.";
-    /// Not decided within a day.
+    /// The approval request was not decided within a day and has expired.
     ActLapsed = 11005 "act_lapsed" never "该事项已过期，请重新发起" "The act has lapsed; ask for it again.";
-    /// The maker was suspended or lost the role.
+    /// The maker was suspended or has lost the required role.
     MakerLostRight = 11006 "maker_lost_right" never "发起人已无此权限" "The maker no longer has the right to this act.";
-    /// It concerns the caller.
+    /// Conflict of interest: the operation concerns the caller's own number or permissions.
     OwnAffair = 11007 "own_affair" never "涉及本人的事项须回避" "Staff cannot act on their own number or their own rights.";
-    /// No person of this province has the name.
+    /// No staff user of this province has this name.
     PersonNotFound = 11008 "person_not_found" missing "人员不存在" "There is no such person.";
-    /// Never made, or ended.
+    /// The token or channel does not exist or was revoked.
     TokenNotFound = 11009 "token_not_found" missing "令牌不存在" "There is no such token or channel.";
-    /// A person or token has it.
+    /// A staff user or token already has this name.
     NameTaken = 11010 "name_taken" never "名称已被使用" "The name is taken.";
-    /// Against the separation of duties.
+    /// The combination of roles violates the separation of duties.
     RolesConflict = 11011 "roles_conflict" never "角色组合不符合职责分离要求" "These roles cannot be held together or here; sp_id goes with the role sp alone.";
-    /// Not the open invitation of this person.
+    /// The invitation is not this user's open invitation.
     InvitationUnknown = 11012 "invitation_unknown" never "邀请链接无效或已过期" "The invitation is wrong, used or expired.";
-    /// The audit log has the cause.
+    /// Sign-in failed. The cause is recorded only in the audit log.
     SignInRefused = 11013 "sign_in_refused" never "用户名、密码或动态码错误；连续错误5次将锁定15分钟" "Wrong name, password or code. Five wrong attempts lock a name for 15 minutes.";
-    /// The first half of a recovery.
+    /// The first step of a user recovery was recorded; it must be repeated on a second node.
     SecondNodeNeeded = 11014 "second_node_needed" never "请在10分钟内于另一节点再次执行" "Noted. Ask for the same on another node within ten minutes.";
-    /// 200 acts wait, or there are 32 tokens.
+    /// The user already has 200 pending approval requests or 32 tokens.
     TooManyOfOnePerson = 11015 "too_many_of_one_person" retry "本人的待复核事项或令牌过多" "This person has too many waiting acts or tokens.";
-    /// Counted by business day.
+    /// The agent's cash top-up limit for the business day would be exceeded.
     AgentCeilingExceeded = 11016 "agent_ceiling_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily ceiling for cash would be exceeded.";
-    /// A witness knows another tree of this province.
+    /// The province's audit log does not extend the one that the witness has recorded.
     AnotherHistory = 11017 "another_history" never "审计日志与已见证的记录不一致" "The audit log does not extend the one witnessed here.";
 
-    /// None counts for that day, of its own or of its class.
+    /// No agreement with the counterparty or its class applies on that day.
     NoAgreement = 11101 "no_agreement" never "未签订对账协议"
         "There is no agreement with this counterparty.";
-    /// Versions rise.
+    /// The agreement's version is not higher than the previous one.
     AgreementNotNewer = 11102 "agreement_not_newer" never "协议版本未更新"
         "The agreement's version is not above the last one.";
-    /// Nothing of it is kept.
+    /// The file is incomplete or does not match its layout; nothing was imported.
     FileIncomplete = 11103 "file_incomplete" never "对账文件不完整"
         "The file is not whole, or not in its layout.";
-    /// Also for a counterparty that has no files.
+    /// The file is for another day or counterparty, or the counterparty has no files.
     FileNotThisOne = 11104 "file_not_this_one" never "对账文件日期或对方不符"
         "The file is of another day or counterparty.";
-    /// Neither built in nor set at the door.
+    /// The layout is neither built in nor defined through the API.
     LayoutUnknown = 11105 "layout_unknown" never "文件格式未定义"
         "There is no such layout.";
-    /// Never made, or over for 120 days.
+    /// The run does not exist, or was pruned 120 days after it finished.
     RunNotFound = 11106 "run_not_found" missing "对账批次不存在"
         "There is no such run.";
-    /// Never found, or over for 120 days.
+    /// The difference does not exist, or was pruned 120 days after it was resolved.
     DifferenceNotFound = 11107 "difference_not_found" missing "差错不存在"
         "There is no such difference.";
-    /// Somebody or something came first.
+    /// The difference is already resolved, awaits approval, or was changed by a corrected file.
     DifferenceOver = 11108 "difference_over" never "差错已处理"
         "The difference is decided, waits for a second person, or was changed by a corrected file.";
-    /// By its class, its money or what is known of its call.
+    /// The difference's class, amount or call status rules out this resolution.
     WayNotPossible = 11109 "way_not_possible" never "该差错不能这样处理"
         "This difference cannot be decided this way.";
-    /// It does not wait, or is not posted.
+    /// The adjustment is not pending (for a decision) or not posted (for a reversal).
     AdjustmentOver = 11110 "adjustment_over" never "调账状态不允许该操作"
         "The adjustment's status does not allow this.";
-    /// A refund call was made, or a settlement has taken it.
+    /// The adjustment was already paid out by a refund call or a settlement.
     AdjustmentPaidOut = 11111 "adjustment_paid_out" never "款项已出，不能撤销调账"
         "The money has left; the adjustment cannot be reversed.";
-    /// Or it is not kept.
+    /// The day has not been cut yet, or is no longer kept.
     DayOpen = 11112 "day_open" retry "该日尚未日切"
         "The day is not cut yet.";
-    /// A day is never priced anew.
+    /// A fee plan cannot take effect before tomorrow, because a day is never repriced.
     PlanInPast = 11113 "plan_in_past" never "费率不得追溯生效"
         "A fee plan counts from tomorrow at the earliest.";
-    /// Such as two rules for one product, or shares that are not the whole.
+    /// The fee plan is inconsistent, for example with two rules for one product or shares that do not add up.
     PlanUnsound = 11114 "plan_unsound" never "费率规则自相矛盾"
         "The rules or shares of the fee plan contradict themselves.";
-    /// Periods do not overlap.
+    /// The period overlaps an existing settlement.
     PeriodSettled = 11115 "period_settled" never "该周期已结算"
         "These days are settled, or in a settlement that waits for approval.";
-    /// No line, and nothing carried that could be paid.
+    /// The period has no clearing entries and no payable carry-over.
     NothingToSettle = 11116 "nothing_to_settle" retry "没有可结算的金额"
         "There is nothing to settle or to pay.";
-    /// It is further, or not as far.
+    /// The settlement's status does not allow this step.
     SettlementOver = 11117 "settlement_over" never "结算单状态不允许该操作"
         "The settlement's status does not allow this.";
-    /// Not ended yet.
+    /// The CDR file does not exist or is not closed yet.
     CdrFileNotFound = 11118 "cdr_file_not_found" missing "话单文件不存在"
         "There is no such CDR file.";
-    /// By its hash, its counts or its numbers.
+    /// The receipt's hash, counts or record numbers do not match the CDR file.
     ReceiptMismatch = 11119 "receipt_mismatch" never "回执与话单文件不符"
         "The receipt does not fit the CDR file, or its day is certified with another receipt.";
-    /// Never made, or over for 120 days.
+    /// The adjustment does not exist, or was pruned 120 days after it became final.
     AdjustmentNotFound = 11120 "adjustment_not_found" missing "调账单不存在"
         "There is no such adjustment.";
-    /// Never made, or over for 120 days.
+    /// The settlement or payout file does not exist, or was pruned 120 days after it became final.
     SettlementNotFound = 11121 "settlement_not_found" missing "结算单或出款文件不存在"
         "There is no such settlement or payout file.";
-    /// The door names the field.
+    /// A value of the agreement, policy or layout is out of range. The API's validation names the field.
     TermsUnsound = 11122 "terms_unsound" never "协议或策略的取值超出范围"
         "A value of the agreement, policy or layout is out of its range.";
-    /// Days are netted and certified in order.
+    /// Days must be netted and certified in order.
     DayOutOfOrder = 11123 "day_out_of_order" retry "须按日期顺序轧账"
         "An earlier day, or an earlier step of this one, is not done yet.";
-    /// Nothing is posted on the word of the national platform alone.
+    /// The national platform's positions differ from this province's clearing entries, so nothing is posted.
     PositionsDiffer = 11124 "positions_differ" never "省际头寸与本省流水不符"
         "The positions are not those of this province's lines.";
     /// A payout file needs the holder, bank and number of the account that pays.
@@ -588,27 +588,27 @@ refusals! {
 }
 
 impl Refusal {
-    /// True when the refusal tells of the moment, a race inside the platform or a line at the SP, and not of the request: it
-    /// is not remembered under the request id, so the same request may be proposed again.
+    /// Returns `true` if the refusal is caused by a temporary condition, such as a race or a backlog at the SP, and not
+    /// by the request. Such a refusal is not stored under the request id, so the request can be proposed again.
     #[must_use]
     pub const fn is_transient(self) -> bool {
         matches!(self, Self::PasswordChanged | Self::NotHome | Self::NotYet | Self::SpBusy)
     }
 }
 
-/// Why a product is hidden from a subscriber.
+/// The reason why a product is hidden from a subscriber.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum HiddenBecause {
-    /// A local product of another province than the subscriber's home.
+    /// A local product of a province other than the subscriber's home.
     NotItsSubscriber,
     /// A roaming product of the subscriber's own home province.
     RoamingIsForVisitors,
-    /// A roaming product of a province where the subscriber is not now.
+    /// A roaming product of a province that the subscriber is not currently visiting.
     NotVisitingNow,
 }
 
 impl HiddenBecause {
-    /// The stable word for it.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -618,7 +618,7 @@ impl HiddenBecause {
         }
     }
 
-    /// One sentence for a person.
+    /// Returns a human-readable explanation.
     #[must_use]
     pub const fn explain(self) -> &'static str {
         match self {
@@ -636,7 +636,7 @@ mod tests {
     use super::{Refusal, RefusalText};
 
     #[test]
-    fn one_number_one_name_one_meaning() {
+    fn refusal_numbers_and_codes_are_unique() {
         for pair in Refusal::TABLE.windows(2) {
             assert!(pair[0].0 < pair[1].0, "numbers ascend: {pair:?}");
         }
@@ -647,10 +647,10 @@ mod tests {
     }
 
     #[test]
-    fn every_refusal_has_sentences_of_its_own() {
+    fn every_refusal_has_its_own_message() {
         let mut seen = std::collections::BTreeSet::new();
         for RefusalText { code, zh: chinese, en: english, .. } in Refusal::LIST {
-            assert!(!chinese.is_empty() && seen.insert(english), "{code} has no sentence of its own");
+            assert!(!chinese.is_empty() && seen.insert(english), "{code} has no message of its own");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Sealed secrets (encrypted at rest): sealed at the edge with the vault's key, and only opened there.
+//! Secrets that are encrypted at rest with the vault key. Nodes encrypt and decrypt them outside the state machine.
 
 use std::fmt;
 
@@ -11,28 +11,28 @@ macro_rules! sealed {
         pub struct $name(pub(crate) Vec<u8>);
 
         impl $name {
-            /// Most bytes of one sealed secret.
+            /// Maximum length of the ciphertext, in bytes.
             pub const BYTES_MAX: usize = 128;
 
-            /// A secret that the edge has sealed.
+            /// Wraps a ciphertext.
             #[must_use]
             pub const fn new(sealed: Vec<u8>) -> Self {
                 Self(sealed)
             }
 
-            /// The sealed bytes; empty once wiped.
+            /// Returns the ciphertext; empty after it was erased.
             #[must_use]
             pub fn as_bytes(&self) -> &[u8] {
                 &self.0
             }
 
-            #[allow(dead_code, reason = "a payment code is sealed by the node itself")]
+            #[allow(dead_code, reason = "the node encrypts payment codes itself")]
             pub(crate) fn is_well_formed(&self) -> bool {
                 (1..=Self::BYTES_MAX).contains(&self.0.len())
             }
 
-            /// Wipes the secret: nobody will ask for it any more.
-            #[allow(dead_code, reason = "a payment code is never wiped: it goes with the answer it is in")]
+            /// Erases a secret that is no longer needed.
+            #[allow(dead_code, reason = "a payment code is pruned with its stored reply")]
             pub(crate) fn wipe(&mut self) {
                 self.0 = Vec::new();
             }
@@ -47,14 +47,14 @@ macro_rules! sealed {
 }
 
 sealed! {
-    /// PIN of a card, sealed; shown to its buyer, or checked with the recharge platform.
+    /// Encrypted PIN of a card; revealed to its buyer, or verified with the recharge platform.
     SealedPin;
-    /// Bank card number of a binding request, sealed; sent to the bank.
+    /// Encrypted bank card number of a binding request; sent to the bank.
     SealedCardNumber;
-    /// Number of the bank account that an SP is paid into, sealed.
+    /// Encrypted number of the bank account that an SP is paid into.
     SealedBankAccount;
-    /// Digits of a payment code, sealed; shown to the subscriber who asked for it.
+    /// Encrypted digits of a payment code; shown to the subscriber who requested it.
     SealedCode;
-    /// Shared signing secret of an SP, sealed.
+    /// Encrypted shared signing secret of an SP.
     SealedSpSecret;
 }

@@ -1,13 +1,13 @@
-//! An ordered map in copy-on-write leaves: the form of every big table of the state.
+//! A copy-on-write ordered map, used for all large tables of the state.
 //!
 //! ```text
 //!  branches ──▶ [first key, Arc] ──▶ leaves [first key, Arc] ──▶ keys […] rows […]
 //! ```
 //!
-//! Three levels, whatever the size: a clone copies one pointer a branch, so a snapshot never stops
-//! `apply`; the first write after a snapshot copies one leaf, never the map; there is no rehash. Most
-//! tables are keyed by identities that ascend with time, so new rows land side by side in the last
-//! leaf and a snapshot costs copies of the few leaves that are still being written.
+//! The tree always has three levels. A clone copies one pointer per branch, so a snapshot does not stall `apply`. The
+//! first write after a snapshot copies one leaf, not the map, and there is no rehashing. Most tables are keyed by
+//! time-ordered ids, so new rows go into the last leaf and a snapshot causes copies of only the few leaves that are
+//! still being written.
 //!
 //! This module is compiled once for each of some 130 tables. It therefore uses plain loops instead of `VecDeque`,
 //! `Arc::make_mut`, `flat_map` and `partition_point`, whose copies made up half of this crate's code.
@@ -20,13 +20,13 @@ use serde::de::{SeqAccess, Visitor};
 use serde::ser::SerializeSeq;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Most leaves in one branch.
+/// Maximum number of leaves in a branch.
 const BRANCH_LEAVES_MAX: usize = 128;
 
-/// Rows by which a leaf grows.
-const ROOM_ROWS: usize = 8;
+/// Number of rows by which a leaf's capacity grows.
+const GROWTH_ROWS: usize = 8;
 
-/// Searches that [`Table::get_many`] does side by side: about as many as a processor waits for memory at once.
+/// Number of searches that [`Table::get_many`] interleaves: roughly the number of cache misses a CPU can overlap.
 pub(crate) const LANES: usize = 16;
 
 /// An ordered map of copy-on-write leaves with at most `LEAF` rows each.
@@ -36,26 +36,26 @@ pub struct Table<K, V, const LEAF: usize> {
 }
 
 struct Branch<K, V> {
-    /// At most the first key below it.
+    /// A lower bound on the keys of this branch.
     first: K,
     leaves: Arc<Vec<Leaf<K, V>>>,
 }
 
 struct Leaf<K, V> {
-    /// At most the first key below it.
+    /// A lower bound on the keys of this leaf.
     first: K,
     rows: Arc<Rows<K, V>>,
 }
 
-/// Keys apart from rows, so that a search walks through a few cache lines.
+/// The contents of a leaf. Keys are stored apart from rows, so that a search touches few cache lines.
 struct Rows<K, V> {
     keys: Vec<K>,
-    /// One `Some` for each key, after a `None` for each row removed from the front. Most rows leave in the order in which
-    /// they came, and then none has to move.
+    /// One `Some` per key, preceded by a `None` for each row removed from the front. Most rows are removed in insertion
+    /// order, and then no row has to be shifted.
     rows: Vec<Option<V>>,
 }
 
-/// Position of a row; valid until the table is changed by an insertion or removal.
+/// The position of a row; valid until the next insertion or removal.
 #[derive(Clone, Copy)]
 pub struct Slot {
     branch: u32,
@@ -64,45 +64,45 @@ pub struct Slot {
 }
 
 impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
-    /// Number of rows.
+    /// Returns the number of rows.
     #[must_use]
     pub fn len(&self) -> usize {
         self.rows
     }
 
-    /// True without rows.
+    /// Returns `true` if the table has no rows.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.rows == 0
     }
 
-    /// Position of the row under `key`; `None` when there is none.
+    /// Returns the slot of the row with `key`, if any.
     #[must_use]
     pub fn find(&self, key: &K) -> Option<Slot> {
-        // Most tables that a purchase looks into are those of other kinds of goods and accounts.
+        // Most tables that a purchase consults belong to other kinds of product or account, and are empty.
         if self.is_empty() { None } else { self.place(key).ok() }
     }
 
-    /// The row at a slot that [`Table::find`] gave.
+    /// Returns the row at a slot obtained from [`Table::find`].
     #[must_use]
     pub fn at(&self, slot: Slot) -> &V {
         self.branches[slot.branch as usize].leaves[slot.leaf as usize].rows.row(slot.row as usize)
     }
 
-    /// The row at a slot that [`Table::find`] gave, to be changed. Copies the leaf when a clone
-    /// still holds it.
+    /// Returns a mutable reference to the row at a slot obtained from [`Table::find`]. Copies the leaf if it is shared
+    /// with a clone.
     pub fn at_mut(&mut self, slot: Slot) -> &mut V {
         let leaves = self.branches[slot.branch as usize].leaves_mut();
         leaves[slot.leaf as usize].rows_mut().cell(slot.row as usize).as_mut().expect("each key has its row")
     }
 
-    /// The row under `key`.
+    /// Returns the row with `key`.
     #[must_use]
     pub fn get(&self, key: &K) -> Option<&V> {
         Some(self.at(self.find(key)?))
     }
 
-    /// The row under each of `keys`. Faster than one after the other when the table is larger than the processor's cache.
+    /// Returns the row of each of `keys`. Faster than separate lookups if the table is larger than the CPU cache.
     pub(crate) fn get_many(&self, keys: &[K]) -> Vec<Option<&V>> {
         if self.is_empty() {
             return vec![None; keys.len()];
@@ -111,21 +111,21 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         for keys in keys.chunks(LANES) {
             let branches = search_each([&self.branches[..]; LANES], keys, |branch| &branch.first);
             let leaves = branches.map(|at| &self.branches[at].leaves[..]);
-            let places = search_each(leaves, keys, |leaf| &leaf.first);
-            let rows: [&Rows<K, V>; LANES] = std::array::from_fn(|lane| &*leaves[lane][places[lane]].rows);
-            let places = search_each(rows.map(|rows| &rows.keys[..]), keys, |key| key);
-            let lanes = keys.iter().zip(rows).zip(places);
+            let indexes = search_each(leaves, keys, |leaf| &leaf.first);
+            let rows: [&Rows<K, V>; LANES] = std::array::from_fn(|lane| &*leaves[lane][indexes[lane]].rows);
+            let indexes = search_each(rows.map(|rows| &rows.keys[..]), keys, |key| key);
+            let lanes = keys.iter().zip(rows).zip(indexes);
             found.extend(lanes.map(|((key, rows), at)| (rows.keys[at] == *key).then(|| rows.row(at))));
         }
         found
     }
 
-    /// The row under `key`, to be changed. A miss copies nothing.
+    /// Returns a mutable reference to the row with `key`. A miss copies nothing.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         Some(self.at_mut(self.find(key)?))
     }
 
-    /// The row under `key`, to be changed; made by `new` when there is none.
+    /// Returns a mutable reference to the row with `key`, inserting `new()` first if there is none.
     pub(crate) fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
         let slot = self.place(&key).unwrap_or_else(|place| {
             self.insert_at(place, key, new());
@@ -134,7 +134,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         self.at_mut(slot)
     }
 
-    /// Puts a row; returns the one it replaces.
+    /// Inserts a row and returns the row it replaces, if any.
     pub fn insert(&mut self, key: K, row: V) -> Option<V> {
         match self.place(&key) {
             Ok(slot) => Some(std::mem::replace(self.at_mut(slot), row)),
@@ -145,10 +145,10 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         }
     }
 
-    /// Position of the row under `key`, or else where it would stand.
+    /// Returns the slot of the row with `key`.
     ///
     /// # Errors
-    /// The place for [`Table::insert_at`].
+    /// If there is no such row, the slot to pass to [`Table::insert_at`].
     pub(crate) fn place(&self, key: &K) -> Result<Slot, Slot> {
         if self.branches.is_empty() {
             return Err(Slot { branch: 0, leaf: 0, row: 0 });
@@ -162,7 +162,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         if keys[row] == *key { Ok(slot) } else { Err(slot) }
     }
 
-    /// Puts a row that is not there at the place that [`Table::place`] gave for it.
+    /// Inserts a new row at the vacant slot that [`Table::place`] returned for its key.
     pub(crate) fn insert_at(&mut self, slot: Slot, key: K, row: V) {
         self.rows += 1;
         let (at_branch, at_leaf, at) = (slot.branch as usize, slot.leaf as usize, slot.row as usize);
@@ -181,10 +181,10 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
             full.insert(at, key, row);
             return;
         }
-        // Rows that arrive in the order of their keys leave full leaves behind them; others split
-        // the leaf in two halves.
+        // An insertion at the end leaves the full leaf as it is, so that ascending keys fill leaves completely. Any
+        // other insertion splits the leaf in half.
         let right = if at == LEAF {
-            // More will follow, so its memory is taken at once.
+            // More rows are likely to follow, so allocate the full capacity now.
             Leaf::of_one(key, row, LEAF)
         } else {
             let mut right = full.split_off(LEAF / 2);
@@ -203,7 +203,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         }
     }
 
-    /// Takes a row out.
+    /// Removes and returns the row with `key`.
     pub fn remove(&mut self, key: &K) -> Option<V> {
         let slot = self.find(key)?;
         let (at_branch, at_leaf) = (slot.branch as usize, slot.leaf as usize);
@@ -217,18 +217,18 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
                 self.branches.remove(at_branch);
             }
         } else if rows.keys.len() * 4 <= rows.keys.capacity() {
-            // What outlives its neighbours must not hold their memory.
+            // Shrink, so that a long-lived row does not keep the memory of its removed neighbours.
             *rows = rows.take_from(0, rows.keys.len() * 2);
         }
         row
     }
 
-    /// All rows, ascending by key.
+    /// Iterates over all rows in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
         Iter { branches: &self.branches, branch: 0, leaf: 0, row: 0 }
     }
 
-    /// The rows from `key` on, ascending.
+    /// Iterates over the rows from `key` on, in key order.
     pub fn iter_from(&self, key: K) -> impl Iterator<Item = (&K, &V)> {
         let (Ok(slot) | Err(slot)) = self.place(&key);
         Iter {
@@ -239,14 +239,14 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         }
     }
 
-    /// The row with the lowest key.
+    /// Returns the row with the lowest key.
     #[must_use]
     pub fn first(&self) -> Option<(&K, &V)> {
         self.iter().next()
     }
 
-    /// Takes out a few thousand rows at the high end and says whether any are left: for letting go
-    /// of a whole table without stopping for it.
+    /// Drops the last branch (a few thousand rows) and returns `true` if rows remain. Used to free a large table
+    /// incrementally, without a pause.
     pub(crate) fn drop_some(&mut self) -> bool {
         if let Some(branch) = self.branches.pop() {
             for leaf in branch.leaves.iter() {
@@ -257,7 +257,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     }
 }
 
-/// The rows of a table from one position on.
+/// An iterator over the rows of a table from a given position on.
 struct Iter<'a, K, V> {
     branches: &'a [Branch<K, V>],
     branch: usize,
@@ -287,7 +287,7 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
 
 /// Returns the index of the last item that is not above `key`, or 0 if all are. `list` must not be empty.
 fn search<K: Ord, T>(list: &[T], key: &K, key_of: impl Fn(&T) -> &K) -> usize {
-    // Most rows are the newest of their table.
+    // Most lookups are for the newest rows.
     let last = list.len() - 1;
     if key_of(&list[last]) <= key {
         return last;
@@ -306,19 +306,19 @@ fn search_keys<K: Ord>(keys: &[K], key: &K) -> usize {
     search(keys, key, |key| key)
 }
 
-/// For each key, the place of the last item of its list that is not above it, or else of the first. The binary searches go step by
-/// step together, and without a branch on what they read, so that none waits for the memory of another. No list is empty.
+/// Runs [`search`] for each key in its own list. The binary searches advance in lockstep and are branchless, so that
+/// their cache misses overlap. No list may be empty.
 fn search_each<K: Ord, T>(lists: [&[T]; LANES], keys: &[K], key_of: impl Fn(&T) -> &K) -> [usize; LANES] {
-    let (mut places, mut sizes) = ([0; LANES], lists.map(<[T]>::len));
+    let (mut indexes, mut sizes) = ([0; LANES], lists.map(<[T]>::len));
     let longest = sizes.into_iter().take(keys.len()).max().unwrap_or(1);
     for _ in 0..longest.next_power_of_two().ilog2() {
-        for (((key, list), place), size) in keys.iter().zip(&lists).zip(&mut places).zip(&mut sizes) {
-            let middle = *place + *size / 2;
-            *place = select_unpredictable(key_of(&list[middle]) <= key, middle, *place);
+        for (((key, list), index), size) in keys.iter().zip(&lists).zip(&mut indexes).zip(&mut sizes) {
+            let middle = *index + *size / 2;
+            *index = select_unpredictable(key_of(&list[middle]) <= key, middle, *index);
             *size -= *size / 2;
         }
     }
-    places
+    indexes
 }
 
 /// Returns the contents of `shared` for writing, after replacing them with a `copy` if a clone of the table holds them too.
@@ -351,7 +351,7 @@ impl<K: Copy, V: Clone> Leaf<K, V> {
     }
 
     fn rows_mut(&mut self) -> &mut Rows<K, V> {
-        // A leaf is copied to be written, so the copy has the same capacity.
+        // The copy is about to be written to, so it keeps the capacity.
         unshare(&mut self.rows, |old| Rows {
             keys: copy_of(&old.keys, old.keys.capacity()),
             rows: copy_of(&old.rows[old.front()..], old.keys.capacity()),
@@ -377,9 +377,9 @@ impl<K, V> Rows<K, V> {
 
 impl<K: Copy, V> Rows<K, V> {
     fn insert(&mut self, at: usize, key: K, row: V) {
-        // Not doubled: leaves that rows reach in no order would stay a third empty.
+        // Grow linearly: with doubling, leaves filled in random order would stay a third empty.
         if self.rows.len() == self.rows.capacity() {
-            *self = self.take_from(0, self.keys.len() + ROOM_ROWS);
+            *self = self.take_from(0, self.keys.len() + GROWTH_ROWS);
         }
         self.rows.insert(self.front() + at, Some(row));
         self.keys.insert(at, key);
@@ -392,8 +392,8 @@ impl<K: Copy, V> Rows<K, V> {
     }
 
     fn split_off(&mut self, at: usize) -> Self {
-        let right = self.take_from(at, self.keys.len() - at + ROOM_ROWS);
-        *self = self.take_from(0, at + ROOM_ROWS);
+        let right = self.take_from(at, self.keys.len() - at + GROWTH_ROWS);
+        *self = self.take_from(0, at + GROWTH_ROWS);
         right
     }
 
@@ -411,7 +411,7 @@ impl<K: Copy, V> Rows<K, V> {
 
 impl<K, V, const LEAF: usize> Default for Table<K, V, LEAF> {
     fn default() -> Self {
-        const { assert!(LEAF >= 4, "a leaf that splits leaves rows on both sides") };
+        const { assert!(LEAF >= 4, "a split must leave rows in both leaves") };
         Self { branches: Vec::new(), rows: 0 }
     }
 }
@@ -490,15 +490,14 @@ mod tests {
 
     use super::*;
 
-    /// A few thousand insertions, replacements and removals against the standard ordered map, with a
-    /// clone taken now and then that must not change afterwards.
+    /// Compares random insertions, replacements and removals with `BTreeMap`, and checks that clones do not change.
     #[test]
-    fn behaves_like_an_ordered_map_and_clones_stand_still() {
-        against_the_standard_map::<4>();
-        against_the_standard_map::<64>();
+    fn table_matches_btree_map_and_clones_are_isolated() {
+        compare_with_btree_map::<4>();
+        compare_with_btree_map::<64>();
     }
 
-    fn against_the_standard_map<const LEAF: usize>() {
+    fn compare_with_btree_map<const LEAF: usize>() {
         let mut table = Table::<u64, u64, LEAF>::default();
         let mut map = BTreeMap::new();
         let mut clones = Vec::new();
@@ -506,7 +505,7 @@ mod tests {
         for step in 0..20_000_u64 {
             bits = bits.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             let key = match step % 3 {
-                0 => step, // ascending, as identities are
+                0 => step, // ascending, like ids
                 _ => (bits >> 40) % 4_000,
             };
             if bits >> 63 == 0 || step < 3_000 {

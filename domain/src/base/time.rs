@@ -1,4 +1,4 @@
-//! Log time and business days. Time comes in with the batch; nothing here asks for it.
+//! Log time and business days. Time is an input of each batch; this crate never reads a clock.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,43 +7,42 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::digits::{self, Digits};
 
-/// Milliseconds since 1970-01-01T00:00:00Z as stamped by the leader into the log. Never goes back
-/// inside one state.
+/// Unix time in milliseconds, as written into the log by the leader. Never decreases within one state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LogTime(pub u64);
 
-/// China has one time zone, UTC+8, and no summer time.
+/// China has a single time zone, UTC+8, without daylight saving time.
 const CHINA_OFFSET_MS: u64 = 8 * 3_600_000;
 
 const DAY_MS: u64 = 86_400_000;
 
 impl LogTime {
-    /// This time plus `ms` milliseconds.
+    /// Returns this time plus `ms` milliseconds, saturating.
     #[must_use]
     pub const fn plus_ms(self, ms: u64) -> Self {
         Self(self.0.saturating_add(ms))
     }
 
-    /// Milliseconds from `earlier` to this time; zero when `earlier` is later.
+    /// Returns the milliseconds since `earlier`, or zero if `earlier` is later.
     #[must_use]
     pub const fn ms_since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)
     }
 
-    /// The business day (China time) this moment belongs to.
+    /// Returns the business day (China time) that contains this time.
     #[must_use]
     pub const fn business_day(self) -> BusinessDay {
         BusinessDay(((self.0 + CHINA_OFFSET_MS) / DAY_MS) as u32)
     }
 
-    /// Date and time in China as the number `yyyyMMddHHmmss`.
+    /// Returns the date and time in China as the integer `yyyyMMddHHmmss`.
     #[must_use]
     pub fn digits_in_china(self) -> u64 {
         let (year, month, day, hour, minute, second, _) = civil(self.0.saturating_add(CHINA_OFFSET_MS));
         [month, day, hour, minute, second].into_iter().fold(year, |digits, part| digits * 100 + part)
     }
 
-    /// Month, day, hour, minute and second in China, as banks write them.
+    /// Returns the month, day, hour, minute and second in China, as used in bank messages.
     #[must_use]
     pub fn month_to_second_in_china(self) -> [u8; 5] {
         let (_, month, day, hour, minute, second, _) = civil(self.0.saturating_add(CHINA_OFFSET_MS));
@@ -57,33 +56,33 @@ impl LogTime {
 pub struct BusinessDay(pub u32);
 
 impl BusinessDay {
-    /// The first moment of this day.
+    /// Returns the first millisecond of this day.
     #[must_use]
     pub const fn start(self) -> LogTime {
         LogTime((self.0 as u64 * DAY_MS).saturating_sub(CHINA_OFFSET_MS))
     }
 
-    /// The day after.
+    /// Returns the following day.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0 + 1)
     }
 
-    /// The day of the week: 1 is Monday, 7 Sunday.
+    /// Returns the day of the week: 1 is Monday, 7 is Sunday.
     #[must_use]
     pub const fn weekday(self) -> u8 {
         ((self.0 + 3) % 7) as u8 + 1
     }
 
-    /// Its calendar month as the number `yyyyMM`.
+    /// Returns the calendar month as the integer `yyyyMM`.
     #[must_use]
     pub fn month(self) -> u32 {
         let (year, month, ..) = civil(u64::from(self.0) * DAY_MS);
         (year * 100 + month) as u32
     }
 
-    /// The day with this month and day of the month that is nearest to this one, for dates that are written without their
-    /// year. `None` when no year around it has such a day.
+    /// Resolves a date without a year to its occurrence nearest to this day. Returns `None` if the date exists in
+    /// neither this year nor an adjacent one.
     #[must_use]
     pub fn nearest(self, month: u8, day: u8) -> Option<Self> {
         let (year, ..) = civil(u64::from(self.0) * DAY_MS);
@@ -101,7 +100,7 @@ pub(crate) fn push_digits(out: &mut Vec<u8>, number: u64, width: usize) {
     digits::fill(&mut out[begin..], number);
 }
 
-/// Year, month, day, hour, minute, second, millisecond in UTC.
+/// Converts Unix ms to year, month, day, hour, minute, second and millisecond in UTC.
 pub(crate) fn civil(ms: u64) -> (u64, u64, u64, u64, u64, u64, u64) {
     // Howard Hinnant's days-to-civil, for days since 1970-01-01.
     let (days, rest) = (ms / DAY_MS, ms % DAY_MS);
@@ -117,7 +116,7 @@ pub(crate) fn civil(ms: u64) -> (u64, u64, u64, u64, u64, u64, u64) {
     (year, month, day, rest / 3_600_000, rest / 60_000 % 60, rest / 1_000 % 60, rest % 1_000)
 }
 
-/// Milliseconds since 1970 of a UTC civil time, or `None` when it does not exist.
+/// Converts a UTC date and time to Unix ms, or returns `None` if it is invalid.
 pub(crate) fn from_civil(year: u64, month: u64, day: u64, hour: u64, minute: u64, second: u64, ms: u64) -> Option<u64> {
     if !(1970..=9999).contains(&year)
         || !(1..=12).contains(&month)
@@ -142,7 +141,7 @@ pub(crate) fn from_civil(year: u64, month: u64, day: u64, hour: u64, minute: u64
 }
 
 impl fmt::Display for LogTime {
-    /// RFC 3339 in UTC with milliseconds.
+    /// Formats as RFC 3339 in UTC with milliseconds.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (y, mo, d, h, mi, s, ms) = civil(self.0);
         let mut text = Digits::default();
@@ -160,7 +159,7 @@ impl fmt::Display for LogTime {
 }
 
 impl fmt::Display for BusinessDay {
-    /// `2026-11-23`, the date in China.
+    /// Formats as `2026-11-23`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (y, mo, d, ..) = civil(u64::from(self.0) * DAY_MS);
         Digits::default().number::<4>(y).letter(b'-').number::<2>(mo).letter(b'-').number::<2>(d).write(f)
@@ -169,7 +168,7 @@ impl fmt::Display for BusinessDay {
 
 impl FromStr for BusinessDay {
     type Err = IdError;
-    /// `2026-11-23`, the date in China.
+    /// Parses a date such as `2026-11-23`.
     fn from_str(text: &str) -> Result<Self, IdError> {
         const WHAT: IdError = IdError("a date looks like 2026-11-23");
         let bytes = text.as_bytes();
@@ -180,12 +179,12 @@ impl FromStr for BusinessDay {
             bytes[from..to].iter().try_fold(0_u64, |n, b| b.is_ascii_digit().then(|| n * 10 + u64::from(b - b'0')))
         };
         let date = || from_civil(digits(0, 4)?, digits(5, 7)?, digits(8, 10)?, 0, 0, 0, 0);
-        // Below the year 10000 the days fit.
+        // The day count of a year below 10000 fits in `u32`.
         date().map(|ms| Self((ms / DAY_MS) as u32)).ok_or(WHAT)
     }
 }
 
-/// A text that is not the identity it should be.
+/// An error from parsing an id or a date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct IdError(pub &'static str);
@@ -195,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_business_day_starts_at_sixteen_utc() {
+    fn business_day_starts_at_16_00_utc() {
         let before = LogTime(from_civil(2026, 11, 22, 15, 59, 59, 999).expect("exists"));
         let after = before.plus_ms(1);
         assert_eq!(before.business_day().to_string(), "2026-11-22");
@@ -204,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_date_reads_as_it_is_shown() {
+    fn date_round_trips_through_string() {
         for text in ["1970-01-01", "2024-02-29", "2026-11-23", "9999-12-31"] {
             assert_eq!(text.parse::<BusinessDay>().map(|day| day.to_string()), Ok(text.to_owned()));
         }
@@ -228,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_date_without_its_year_is_the_nearest_one() {
+    fn date_without_year_resolves_to_nearest() {
         let day = |text: &str| text.parse::<BusinessDay>().expect("a date");
         for (around, month, date, found) in [
             ("2026-12-31", 1, 1, "2027-01-01"),

@@ -37,7 +37,7 @@ impl fmt::Display for StateVersion {
     }
 }
 
-/// The state versions a program can decide by, both ends inclusive.
+/// The inclusive range of state versions that a binary implements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionRange {
     /// The oldest version supported.
@@ -47,10 +47,10 @@ pub struct VersionRange {
 }
 
 impl VersionRange {
-    /// The versions that this program supports.
+    /// The versions that this binary supports.
     pub const THIS_PROGRAM: Self = Self { oldest: StateVersion::OLDEST, newest: StateVersion::NEWEST };
 
-    /// True when `version` is in the range.
+    /// Returns `true` if `version` is in the range.
     #[must_use]
     pub fn contains(self, version: StateVersion) -> bool {
         (self.oldest..=self.newest).contains(&version)

@@ -1,6 +1,6 @@
-//! First answers to requests, once there is a policy. Request ids come in no order, so a new one can not be told from a cold one
-//! by its place: the state keeps 38 bits of each, with the number of the row that has its answer. A new id that has the same
-//! bits as an old one costs a read of the disk, and no more.
+//! Stored replies to requests once a cold policy is set. Request ids are random, so their order does not show whether a
+//! reply was evicted. The state therefore keeps a 38-bit fingerprint of each evicted id with the number of the row that
+//! holds its reply. A false positive only costs a disk read.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,40 +10,40 @@ use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::state::requests::{self, FirstAnswer};
 
-/// Bits of a row's number in the index. It wraps after 2 000 million answers, more than memory has fingerprints for.
+/// Bits of the row number in an index entry. It wraps after 2 billion replies, more than fit in memory as fingerprints.
 const NUMBER_BITS: u32 = 26;
 const NUMBER_MASK: u64 = (1 << NUMBER_BITS) - 1;
 
-/// Entries of the index that are swept for each new row: a fifteenth of it is stale then.
+/// Number of index entries swept per new row, which keeps about a fifteenth of the index stale.
 const SWEPT_PER_ROW: usize = 8 * BLOCK_ROWS;
 
-/// An answer with its request.
+/// A stored reply with its request id.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Answer {
     request: u128,
-    /// Log time at which it was given.
+    /// Log time of the reply.
     at: LogTime,
     first: FirstAnswer,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Answers {
-    /// Of those in memory: request id to their place in `queue`.
+    /// Maps the request id of each reply in memory to its key in `queue`.
     places: Table<u128, u64, 64>,
-    /// Those in memory in the order in which they came there, with that time.
+    /// The replies in memory, in arrival order, with their arrival time.
     queue: Table<u64, (LogTime, Answer), 64>,
     last_place: u64,
     pub(super) shelf: Shelf,
-    /// Of the cold ones: fingerprint above, number of the row below.
+    /// Index of evicted replies: the fingerprint in the high bits, the row number in the low bits.
     index: Table<u64, (), 128>,
-    /// Rows up to this number are forgotten.
+    /// Rows up to this number are pruned.
     forgotten: u64,
-    /// Where the sweep of the index goes on.
+    /// The cursor of the index sweep.
     swept: u64,
 }
 
 fn fingerprint(request: u128) -> u64 {
-    // Keys are digests; the product spreads those of a test that counts from one.
+    // Real keys are hashes; the multiplication also spreads the sequential keys that tests use.
     ((request >> 64) as u64 ^ request as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) & !NUMBER_MASK
 }
 
@@ -56,13 +56,13 @@ impl Answers {
         self.index.len()
     }
 
-    /// The answer under a request id, when it is in memory and within the window.
+    /// Returns the reply to `request` if it is in memory and within the window.
     pub(crate) fn get(&self, request: u128, now: LogTime, window_ms: u64) -> Option<&FirstAnswer> {
         let (_, answer) = self.queue.get(self.places.get(&request)?)?;
         (!requests::is_past_window(answer.at, now, window_ms)).then_some(&answer.first)
     }
 
-    /// Brings the places of these request ids into the processor's cache.
+    /// Prefetches the index entries of `requests` into the CPU cache.
     pub(crate) fn prefetch(&self, requests: &[u128]) {
         let fingerprints: Vec<u64> = requests.iter().copied().map(fingerprint).collect();
         std::hint::black_box((self.places.get_many(requests), self.index.get_many(&fingerprints)));
@@ -80,19 +80,19 @@ impl Answers {
         self.queue.insert(self.last_place, (now, answer));
     }
 
-    /// The number of the row that an entry of the index names.
+    /// Returns the full row number of an index entry.
     const fn number_in(&self, entry: u64) -> u64 {
         self.shelf.passed - (self.shelf.passed.wrapping_sub(entry) & NUMBER_MASK)
     }
 
-    /// Numbers of the cold rows that may have the answer to a request.
+    /// Returns the numbers of the evicted rows that may hold the reply to `request`.
     pub(crate) fn rows_with(&self, request: u128) -> impl Iterator<Item = u64> {
         let bits = fingerprint(request);
         let entries = self.index.iter_from(bits).take_while(move |(entry, ())| **entry & !NUMBER_MASK == bits);
         entries.map(|(entry, ())| self.number_in(*entry)).filter(|number| *number > self.forgotten)
     }
 
-    /// Log time since which the oldest has been in memory.
+    /// Returns the arrival time of the oldest reply in memory.
     pub(super) fn oldest(&self) -> Option<LogTime> {
         self.queue.first().map(|(_, (since, _))| *since)
     }
@@ -103,20 +103,20 @@ impl Answers {
     }
 
     fn sweep(&mut self) {
-        let looked_at: Vec<u64> =
+        let entries: Vec<u64> =
             self.index.iter_from(self.swept).take(SWEPT_PER_ROW).map(|(entry, ())| *entry).collect();
-        self.swept = looked_at.get(SWEPT_PER_ROW - 1).copied().unwrap_or_default();
-        for entry in looked_at {
+        self.swept = entries.get(SWEPT_PER_ROW - 1).copied().unwrap_or_default();
+        for entry in entries {
             if self.number_in(entry) <= self.forgotten {
                 self.index.remove(&entry);
             }
         }
     }
 
-    /// Lets one row of answers go that came up to `since`; fewer than a full one only when it is `overdue`. Gives the records for the
-    /// journal.
+    /// Evicts one row of replies that arrived no later than `since`, and returns the records for the journal. A partial
+    /// row is evicted only if `overdue`.
     pub(super) fn leave(&mut self, since: LogTime, overdue: bool, (now, window_ms): (LogTime, u64)) -> Vec<ColdRecord> {
-        let due = self.queue.iter().take(BLOCK_ROWS).take_while(|(_, (came, _))| *came <= since);
+        let due = self.queue.iter().take(BLOCK_ROWS).take_while(|(_, (arrived, _))| *arrived <= since);
         let due: Vec<u64> = due.map(|(place, _)| *place).collect();
         if due.is_empty() || due.len() < BLOCK_ROWS && !overdue {
             return Vec::new();
@@ -132,7 +132,7 @@ impl Answers {
         }
         block.end_row(number);
         let records = self.shelf.put(ShelfName::Answers, block, now);
-        // Two for each that may have come, so that forgetting catches up.
+        // Prune up to two pages for each one that may have been added, so that pruning catches up.
         for _ in 0..2 {
             if let Some((last, _)) =
                 self.shelf.first_page().filter(|(_, at)| requests::is_past_window(*at, now, window_ms))
@@ -147,14 +147,15 @@ impl Answers {
         records
     }
 
-    /// Takes the answers of a proved row back that have the fingerprint of `request`.
+    /// Restores the replies of a verified row that have the fingerprint of `request`.
     ///
     /// # Panics
-    /// For bytes that [`Self::leave`] has not written; a digest has vouched for them.
+    /// If `bytes` was not written by [`Self::leave`], which the digest check rules out.
     pub(super) fn take_back(&mut self, number: u64, request: u128, mut bytes: &[u8], (now, window_ms): (LogTime, u64)) {
         self.index.remove(&(fingerprint(request) | number & NUMBER_MASK));
         while !bytes.is_empty() {
-            let (answer, read): (Answer, _) = encoding::decode_prefix(bytes).expect("cold rows are frozen");
+            let (answer, read): (Answer, _) =
+                encoding::decode_prefix(bytes).expect("the encoding of evicted rows is stable");
             bytes = &bytes[read..];
             if fingerprint(answer.request) == fingerprint(request)
                 && !requests::is_past_window(answer.at, now, window_ms)
@@ -170,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_found_again_after_its_bits_have_wrapped() {
+    fn row_number_is_recovered_after_wraparound() {
         let mut answers = Answers::default();
         answers.shelf.passed = 3 * (NUMBER_MASK + 1) + 5;
         for number in [answers.shelf.passed, answers.shelf.passed - 6, answers.shelf.passed - NUMBER_MASK] {

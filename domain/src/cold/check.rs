@@ -1,10 +1,11 @@
-//! Invariants of cold rows.
+//! Invariants of eviction.
 
 use super::keys::is_cold;
 use crate::base::ids::IssuedId;
 use crate::state::State;
 
-/// Nothing is in memory that the gate takes for cold, and whatever is kept comes up for review.
+/// Checks that no row in memory is classified as evicted, that every kept key has a scheduled review, and that the
+/// reply index is consistent.
 pub(crate) fn check_cold(state: &State) -> Result<(), String> {
     let cold = &state.cold;
     if let Some(order) = state.orders().find(|order| is_cold(state, order.id.bits())) {

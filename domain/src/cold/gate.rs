@@ -1,5 +1,5 @@
-//! The gate before every rule: all that a command names has to be in memory. The ids are found in whatever the command
-//! serialises, so a new command needs no line here.
+//! The residency check that runs before every rule: all rows that a command refers to must be in memory. Ids are
+//! discovered by serializing the command, so new commands need no code here.
 
 use serde::Serialize;
 
@@ -13,16 +13,16 @@ use crate::machine::command::Verb;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// A row that has to come back, or be proved not to exist.
+/// A row that must be recalled or proved not to exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Missing {
     pub(super) shelf: ShelfName,
     pub(super) key: u64,
-    /// Of [`ShelfName::Answers`]: the request id whose answer is looked for.
+    /// For [`ShelfName::Answers`], the request id to look up.
     pub(super) request: u128,
 }
 
-/// True when all that `value` names is in memory; it stays there for a while then.
+/// Returns `true` if all rows that `value` refers to are in memory, and then delays their eviction.
 pub(crate) fn admits(state: &mut State, value: &impl Serialize) -> bool {
     let Some(policy) = state.cold.policy else { return true };
     let keys = keys_in(state, value, Age::Old);
@@ -44,7 +44,7 @@ fn cold_in(state: &State, value: &impl Serialize) -> impl Iterator<Item = Missin
     keys.filter(|key| is_cold(state, *key)).map(|key| Missing { shelf: ShelfName::Orders, key, request: 0 })
 }
 
-/// What is missing for a name. More may be missing once that is back.
+/// Returns the evicted rows that `name` needs. Recalling them may reveal further missing rows.
 pub(super) fn missing(state: &State, name: Name) -> Vec<Missing> {
     match name {
         Name::Id(id) => cold_in(state, &id).collect(),
@@ -59,11 +59,11 @@ pub(super) fn missing(state: &State, name: Name) -> Vec<Missing> {
     }
 }
 
-/// What is missing for a verb. A tick is never refused, but gets no further with bets that are cold.
-fn missing_for_verb(state: &State, verb: &Verb) -> Vec<Missing> {
-    match verb {
+/// Returns the evicted rows that a command needs. A tick is never refused, but cannot refund evicted bets.
+fn missing_for_operation(state: &State, command: &Verb) -> Vec<Missing> {
+    match command {
         Verb::Tick => cold_in(state, &cancellation::next_bets(state)).collect(),
-        _ => cold_in(state, verb).collect(),
+        _ => cold_in(state, command).collect(),
     }
 }
 
@@ -72,7 +72,7 @@ pub(super) fn missing_for(state: &State, command: &Command) -> Vec<Missing> {
     if state.is_mutant(Mutant::ColdTakenForUnknown) {
         return command.request.map(|request| missing(state, Name::Request(request.key))).unwrap_or_default();
     }
-    let mut all = missing_for_verb(state, &command.verb);
+    let mut all = missing_for_operation(state, &command.verb);
     if let Some(request) = command.request {
         all.extend(missing(state, Name::Request(request.key)));
     }
@@ -80,19 +80,19 @@ pub(super) fn missing_for(state: &State, command: &Command) -> Vec<Missing> {
 }
 
 impl State {
-    /// True when `verb` names something that is cold.
+    /// Returns `true` if `command` refers to an evicted row.
     #[must_use]
-    pub fn names_cold_rows(&self, verb: &Verb) -> bool {
-        self.cold.orders.passed > 0 && !missing_for_verb(self, verb).is_empty()
+    pub fn names_cold_rows(&self, command: &Verb) -> bool {
+        self.cold.orders.passed > 0 && !missing_for_operation(self, command).is_empty()
     }
 
-    /// True when an answer names rows that are cold, or old enough to be so before it is read.
+    /// Returns `true` if `outcome` refers to rows that are evicted, or old enough to be evicted before they are read.
     #[must_use]
     pub fn names_old_rows(&self, outcome: &Outcome) -> bool {
         self.cold.policy.is_some() && !keys_in(self, outcome, Age::Old).is_empty()
     }
 
-    /// False when the disk has nothing to add to what memory knows of `name`.
+    /// Returns `true` if the journal may hold rows of `name` that are not in memory.
     #[must_use]
     pub fn may_be_cold(&self, name: Name) -> bool {
         self.cold.policy.is_some()

@@ -1,4 +1,4 @@
-//! Keys: under which one the rows of an id stand, and whether they are in memory.
+//! Eviction keys: maps an id to the key of its rows, and determines whether those rows are in memory.
 
 use serde::Serialize;
 
@@ -9,44 +9,44 @@ use crate::base::time::LogTime;
 use crate::rails::call::{Call, Subject};
 use crate::state::State;
 
-/// Log time at which the id behind a key was issued.
+/// Returns the log time at which the id behind `key` was issued.
 pub(super) fn time_of(key: u64) -> LogTime {
     OrderId::from_bits(key).issued_at()
 }
 
-/// The lowest key of a moment.
+/// Returns the lowest key at log time `at`.
 pub(super) fn first_key_at(at: LogTime) -> u64 {
     OrderId::issue(at, ProvinceId::NATIONAL, 0).bits()
 }
 
-/// The key of a payment: that of its order, where that is ours.
+/// Returns the key of a payment: that of its order if this province issued it, otherwise its own id.
 pub(super) fn key_of_payment(state: &State, id: PaymentId) -> u64 {
     id.bits().saturating_sub((id.province() == Some(state.province)).into())
 }
 
-/// For a call about a payment, in memory or just gone: the payment's key, and the call's serial.
+/// Returns the payment's key and the call's serial for a payment's call that is in memory or was just evicted.
 pub(super) fn signpost(state: &State, id: CallId) -> Option<(u64, u64)> {
     let in_memory = |call: &Call| Some((key_of_payment(state, call.subject.payment()?), call.keys.serial));
     state.call(id).and_then(in_memory).or_else(|| state.cold.signposts.get(&id.bits()).copied())
 }
 
-/// A filter on ids by the log time of their issue.
+/// A filter on ids by issue time.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Age {
     Any,
-    /// Those that are cold, or may be before the answer is read. Most commands name none.
+    /// Ids that are evicted, or may be before the reply is read. Most commands contain none.
     Old,
 }
 
-/// Collects ids as they are serialised: the name of their type comes first, then their bits.
+/// Collects ids from a serialized value, in which each id's type name precedes its bits.
 struct Finder<F> {
     letter: Option<char>,
-    /// Of an [`AnyId`], whose letter follows.
+    /// The bits of an [`AnyId`] whose letter is still to come.
     bits: Option<u64>,
     found: F,
 }
 
-/// Stands for the letter of an [`AnyId`] until that comes.
+/// Placeholder for the letter of an [`AnyId`] until it is serialized.
 const ANY: char = '*';
 
 impl<F: FnMut(AnyId)> Bytes for Finder<F> {
@@ -72,7 +72,7 @@ impl<F: FnMut(AnyId)> Bytes for Finder<F> {
     }
 }
 
-/// The keys of the orders, payments and calls in `value`.
+/// Returns the keys of the orders, payments and calls that `value` refers to.
 pub(super) fn keys_in(state: &State, value: &impl Serialize, age: Age) -> Vec<u64> {
     let mut keys = Vec::new();
     let found = |id: AnyId| {
@@ -97,17 +97,17 @@ fn key_of(state: &State, id: AnyId) -> Option<u64> {
         (Some((key, _)), _) => Some(key),
         (None, Some(Subject::Award(award))) => key_of(state, AnyId::of(state.prize(award)?.order)),
         (None, Some(_)) => None,
-        // The shelf has a signpost under the call's own id, if there is such a call.
+        // If the call exists, the store has a pointer to its payment under the call's own id.
         (None, None) => Some(id.bits()),
     }
 }
 
-/// True when no command can get the rows of this key back.
+/// Returns `true` if `key` is past retention, so that its rows can no longer be recalled.
 pub(super) fn is_forgotten(state: &State, key: u64) -> bool {
     time_of(key) < state.retention.forgotten_before
 }
 
-/// True when memory does not know all there is to know of a key.
+/// Returns `true` if the journal may hold rows of `key` that are not in memory.
 pub(crate) fn is_cold(state: &State, key: u64) -> bool {
     let cold = &state.cold;
     key <= cold.orders.passed
@@ -116,7 +116,8 @@ pub(crate) fn is_cold(state: &State, key: u64) -> bool {
         && cold.late.get(&key) != Some(&None)
 }
 
-/// True when an order is not in memory because it is older than anything that a command may change.
+/// Returns `true` if eviction is enabled and `id` is an order of this province that is too old for any command to
+/// change.
 pub(crate) fn is_past_retention(state: &State, id: OrderId) -> bool {
     state.cold.policy.is_some() && id.province() == Some(state.province) && state.is_too_old(id.issued_at())
 }

@@ -1,5 +1,5 @@
-//! Leaving memory, a little at the end of each log entry: as much as its commands can have added, so that no entry waits for a
-//! backlog.
+//! Incremental eviction at the end of each log entry. The work is proportional to the rows that the entry can have
+//! added, so a backlog never delays an entry.
 
 use super::keys::{self, first_key_at, is_forgotten, time_of};
 use super::rows::{self, Piece, Row, SALES_DAYS, Standing};
@@ -12,13 +12,13 @@ use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
 
-/// Blocks of each shelf that a tick adds.
+/// Additional blocks per store that an entry with a tick may evict.
 const TICK_BLOCKS: usize = 16;
 
-/// Longest time between two reviews of rows that are in use, in ms.
+/// Maximum interval between two reviews of rows that are in use, in ms.
 const REVIEW_MAX_MS: u64 = 7 * 86_400_000;
 
-/// Rows of a block that is not full wait a quarter of their age longer for neighbours.
+/// Returns the age at which a partial block is evicted: it waits a quarter longer for more rows.
 const fn overdue_ms(age_ms: u64) -> u64 {
     age_ms.saturating_add(age_ms / 4)
 }
@@ -42,22 +42,22 @@ fn order_age_ms(state: &State, policy: ColdPolicy) -> u64 {
     policy.age_ms(state.orders.by_id.len().max(state.orders.payments.len()))
 }
 
-/// The next keys of each table that the shelf has to pass, `most` of each.
-fn next_keys(state: &State, most: usize) -> [Vec<u64>; 5] {
+/// Returns, for each table, up to `limit` keys that follow the last evicted key.
+fn next_keys(state: &State, limit: usize) -> [Vec<u64>; 5] {
     fn of<K: Ord + Copy, V: Clone, const LEAF: usize>(
         table: &Table<K, V, LEAF>,
-        (from, most): (K, usize),
+        (from, limit): (K, usize),
         bits: fn(K) -> u64,
     ) -> Vec<u64> {
-        table.iter_from(from).take(most).map(|(key, _)| bits(*key)).collect()
+        table.iter_from(from).take(limit).map(|(key, _)| bits(*key)).collect()
     }
     let from = state.cold.orders.passed + 1;
     [
-        of(&state.orders.by_id, (IssuedId::from_bits(from), most), IssuedId::bits),
-        of(&state.orders.payments, (IssuedId::from_bits(from), most), IssuedId::bits),
-        of(&state.orders.confirmations.rows, (IssuedId::from_bits(from), most), IssuedId::bits),
-        of(&state.rails.calls, (IssuedId::from_bits(from), most), IssuedId::bits),
-        of(&state.cold.signposts, (from, most), |key| key),
+        of(&state.orders.by_id, (IssuedId::from_bits(from), limit), IssuedId::bits),
+        of(&state.orders.payments, (IssuedId::from_bits(from), limit), IssuedId::bits),
+        of(&state.orders.confirmations.rows, (IssuedId::from_bits(from), limit), IssuedId::bits),
+        of(&state.rails.calls, (IssuedId::from_bits(from), limit), IssuedId::bits),
+        of(&state.cold.signposts, (from, limit), |key| key),
     ]
 }
 
@@ -65,7 +65,7 @@ fn oldest(state: &State) -> Option<LogTime> {
     next_keys(state, 1).into_iter().flatten().min().map(time_of)
 }
 
-/// Log time at which a quiet province needs an entry for rows to leave.
+/// Returns the log time at which an idle province needs a log entry to evict rows.
 pub(crate) fn next_due(state: &State) -> Option<LogTime> {
     let (policy, cold) = (state.cold.policy?, &state.cold);
     let orders = oldest(state).map(|at| at.plus_ms(overdue_ms(order_age_ms(state, policy))));
@@ -74,7 +74,7 @@ pub(crate) fn next_due(state: &State) -> Option<LogTime> {
     [orders, answers, review].into_iter().flatten().min()
 }
 
-/// Lets go of what is due, after an entry of so many `commands`; `ticks` when one of them is a tick.
+/// Evicts the rows that are due after an entry with `commands` commands; `ticks` is set if one of them is a tick.
 pub(crate) fn end_entry(state: &mut State, commands: usize, ticks: bool) {
     let Some(policy) = state.cold.policy.filter(|_| !state.entry.is_full()) else { return };
     let blocks = 1 + 2 * commands / BLOCK_ROWS + if ticks { TICK_BLOCKS } else { 0 };
@@ -84,7 +84,7 @@ pub(crate) fn end_entry(state: &mut State, commands: usize, ticks: bool) {
     let age_ms = order_age_ms(state, policy);
     for _ in 0..blocks {
         let Some(oldest) = oldest(state).filter(|oldest| *oldest <= ago(age_ms)) else { break };
-        if !pass_block(state, policy, ago(age_ms), oldest <= ago(overdue_ms(age_ms))) {
+        if !evict_block(state, policy, ago(age_ms), oldest <= ago(overdue_ms(age_ms))) {
             break;
         }
     }
@@ -92,20 +92,21 @@ pub(crate) fn end_entry(state: &mut State, commands: usize, ticks: bool) {
     let age_ms = policy.age_ms(state.cold.answers.len());
     for _ in 0..blocks {
         let overdue = state.cold.answers.oldest().is_some_and(|oldest| oldest <= ago(overdue_ms(age_ms)));
-        let left = state.cold.answers.leave(ago(age_ms), overdue, (now, state.policy.duplicate_window_ms));
-        if left.is_empty() {
+        let evicted = state.cold.answers.leave(ago(age_ms), overdue, (now, state.policy.duplicate_window_ms));
+        if evicted.is_empty() {
             break;
         }
-        record(state, left);
+        record(state, evicted);
     }
     if state.entry.journal.len() > records {
         state.entry.digest.feed(&state.entry.journal[records..]);
     }
 }
 
-/// Writes the next block of keys issued up to `since`; one that is not full only when it is `overdue`. False when it has not.
-fn pass_block(state: &mut State, policy: ColdPolicy, since: LogTime, overdue: bool) -> bool {
-    // Never as far as an id that is still to be issued.
+/// Evicts the next block of keys issued no later than `since`; a partial block only if `overdue`. Returns `true` if a
+/// block was written.
+fn evict_block(state: &mut State, policy: ColdPolicy, since: LogTime, overdue: bool) -> bool {
+    // A block must not cover ids that are yet to be issued.
     let next_id: OrderId = state.ids.clone().issue(state.now, state.province);
     let due = first_key_at(since.plus_ms(1)).min(next_id.bits()).saturating_sub(1);
     let mut next = next_keys(state, BLOCK_ROWS);
@@ -113,7 +114,7 @@ fn pass_block(state: &mut State, policy: ColdPolicy, since: LogTime, overdue: bo
     let Some(last) = full.or_else(|| next.iter().flatten().copied().filter(|key| *key <= due && overdue).max()) else {
         return false;
     };
-    // Payments of our own orders go with those.
+    // Payments of this province's orders are evicted under their order's key.
     next[1].retain(|key| keys::key_of_payment(state, IssuedId::from_bits(*key)) == *key);
     let mut keys: Vec<u64> = next.into_iter().flatten().filter(|key| *key <= last).collect();
     keys.sort_unstable();
@@ -128,35 +129,35 @@ fn pass_block(state: &mut State, policy: ColdPolicy, since: LogTime, overdue: bo
             block.end_row(key);
             serials.push((serial, payment));
         } else if state.cold.kept.get(&key).is_none_or(|until| *until <= state.now)
-            && may_leave(state, policy, key, since)
+            && can_evict(state, policy, key, since)
         {
             rows::write(state, key, Row::Leaves, key, &mut block.bytes);
             block.end_row(key);
         }
     }
-    let left = state.cold.orders.put(ShelfName::Orders, block, state.now);
-    record(state, left.into_iter().chain((!serials.is_empty()).then_some(ColdRecord::Serials(serials))));
+    let evicted = state.cold.orders.put(ShelfName::Orders, block, state.now);
+    record(state, evicted.into_iter().chain((!serials.is_empty()).then_some(ColdRecord::Serials(serials))));
     true
 }
 
-/// True when the rows of a key are over, and no longer kept; those in use get their next review.
-fn may_leave(state: &mut State, policy: ColdPolicy, key: u64, since: LogTime) -> bool {
+/// Returns `true` if the rows of `key` are final and can be evicted. Schedules the next review if they are in use.
+fn can_evict(state: &mut State, policy: ColdPolicy, key: u64, since: LogTime) -> bool {
     if let Some(until) = state.cold.kept.remove(&key) {
         state.cold.reviews.remove(&(until, key));
     }
-    // What could never come back stays until retention takes it.
+    // Rows that could never be recalled stay in memory until they are pruned.
     let standing = if is_forgotten(state, key) { Standing::Nothing } else { rows::standing(state, key, since) };
     if standing == Standing::InUse {
-        let pause_ms = (state.now.ms_since(time_of(key)) / 4).min(REVIEW_MAX_MS).max(order_age_ms(state, policy));
-        state.cold.keep(key, state.now.plus_ms(pause_ms.max(1)));
+        let delay_ms = (state.now.ms_since(time_of(key)) / 4).min(REVIEW_MAX_MS).max(order_age_ms(state, policy));
+        state.cold.keep(key, state.now.plus_ms(delay_ms.max(1)));
     }
     standing == Standing::Over
 }
 
-/// Looks again at keys that were in use, or named; `most` at most.
-fn review(state: &mut State, policy: ColdPolicy, most: usize) {
+/// Re-examines up to `limit` keys that were kept in memory because they were in use or recently referenced.
+fn review(state: &mut State, policy: ColdPolicy, limit: usize) {
     let since = LogTime(state.now.0.saturating_sub(policy.stay_ms()));
-    for _ in 0..most {
+    for _ in 0..limit {
         let Some((&(due, key), ())) = state.cold.reviews.first().filter(|((due, _), ())| *due <= state.now) else {
             break;
         };
@@ -166,22 +167,22 @@ fn review(state: &mut State, policy: ColdPolicy, most: usize) {
             continue;
         }
         state.cold.signposts.remove(&key);
-        if may_leave(state, policy, key, since) {
+        if can_evict(state, policy, key, since) {
             let digest = write_late(state, key, Row::Leaves);
             state.cold.late.insert(key, Some(digest));
         }
     }
 }
 
-fn write_late(state: &mut State, key: u64, how: Row) -> Digest {
+fn write_late(state: &mut State, key: u64, mode: Row) -> Digest {
     let mut bytes = Vec::new();
-    rows::write(state, key, how, state.cold.orders.passed, &mut bytes);
+    rows::write(state, key, mode, state.cold.orders.passed, &mut bytes);
     let digest = Digest::of(&bytes);
     record(state, [ColdRecord::Late { key, index: state.index, bytes }]);
     digest
 }
 
-/// An order is about to be forgotten without having left: the journal gets it, for whoever looks for it later.
+/// Writes an order that is about to be pruned from memory to the journal, so that queries can still find it.
 pub(crate) fn before_forgetting(state: &mut State, id: OrderId) {
     if state.cold.policy.is_some() {
         write_late(state, id.bits(), Row::Stays);
@@ -189,7 +190,7 @@ pub(crate) fn before_forgetting(state: &mut State, id: OrderId) {
     }
 }
 
-/// Log time at which [`prune`] has something to do; rows are kept for `keep_ms`.
+/// Returns the log time at which [`prune`] next has work, given a retention of `keep_ms`.
 pub(crate) fn prune_due(state: &State, keep_ms: u64) -> Option<LogTime> {
     let cold = &state.cold;
     cold.policy?;
@@ -204,7 +205,7 @@ pub(crate) fn prune_due(state: &State, keep_ms: u64) -> Option<LogTime> {
     keys.into_iter().flatten().map(|key| time_of(key).plus_ms(keep_ms)).chain(sales).min()
 }
 
-/// Forgets what the state keeps of cold rows issued `before`.
+/// Prunes the digests and indexes of evicted rows issued before `before`.
 pub(crate) fn prune(state: &mut State, before: LogTime, rows_max: usize) {
     fn old<K: Ord + Copy, V: Clone, const LEAF: usize>(table: &Table<K, V, LEAF>, end: K) -> impl Iterator<Item = K> {
         table.iter().map(|(key, _)| *key).take_while(move |key| *key < end)

@@ -1,14 +1,15 @@
-//! Cold rows: what is over leaves memory for the journal, and comes back with a proof when a command names it (decision 0113).
+//! Evicts final orders, payments and stored replies to the on-disk journal. Before a command uses an evicted (cold)
+//! row, the proposer recalls it with a proof that `apply` verifies (decision 0113).
 //!
 //! ```text
-//!  in memory ── over for a while ──▶ a record of the journal, on every replica's disk; the state keeps a digest
+//!  in memory ── final for a while ──▶ a journal record on every replica's disk; the state keeps a digest
 //!      ▲                                             │
-//!      └── Recall: the row with its proof ◀──────────┘ read by whoever proposes
+//!      └── Recall: the row with its proof ◀──────────┘ read by the proposer
 //! ```
 //!
-//! A rule never meets a cold row: before it runs, `gate` finds the ids in its command, and the command is answered with
-//! [`crate::Outcome::NotInMemory`] until each is in memory or proved not to exist. So `apply` reads nothing but its input and
-//! its state, and a missing row is never taken for a new one.
+//! Rules never encounter an evicted row: `gate` first finds the ids in the command, which gets
+//! [`crate::Outcome::NotInMemory`] until each is in memory or proved not to exist. So `apply` reads only its input and
+//! its state, and never mistakes an evicted row for a nonexistent one.
 
 pub(crate) mod answers;
 pub(crate) mod check;
@@ -32,41 +33,42 @@ use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// Age at which rows leave while there are more than [`ColdPolicy::rows_max`], in ms. Repetitions of a message come sooner.
-const CROWDED_AFTER_MS: u64 = 30_000;
+/// Eviction age, in ms, while a table exceeds [`ColdPolicy::rows_max`]. Retries of a message arrive sooner than this.
+const PRESSURE_AFTER_MS: u64 = 30_000;
 
-/// Time for which rows stay after a command has named them, in ms: whoever asked reads them for the answer.
+/// Time for which rows stay in memory after a command refers to them, in ms, so that the caller can render the
+/// response.
 const STAY_MS: u64 = 15_000;
 
-/// When rows leave memory. Until the first policy is set, none does.
+/// The eviction policy. Nothing is evicted until a policy is set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ColdPolicy {
-    /// Time for which what is over stays in memory, in ms of log time.
+    /// Time for which final rows stay in memory, in ms of log time.
     pub after_ms: u64,
-    /// With more orders, payments or remembered answers than this in memory, they leave after 30 s.
+    /// Number of orders, payments or stored replies in memory above which they are evicted after at most 30 s.
     pub rows_max: u64,
 }
 
 impl ColdPolicy {
-    /// Age at which the rows of a table leave that has so many, in ms.
+    /// Returns the eviction age, in ms, for a table with `rows` rows.
     fn age_ms(self, rows: usize) -> u64 {
-        if rows as u64 > self.rows_max { self.after_ms.min(CROWDED_AFTER_MS) } else { self.after_ms }
+        if rows as u64 > self.rows_max { self.after_ms.min(PRESSURE_AFTER_MS) } else { self.after_ms }
     }
 
-    /// Well below every age at which rows leave, in ms.
+    /// Returns the time for which referenced rows stay in memory, in ms; well below every eviction age.
     fn stay_ms(self) -> u64 {
         STAY_MS.min(self.after_ms / 2)
     }
 }
 
-/// Something that may be cold.
+/// A reference to rows that may have been evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Name {
-    /// An order, a payment or a call; other ids are never cold.
+    /// An order, a payment or a call; rows of other ids are never evicted.
     Id(AnyId),
     /// The call with this serial.
     Serial(u64),
-    /// The first answer under a request id, and what it names.
+    /// The stored reply to a request id, and the rows that it refers to.
     Request(u128),
 }
 
@@ -76,23 +78,23 @@ impl<I: IssuedId> From<I> for Name {
     }
 }
 
-/// Keeps an order in memory for as long as this row is in the state.
+/// A row that keeps an order in memory for as long as that row exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Pin {
-    /// A notice that is written from the order when it is sent.
+    /// A notification whose content is read from the order when it is sent.
     Effect(EffectId),
-    /// An act whose command runs when it is approved.
+    /// An approval request, whose command runs when it is approved.
     Act(ActId),
-    /// A difference whose money may go back by the payment's call.
+    /// A difference that may be refunded through the payment's call.
     Difference(DifferenceId),
 }
 
-/// Orders of one SP and day.
+/// Order totals for one SP and day.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sales {
-    /// Number of orders taken, whatever came of them.
+    /// Number of orders placed, regardless of their result.
     pub orders: u64,
-    /// Delivered and not given back, in fen.
+    /// Amount delivered and not refunded, in fen.
     pub sold: Money,
 }
 
@@ -100,27 +102,27 @@ pub struct Sales {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ColdRows {
     pub(crate) policy: Option<ColdPolicy>,
-    /// Index of the log entry with the first policy.
+    /// Index of the log entry that set the first policy.
     since: u64,
     orders: shelf::Shelf,
-    /// Keys whose block does not have their newest rows: the digest of their late record, or `None` while they are in memory.
+    /// Keys whose block lacks their newest rows: the digest of their late record, or `None` while they are in memory.
     late: Table<u64, Option<Digest>, 64>,
-    /// Keys of which memory knows all there is, even that there is nothing; each with the time of its next review.
+    /// Keys whose rows are all in memory or proved not to exist, each with the time of its next review.
     kept: Table<u64, LogTime, 64>,
-    /// The same by time.
+    /// `kept`, ordered by review time.
     reviews: Table<(LogTime, u64), (), 128>,
-    /// Calls that have left with their payment, until the shelf says so: the payment's key, and the call's serial.
+    /// The payment's key and the serial of each call evicted with its payment, until a block holds this pointer.
     signposts: Table<u64, (u64, u64), 64>,
     pins: Table<u64, Vec<Pin>, 32>,
-    /// Cold orders that have paid a bill, which stays marked as paid.
+    /// Evicted orders that paid a bill, which stays marked as paid.
     pub(crate) paid_bills: Table<OrderId, (SpId, BillNumber), 64>,
-    /// Of the orders that are cold, for the last [`rows::SALES_DAYS`] days.
+    /// Totals of evicted orders for the last [`rows::SALES_DAYS`] days.
     sales: Table<(BusinessDay, SpId), Sales, 64>,
     pub(crate) answers: answers::Answers,
 }
 
 impl ColdRows {
-    /// Sets the next review of a key.
+    /// Keeps `key` in memory until its next review at `until`.
     fn keep(&mut self, key: u64, until: LogTime) {
         if let Some(before) = self.kept.insert(key, until) {
             self.reviews.remove(&(before, key));
@@ -143,8 +145,8 @@ pub struct ColdCounts {
     pub pages: usize,
     /// Orders and payments that have a digest of their own.
     pub late: usize,
-    /// Fingerprints of request ids whose answer is cold.
+    /// Fingerprints of request ids whose reply was evicted.
     pub requests: usize,
-    /// Answers in memory that are going to leave; those from before the first policy are not.
+    /// Replies in the eviction queue; excludes replies stored before the first policy.
     pub hot_answers: usize,
 }

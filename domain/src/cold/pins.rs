@@ -1,4 +1,4 @@
-//! Pins: rows elsewhere in the state that will come back to an order without a command that names it.
+//! Pins, which prevent the eviction of an order that another row will access without a command that refers to it.
 
 use serde::Serialize;
 
@@ -8,7 +8,7 @@ use crate::base::ids::EffectId;
 use crate::state::State;
 use crate::state::effect::Effect;
 
-fn is_there(state: &State, pin: Pin) -> bool {
+fn exists(state: &State, pin: Pin) -> bool {
     match pin {
         Pin::Effect(id) => state.effect(id).is_some(),
         Pin::Act(id) => state.asked_act(id).is_some(),
@@ -16,7 +16,7 @@ fn is_there(state: &State, pin: Pin) -> bool {
     }
 }
 
-/// Pins the orders and payments whose ids are in `about`.
+/// Pins the orders and payments whose ids occur in `about`.
 pub(crate) fn pin(state: &mut State, about: &impl Serialize, pin: Pin) {
     if state.cold.policy.is_none() {
         return;
@@ -32,10 +32,10 @@ pub(crate) fn pin_difference(state: &mut State, row: &Difference) {
 }
 
 pub(super) fn holds(state: &State, key: u64) -> bool {
-    state.cold.pins.get(&key).is_some_and(|pins| pins.iter().any(|pin| is_there(state, *pin)))
+    state.cold.pins.get(&key).is_some_and(|pins| pins.iter().any(|pin| exists(state, *pin)))
 }
 
-/// Sets the pins of rows that are older than the first policy.
+/// Creates the pins for rows that existed before the first policy was set.
 pub(super) fn begin(state: &mut State) {
     let before = state.clone();
     for row in before.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::CancelNotice { .. })) {

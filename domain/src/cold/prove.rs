@@ -1,5 +1,5 @@
-//! Reading cold rows, outside `apply`: for a command's proofs, and for whoever only looks. Both take the rows into a copy of the
-//! state, which checks them as every replica will.
+//! Reads evicted rows outside `apply`, to build proofs for a command or to serve a query. Both load the rows into a
+//! copy of the state, which verifies them as every replica would.
 
 use super::gate::{self, Missing};
 use super::keys::is_past_retention;
@@ -10,27 +10,27 @@ use crate::base::ids::{IssuedId, OrderId, PaymentId};
 use crate::machine::batch::Command;
 use crate::state::State;
 
-/// The cold records of a replica's journal.
+/// Read access to the evicted rows in a replica's journal.
 pub trait ColdJournal {
-    /// The first record of a stream whose number is not below `number`: see [`ColdRecord::stream`].
+    /// Returns the first record of `stream` numbered `number` or higher, if any; see [`ColdRecord::stream`].
     ///
     /// # Errors
-    /// [`NotOnDisk`] for a read that fails; a record that is not there is `None`.
+    /// [`NotOnDisk`] if the read fails.
     fn first_from(&self, stream: u64, number: u64) -> Result<Option<ColdRecord>, NotOnDisk>;
 
-    /// True when it has the records of all log entries from `first` to `last`.
+    /// Returns `true` if the journal has the records of all log entries from `first` to `last`.
     fn is_whole(&self, first: u64, last: u64) -> bool;
 }
 
-/// The journal does not have, or not yet, what the state says has left.
+/// The error returned when the journal lacks, or does not yet have, rows that the state has evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("rows that have left memory are not in this replica's journal")]
 pub struct NotOnDisk;
 
-/// The first numbers of the stream of a payment's id belong to the signature of its debit.
+/// First number of a late record in a stream. Lower numbers of a payment's stream hold its debit signature.
 const LATE_FROM: u64 = 2;
 
-/// The version that `state` knows: it may be a copy that the journal has gone past.
+/// Returns the newest late record of `key` as of `state`, which may be a copy that lags behind the journal.
 fn newest_late(state: &State, journal: &dyn ColdJournal, key: u64) -> Result<Option<Vec<u8>>, NotOnDisk> {
     let (mut newest, mut from) = (None, LATE_FROM);
     while let Some(ColdRecord::Late { index, bytes, .. }) = journal.first_from(key, from)?
@@ -71,8 +71,8 @@ fn proof(
     Ok(Proof { row: row_in(&block, key), block: block.digests(), page, ..bare })
 }
 
-/// Takes in what is missing until nothing is: a request leads to its order, a call to its payment.
-fn take_all(
+/// Loads missing rows until none is left: a request can lead to its order, and a call to its payment.
+fn load_missing(
     state: &mut State,
     journal: &dyn ColdJournal,
     missing: impl Fn(&State) -> Vec<Missing>,
@@ -96,28 +96,29 @@ fn take_all(
 }
 
 impl State {
-    /// The proofs that have to come before `command`, for [`super::Recall`]. Blocks. Takes a copy of the state.
+    /// Returns the proofs that a [`super::Recall`] must carry before `command` can run. Blocks on disk reads and
+    /// consumes `self`, so call it on a clone.
     ///
     /// # Errors
-    /// See [`NotOnDisk`].
+    /// [`NotOnDisk`] if a row cannot be read or verified.
     pub fn proofs_for(self, command: &Command, journal: &dyn ColdJournal) -> Result<Vec<Proof>, NotOnDisk> {
         let mut state = self;
-        take_all(&mut state, journal, |state| gate::missing_for(state, command))
+        load_missing(&mut state, journal, |state| gate::missing_for(state, command))
     }
 
-    /// The same for one name.
+    /// Like [`State::proofs_for`], but for a single `name`.
     ///
     /// # Errors
-    /// See [`NotOnDisk`].
+    /// [`NotOnDisk`] if a row cannot be read or verified.
     pub fn proofs_of(self, name: Name, journal: &dyn ColdJournal) -> Result<Vec<Proof>, NotOnDisk> {
         let mut state = self;
-        take_all(&mut state, journal, |state| gate::missing(state, name))
+        load_missing(&mut state, journal, |state| gate::missing(state, name))
     }
 
-    /// A copy of the state that has all there is of `names`, also orders that retention has put beyond any command. Blocks.
+    /// Returns this state with all rows of `names` loaded, including orders past retention. Blocks on disk reads.
     ///
     /// # Errors
-    /// See [`NotOnDisk`].
+    /// [`NotOnDisk`] if a row cannot be read or verified.
     pub fn with_cold_rows(self, names: &[Name], journal: &dyn ColdJournal) -> Result<Self, NotOnDisk> {
         let mut state = self;
         for &name in names {
@@ -127,12 +128,12 @@ impl State {
                 }
                 name => name,
             };
-            take_all(&mut state, journal, |state| gate::missing(state, name))?;
+            load_missing(&mut state, journal, |state| gate::missing(state, name))?;
             if let Name::Id(id) = name
                 && let Some(order) =
                     id.as_id().filter(|id| is_past_retention(&state, *id) && state.order(*id).is_none())
             {
-                show_forgotten(&mut state, order, journal)?;
+                load_pruned(&mut state, order, journal)?;
             }
         }
         Ok(state)
@@ -154,8 +155,8 @@ fn payment_of_serial(state: &State, serial: u64, journal: &dyn ColdJournal) -> R
     Ok(key.map(|key| if is_order(key) { OrderId::from_bits(key).into() } else { PaymentId::from_bits(key).into() }))
 }
 
-/// The state has no digest of these any more; the checksums of the journal stand for them.
-fn show_forgotten(state: &mut State, order: OrderId, journal: &dyn ColdJournal) -> Result<(), NotOnDisk> {
+/// Loads an order past retention. Its digest was pruned, so only the journal's checksums protect it.
+fn load_pruned(state: &mut State, order: OrderId, journal: &dyn ColdJournal) -> Result<(), NotOnDisk> {
     if !journal.is_whole(state.cold.since, state.index) {
         return Err(NotOnDisk);
     }

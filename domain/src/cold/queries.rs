@@ -1,4 +1,4 @@
-//! What others may read of cold rows.
+//! Queries about evicted rows.
 
 use super::keys::time_of;
 use super::{ColdCounts, ColdPolicy, Sales, rows};
@@ -7,25 +7,25 @@ use crate::base::time::{BusinessDay, LogTime};
 use crate::state::State;
 
 impl State {
-    /// The policy in force; `None` while nothing leaves memory.
+    /// Returns the active eviction policy, or `None` if eviction is disabled.
     #[must_use]
     pub fn cold_policy(&self) -> Option<ColdPolicy> {
         self.cold.policy
     }
 
-    /// Index of the log entry from which on the journal has rows that the state has not; `None` while nothing leaves memory.
+    /// Returns the log index from which the journal may hold evicted rows, or `None` if eviction is disabled.
     #[must_use]
     pub fn cold_since(&self) -> Option<u64> {
         self.cold.policy.map(|_| self.cold.since)
     }
 
-    /// Orders issued after this log time are all in memory; `None` when every order is.
+    /// Returns the log time after which all orders are in memory, or `None` if no block has been evicted.
     #[must_use]
     pub fn cold_until(&self) -> Option<LogTime> {
         (self.cold.orders.passed > 0).then(|| time_of(self.cold.orders.passed))
     }
 
-    /// Sizes, in rows, of the indexes that stay in memory for cold rows.
+    /// Returns the sizes, in rows, of the indexes that stay in memory for evicted rows.
     #[must_use]
     pub fn cold_counts(&self) -> ColdCounts {
         let cold = &self.cold;
@@ -38,7 +38,8 @@ impl State {
         }
     }
 
-    /// The orders taken on `day`, cold or not, of one SP or of all. For the last 31 days; it walks those that are in memory.
+    /// Returns the totals of the orders placed on `day`, evicted or not, for one SP or for all. Covers the last 31
+    /// days, and scans that day's orders in memory.
     #[must_use]
     pub fn sales_on(&self, day: BusinessDay, of: Option<SpId>) -> Sales {
         let cold = self.cold.sales.iter_from((day, of.unwrap_or(SpId::from_bits(0))));

@@ -1,4 +1,4 @@
-//! Recall: cold rows come back, each with the proof that it is the newest there is under its key.
+//! Recall of evicted rows, each with a proof that it is the newest version under its key.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,43 +9,43 @@ use crate::base::mutant::Mutant;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Takes rows back into memory. Harmless when repeated, and when they are there.
+/// Loads evicted rows back into memory. Idempotent; rows already in memory are skipped.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Recall {
-    /// In the order in which they are taken.
+    /// The proofs, in the order in which they are applied.
     pub proofs: Vec<Proof>,
 }
 
 impl Recall {
-    /// Proofs that one command should carry at most; each has some kilobytes.
+    /// Maximum number of proofs that one command should carry; each is a few kilobytes.
     pub const PROOFS_MAX: usize = 64;
 }
 
-/// What the journal has under a key, and the way from there to a digest in the state.
+/// The journal's row for a key, with the hash path that links it to a digest in the state.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Proof {
-    /// The shelf.
+    /// The store that holds the row.
     pub shelf: ShelfName,
-    /// The key on it.
+    /// The row's key in that store.
     pub key: u64,
-    /// Of [`ShelfName::Answers`]: the request id whose answer is looked for.
+    /// For [`ShelfName::Answers`], the request id to look up.
     pub request: u128,
-    /// The row; empty when there is none.
+    /// The encoded row; empty if there is none.
     #[serde(with = "serde_bytes")]
     pub row: Vec<u8>,
-    /// Key and digest of each row of its block; empty for a late row, whose digest the state has.
+    /// Key and digest of each row in the block; empty for a late row, whose digest is in the state.
     pub block: Vec<(u64, Digest)>,
-    /// Last key and digest of each block of its page; empty while the page is not full.
+    /// Last key and digest of each block in the page; empty while the page is not full.
     pub page: Vec<(u64, Digest)>,
 }
 
-/// See [`Recall`]. [`Outcome::NotInMemory`] when a proof does not hold; the others are taken.
+/// Applies all valid proofs. Returns [`Outcome::NotInMemory`] if any proof is invalid.
 pub(crate) fn recall(state: &mut State, Recall { proofs }: &Recall) -> Outcome {
     let refused = proofs.iter().filter(|proof| !take_in(state, proof)).count();
     if refused == 0 { Outcome::Done } else { Outcome::NotInMemory }
 }
 
-/// False when the proof is needed and does not hold.
+/// Verifies `proof` and loads its row. Returns `false` if the proof is needed but invalid.
 pub(super) fn take_in(state: &mut State, proof: &Proof) -> bool {
     let (&Proof { shelf, key, request, ref row, .. }, Some(policy)) = (proof, state.cold.policy) else { return false };
     let is_needed = match shelf {
@@ -55,7 +55,7 @@ pub(super) fn take_in(state: &mut State, proof: &Proof) -> bool {
     if !is_needed {
         return true;
     }
-    if !holds(state, proof) {
+    if !is_valid(state, proof) {
         return false;
     }
     state.entry.digest.feed(&(shelf, key, request));
@@ -70,7 +70,7 @@ pub(super) fn take_in(state: &mut State, proof: &Proof) -> bool {
     true
 }
 
-fn holds(state: &State, Proof { shelf, key, row, block, page, .. }: &Proof) -> bool {
+fn is_valid(state: &State, Proof { shelf, key, row, block, page, .. }: &Proof) -> bool {
     let late = state.cold.late.get(key).copied().flatten().filter(|_| *shelf == ShelfName::Orders);
     if late == Some(Digest::of(row)) {
         return true;

@@ -1,5 +1,5 @@
-//! The rows that leave and come back together: an order with its payment, or the payment of another province's order. Their key
-//! is the bits of that order's or payment's id.
+//! The rows that are evicted and recalled together: an order with its payment, or the payment of another province's
+//! order. Their key is the bits of that order's or payment's id.
 
 use serde::{Deserialize, Serialize};
 
@@ -25,10 +25,10 @@ use crate::staff::Approval;
 use crate::state::State;
 use crate::state::requests::FirstAnswer;
 
-/// Days for which the sums of cold orders are kept.
+/// Number of days for which the totals of evicted orders are kept.
 pub(super) const SALES_DAYS: u32 = 31;
 
-/// The ids behind a key.
+/// The order id and the payment id that a key stands for.
 #[derive(Clone, Copy)]
 struct Ids {
     order: OrderId,
@@ -44,7 +44,7 @@ impl Ids {
     }
 }
 
-/// What becomes of a row in memory when it is written.
+/// Whether a row is removed from memory when it is written to the journal.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Row {
     Leaves,
@@ -59,10 +59,10 @@ impl Row {
 
 macro_rules! pieces {
     ($($name:ident($row:ty) by $id:ident in $($table:ident).+ $(, $stays:ident)?;)*) => {
-        /// One row. Written by its place: new kinds stand at the end.
+        /// One evicted table row. Variants are encoded by position: add new ones at the end.
         #[derive(Debug, Serialize, Deserialize)]
         pub(crate) enum Piece {
-            /// In the place of a call: the key of its payment, and its serial.
+            /// A pointer stored under a call's id: the key of its payment, and the call's serial.
             Signpost(u64, u64),
             Call(Call),
             NamedDay(u64, BusinessDay),
@@ -92,7 +92,7 @@ macro_rules! pieces {
     (@how $how:ident) => { $how };
 }
 
-// One line for each table that has a row for an order or a payment. One that stays is walked by a rule.
+// Every table with a row per order or payment. Rows marked `stays` also remain in memory, because a rule scans them.
 pieces! {
     Order(Order) by order in orders.by_id;
     Payment(Payment) by payment in orders.payments;
@@ -112,7 +112,8 @@ pub(super) fn append(piece: &Piece, to: &mut Vec<u8>) {
     encoding::encode_onto(piece, to);
 }
 
-/// Appends the rows of a key to `to`. The shelf has all calls up to the key `passed`, or will have them before this one.
+/// Appends the encoded rows of `key` to `to`. The store covers all calls up to the key `passed`, or will by the time
+/// this row is in it.
 pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut Vec<u8>) {
     let ids = Ids::of(state, key);
     let (mut calls, mut events, mut sales, mut bill) = (Vec::new(), Vec::new(), None, None);
@@ -159,7 +160,7 @@ pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut
     }
 }
 
-/// The rows of a table that has many for one order, from its `first` possible key on.
+/// Returns all rows of one order from a table keyed by order and sub-key, starting at the lowest key `first`.
 fn of_order<K: Ord + Copy, V: Clone, const LEAF: usize>(
     table: &mut Table<(OrderId, K), V, LEAF>,
     first: (OrderId, K),
@@ -172,15 +173,15 @@ fn of_order<K: Ord + Copy, V: Clone, const LEAF: usize>(
     keys.into_iter().filter_map(|key| Some((key.1, how.of(table, &key)?))).collect()
 }
 
-/// Puts what [`write`] has written into its tables; false when that was only a signpost.
+/// Restores the rows that [`write`] encoded. Returns `false` if there was at most a pointer.
 ///
 /// # Panics
-/// For bytes that `write` has not written; a digest has vouched for them.
+/// If `bytes` was not written by `write`, which the digest check rules out.
 pub(super) fn put_back(state: &mut State, key: u64, mut bytes: &[u8]) -> bool {
     let (ids, mut has_rows) = (Ids::of(state, key), false);
     state.cold.paid_bills.remove(&ids.order);
     while !bytes.is_empty() {
-        let (piece, read) = encoding::decode_prefix(bytes).expect("cold rows are frozen");
+        let (piece, read) = encoding::decode_prefix(bytes).expect("the encoding of evicted rows is stable");
         bytes = &bytes[read..];
         has_rows |= !matches!(piece, Piece::Signpost(..));
         if let Piece::Order(order) = &piece
@@ -198,38 +199,38 @@ pub(super) fn sales_of(order: &Order) -> Sales {
     Sales { orders: 1, sold: if is_sold { order.amount - order.refunded } else { Money::ZERO } }
 }
 
-/// The verdict on the rows of a key: only those that are over may leave memory.
+/// The eviction status of the rows of a key.
 #[derive(Debug, PartialEq)]
 pub(super) enum Standing {
-    /// There are none in memory.
+    /// No rows are in memory.
     Nothing,
-    /// Something may still happen to them without a command that names them.
+    /// The rows can still change without a command that refers to them.
     InUse,
-    /// They may leave.
+    /// The rows are final and can be evicted.
     Over,
 }
 
-/// How the rows of a key stand; what has happened to them after `since` keeps them.
+/// Returns the eviction status of `key`. Rows that changed after `since` count as in use.
 pub(super) fn standing(state: &State, key: u64, since: LogTime) -> Standing {
     let ids = Ids::of(state, key);
     let is_ours = ids.payment.bits() != key;
     let (order, payment) = (is_ours.then(|| state.order(ids.order)).flatten(), state.payment(ids.payment));
-    let is_over = match (order, payment) {
-        (Some(order), _) if order.payment != ids.payment || !order_is_over(state, order, since) => false,
+    let is_final = match (order, payment) {
+        (Some(order), _) if order.payment != ids.payment || !order_is_final(state, order, since) => false,
         (Some(_), None) => true,
-        // Of the UPP, whose orders are found by its own numbers; or its order is forgotten.
+        // A UPP payment, which is looked up by the UPP's own numbers, or a payment whose order was pruned.
         (None, _) if is_ours => return Standing::Nothing,
-        (_, Some(payment)) => payment_is_over(state, payment, since),
+        (_, Some(payment)) => payment_is_final(state, payment, since),
         (None, None) if state.confirmation(ids.payment).is_some() => false,
         (None, None) => return Standing::Nothing,
     };
-    if is_over && !pins::holds(state, key) { Standing::Over } else { Standing::InUse }
+    if is_final && !pins::holds(state, key) { Standing::Over } else { Standing::InUse }
 }
 
-fn order_is_over(state: &State, order: &Order, since: LogTime) -> bool {
-    let award_is_over = state.award_of(order.id).is_none_or(|award| {
-        let is_over = |status| matches!(status, PrizeStatus::Paid(_) | PrizeStatus::Refused(_));
-        award.status.is_final() && state.prize(award.id).is_none_or(|prize| is_over(prize.status))
+fn order_is_final(state: &State, order: &Order, since: LogTime) -> bool {
+    let award_is_final = state.award_of(order.id).is_none_or(|award| {
+        let is_final = |status| matches!(status, PrizeStatus::Paid(_) | PrizeStatus::Refused(_));
+        award.status.is_final() && state.prize(award.id).is_none_or(|prize| is_final(prize.status))
     });
     order.status.is_final()
         && order.timeline.last().is_some_and(|last| last.at <= since)
@@ -237,13 +238,13 @@ fn order_is_over(state: &State, order: &Order, since: LogTime) -> bool {
         && state.orders.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0))
         && state.pin_cards.dealt.get(&order.id).is_none()
         && !tickets::issue::has_tickets_to_check(state, order)
-        // The journal is never edited, and a recipient's address is erased once the goods are there.
+        // The journal is immutable, so wait until the recipient's address is erased on receipt.
         && state.shipment_of(order.id).is_none_or(|row| row.to.is_none())
-        && award_is_over
+        && award_is_final
 }
 
-fn payment_is_over(state: &State, payment: &Payment, since: LogTime) -> bool {
-    // A call without a certain end may still be answered, or be found in a file.
+fn payment_is_final(state: &State, payment: &Payment, since: LogTime) -> bool {
+    // A call with an uncertain result may still get a response, or appear in a reconciliation file.
     let has_ended = |call: &Call| {
         matches!(call.phase, Phase::Approved | Phase::Declined(_) | Phase::RequestError) && call.id.issued_at() <= since
     };

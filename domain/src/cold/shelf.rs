@@ -1,12 +1,12 @@
-//! A shelf: rows that have left memory in the order of their keys, as a hash tree of which the state keeps the top.
+//! The store of evicted rows: a hash tree in key order, of which the state keeps only the top level.
 //!
 //! ```text
 //!  state     page digest, by the page's last key          │ the blocks of the page that is not full yet
 //!  journal   page:  (last key, digest) of 64 blocks       │
-//!  journal   block: about 32 rows; its digest is that of (key, digest) of each
+//!  journal   block: about 32 rows; its digest covers each row's (key, digest)
 //! ```
 //!
-//! The key alone says which page and which block must hold it, so a block that lacks it proves that there is no such row.
+//! A key determines its page and block, so a block without the key proves that the row does not exist.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
@@ -14,13 +14,13 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
-/// Rows that make a block worth its record.
+/// Target number of rows in a block.
 pub(super) const BLOCK_ROWS: usize = 32;
 
 const PAGE_BLOCKS: usize = 64;
 
-/// 128 bits of XXH3, like the digests that replicas compare: it tells damage and mix-ups, and whoever can propose a forged row
-/// can propose a top-up as well.
+/// A 128-bit XXH3 hash, like the digests that replicas compare. It detects corruption, not forgery: an attacker who can
+/// propose a forged row can also propose a top-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest([u64; 2]);
 
@@ -42,18 +42,18 @@ impl Digest {
     }
 }
 
-/// The rows of all keys behind the block before it, up to `last`.
+/// The rows of all keys after the previous block, up to `last`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Block {
     pub(super) last: u64,
-    /// Each row's key, and where it ends in `bytes`.
+    /// Each row's key and its end offset in `bytes`.
     pub(super) ends: Vec<(u64, u32)>,
     #[serde(with = "serde_bytes")]
     pub(super) bytes: Vec<u8>,
 }
 
 impl Block {
-    /// What was appended to `bytes` since the row before is the row of `key`.
+    /// Marks the bytes appended since the previous row as the row of `key`.
     pub(super) fn end_row(&mut self, key: u64) {
         self.ends.push((key, self.bytes.len() as u32));
     }
@@ -69,12 +69,12 @@ impl Block {
     }
 }
 
-/// One of the two sequences in which rows leave.
+/// One of the two stores of evicted rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ShelfName {
-    /// Orders and payments with all that belongs to them, by the bits of their ids.
+    /// Orders and payments with their dependent rows, keyed by the bits of their ids.
     Orders,
-    /// First answers to requests, many to a row, by a running number.
+    /// Stored replies, many per row, keyed by a sequence number.
     Answers,
 }
 
@@ -91,29 +91,29 @@ impl ShelfName {
 /// The journal's stream of [`ColdRecord::Serials`].
 pub(super) const SERIALS: u64 = u64::MAX - 9;
 
-/// What the journal keeps of cold rows.
+/// A journal record of evicted rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ColdRecord {
-    /// Rows that have left in the order of their keys.
+    /// A block of rows evicted in key order.
     Block(ShelfName, Block),
     /// The last key and the digest of each block of a page.
     Page(ShelfName, Vec<(u64, Digest)>),
-    /// The rows of one order that have left after their neighbours, or once more.
+    /// The rows of one key that were evicted after their block, or evicted again after a recall.
     Late {
-        /// Its key on the shelf.
+        /// The key in the store.
         key: u64,
-        /// Index of the log entry; the highest has the newest rows.
+        /// Index of the log entry; the record with the highest index has the newest rows.
         index: u64,
         /// The rows, encoded.
         #[serde(with = "serde_bytes")]
         bytes: Vec<u8>,
     },
-    /// Serial numbers of calls, ascending, each with the key of its payment: banks name a call by nothing else.
+    /// Call serials, ascending, each with the key of its payment. Banks identify a call only by its serial.
     Serials(Vec<(u64, u64)>),
 }
 
 impl ColdRecord {
-    /// The stream and the number by which it is found. Numbers ascend, with gaps.
+    /// Returns the stream id and the sequence number under which the record is indexed. Numbers ascend, with gaps.
     #[must_use]
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {
@@ -130,9 +130,9 @@ impl ColdRecord {
 pub(super) struct Shelf {
     /// The last key of the last block.
     pub(super) passed: u64,
-    /// By their last keys, with the log time at which each was ended.
+    /// The digest and completion time of each full page, by its last key.
     pages: Table<u64, (Digest, LogTime), 128>,
-    /// The blocks since the last page.
+    /// The last key and digest of each block after the last full page.
     open: Vec<(u64, Digest)>,
 }
 
@@ -149,12 +149,12 @@ impl Shelf {
         self.pages.remove(&last);
     }
 
-    /// True when a proof for `key` needs its page's record.
+    /// Returns `true` if a proof for `key` needs the record of its page.
     pub(super) fn is_paged(&self, key: u64) -> bool {
         self.pages.iter_from(key).next().is_some()
     }
 
-    /// Takes a block at log time `at`, and gives the records that the journal has to keep.
+    /// Appends a block at log time `at` and returns the records to write to the journal.
     pub(super) fn put(&mut self, name: ShelfName, block: Block, at: LogTime) -> Vec<ColdRecord> {
         self.passed = block.last;
         self.open.push((block.last, Digest::of_list(&block.digests())));
@@ -166,7 +166,7 @@ impl Shelf {
         records
     }
 
-    /// True when `block` lists the rows of the block that covers `key`; `page` lists the blocks of its page.
+    /// Returns `true` if `block` lists the rows of the block that covers `key`; `page` lists the blocks of its page.
     pub(super) fn proves(&self, key: u64, page: &[(u64, Digest)], block: &[(u64, Digest)]) -> bool {
         let blocks = match self.pages.iter_from(key).next() {
             Some((_, (digest, _))) if *digest == Digest::of_list(page) => page,

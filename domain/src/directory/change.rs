@@ -1,4 +1,4 @@
-//! The directory in the state.
+//! The command and the query of the directory.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ pub(crate) fn change_directory(state: &mut State, change: &DirectoryChange) -> O
 }
 
 impl State {
-    /// The directory as it is known here.
+    /// Returns this province's copy of the directory.
     #[must_use]
     pub fn directory(&self) -> &Arc<Directory> {
         &self.directory

@@ -1,5 +1,6 @@
-//! The directory (省际目录): the peer doors of all nodes of the nation, and the root's revocation list. The national platform
-//! gathers it and each province keeps a copy. It says where and never who, so a wrong one cuts off and cannot deceive.
+//! The node directory (省际目录): the peer API URLs of all nodes, and the root CA's revocation list. The national
+//! platform collects it and each province keeps a copy. It holds addresses but no identities, so a wrong entry can make
+//! a node unreachable but cannot impersonate it.
 
 use std::collections::BTreeMap;
 
@@ -9,51 +10,52 @@ use crate::base::ids::ProvinceId;
 
 pub(crate) mod change;
 
-/// Nodes of one province at most.
+/// Maximum number of nodes per province.
 const NODES_MAX: usize = 16;
-/// The longest URL, in bytes.
+/// Maximum length of a URL, in bytes.
 const URL_BYTES_MAX: usize = 280;
 
-/// The directory.
+/// The addresses of all nodes, and the certificate revocation list.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Directory {
-    /// The URL of each node's peer door, by province and number.
+    /// The peer API URL of each node, by province and node number.
     pub provinces: BTreeMap<ProvinceId, BTreeMap<u64, String>>,
-    /// The newest list known; each node verifies it by its own root.
+    /// The newest known revocation list; each node verifies it against its own root certificate.
     pub revoked: Revoked,
 }
 
-/// A revocation list.
+/// A certificate revocation list.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Revoked {
-    /// Rises with each list.
+    /// Sequence number; increases with each list.
     pub number: u64,
-    /// The list; empty for none.
+    /// The list in PEM format; empty if there is none.
     pub pem: String,
 }
 
 /// A change of the directory.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum DirectoryChange {
-    /// At the national platform: the word of one node, by province and number of its certificate.
+    /// At the national platform: a node's announcement, with the province and node number from its certificate.
     Announced(ProvinceId, u64, Announcement),
-    /// At the national platform: the list that one of its nodes has.
+    /// At the national platform: a revocation list loaded by one of its nodes.
     Revoked(Revoked),
-    /// In a province: the national platform's directory. Provinces that it lacks are kept, for it may have been restored.
+    /// In a province: a copy of the national platform's directory. Provinces missing from the copy are kept, because
+    /// the platform may have been restored from a backup.
     Copied(Directory),
 }
 
-/// A node's word about itself.
+/// A node's announcement of its own address.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Announcement {
-    /// Its peer door, `https://host:port`.
+    /// The node's peer API URL, `https://host:port`.
     pub url: String,
-    /// From the leader: all numbers of the group. Others are taken out.
+    /// From a leader, the node numbers of all group members. Nodes that are not listed are removed.
     pub members: Option<Vec<u64>>,
 }
 
 impl Directory {
-    /// The directory after `change`; `None` when that changes nothing, and need not be proposed.
+    /// Returns the directory after `change`, or `None` if it is unchanged and the change need not be proposed.
     #[must_use]
     pub fn changed(&self, change: &DirectoryChange) -> Option<Self> {
         let mut new = self.clone();
@@ -74,15 +76,15 @@ impl Directory {
             new.revoked = revoked.clone();
         }
         new.provinces.retain(|province, nodes| {
-            nodes.retain(|_, url| is_door(url));
+            nodes.retain(|_, url| is_peer_url(url));
             ProvinceId::new(province.code()).is_some() && (1..=NODES_MAX).contains(&nodes.len())
         });
         (new != *self).then_some(new)
     }
 }
 
-/// Anything but `https://host:port` would be called without the other end proving its province.
-fn is_door(url: &str) -> bool {
+/// Returns `true` for `https://host:port`. With any other URL, the peer would not authenticate its province.
+fn is_peer_url(url: &str) -> bool {
     let is_host = |host: &str| {
         !host.is_empty() && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:[]".contains(&byte))
     };
@@ -99,14 +101,14 @@ mod tests {
     }
 
     #[test]
-    fn only_doors_that_prove_their_province_get_in() {
+    fn url_other_than_https_host_port_is_rejected() {
         for url in ["http://h:1", "https://h", "https://h:1@evil", "https://h/x:1", "https://:1"] {
             assert_eq!(Directory::default().changed(&announced(1, url, None)), None, "{url}");
         }
     }
 
     #[test]
-    fn a_node_goes_on_its_leaders_word_and_not_by_an_empty_copy() {
+    fn node_is_removed_by_member_list_but_not_by_empty_copy() {
         let list = DirectoryChange::Revoked(Revoked { number: 2, pem: "list".to_owned() });
         let changes = [
             announced(1, "https://a:1", None),

@@ -1,14 +1,14 @@
-//! Whatever is written by its position, held by one list that only grows at its end: `places.txt`.
+//! Golden test of the binary format of all persisted types. The golden file, `places.txt`, is append-only.
 //!
-//! Logs, snapshots and messages between replicas say "variant 57, then its fields in order", without names. So a
-//! variant that moves, or a field that is put between two others, changes the meaning of what is on disk already.
+//! Logs, snapshots and replication messages encode variants and fields by position, without names. Moving a variant or
+//! inserting a field therefore changes the meaning of existing data.
 //!
 //! ```text
 //!  Verb 58 | 3 | RecordReceipt {order:1 buyer:2} | 3a0102
-//!  │    │    │   │                                 └─ its bytes, when every field has a value of its own
-//!  │    │    │   └─ its name, and the values in words
-//!  │    │    └─ the state version it came with, where there is one
-//!  └────┴─ the enum, and the place in it
+//!  │    │    │   │                                 └─ its encoding, with a distinct value in every field
+//!  │    │    │   └─ its name and field values
+//!  │    │    └─ the state version that introduced it, if applicable
+//!  └────┴─ the enum and the variant's tag
 //! ```
 
 use std::fmt::Write;
@@ -25,17 +25,18 @@ use crate::{Batch, Effect, Outcome, Refusal, Reply, SmsText, State, Verb};
 
 mod sampler;
 
-const PLACES: &str = include_str!("places.txt");
+const GOLDEN: &str = include_str!("places.txt");
 
 fn hex(value: &impl Serialize) -> String {
-    let bytes = bincode::serde::encode_to_vec(value, bincode::config::standard()).expect("memory takes all");
+    let bytes =
+        bincode::serde::encode_to_vec(value, bincode::config::standard()).expect("encoding to memory cannot fail");
     bytes.iter().fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
         text
     })
 }
 
-/// One line for each variant of an enum, with bytes.
+/// Appends one golden line per variant of the enum `T`.
 fn variants<T: Serialize + DeserializeOwned>(
     name: &str,
     enums: &mut Enums,
@@ -44,22 +45,22 @@ fn variants<T: Serialize + DeserializeOwned>(
 ) {
     let _ = sample::<T>(None, enums);
     let count = u32::try_from(enums[name].len()).expect("few");
-    for place in 0..count {
-        let (value, words) = sample::<T>(Some(place), enums);
+    for tag in 0..count {
+        let (value, description) = sample::<T>(Some(tag), enums);
         let bytes = hex(&value);
-        lines.push(format!("{name} {place} | {} | {words} | {bytes}", since(&value)));
+        lines.push(format!("{name} {tag} | {} | {description} | {bytes}", since(&value)));
     }
 }
 
-/// One line for a struct.
-fn whole<T: Serialize + DeserializeOwned>(name: &str, enums: &mut Enums, lines: &mut Vec<String>) -> T {
-    let (value, words) = sample::<T>(None, enums);
-    lines.push(format!("{name} - | - | {words} | {}", hex(&value)));
+/// Appends the golden line of the struct `T` and returns the sample value.
+fn struct_line<T: Serialize + DeserializeOwned>(name: &str, enums: &mut Enums, lines: &mut Vec<String>) -> T {
+    let (value, description) = sample::<T>(None, enums);
+    lines.push(format!("{name} - | - | {description} | {}", hex(&value)));
     value
 }
 
-/// All of it as the program has it.
-fn places() -> Vec<String> {
+/// Returns the golden lines for the current code.
+fn current_lines() -> Vec<String> {
     let (mut lines, mut enums) = (Vec::new(), Enums::new());
     let unknown = |_: &_| "-".to_owned();
     variants::<Verb>("Verb", &mut enums, |verb| verb.since().to_string(), &mut lines);
@@ -72,15 +73,15 @@ fn places() -> Vec<String> {
     variants::<JournalBody>("JournalBody", &mut enums, |_| "-".to_owned(), &mut lines);
     variants::<Piece>("Piece", &mut enums, |_| "-".to_owned(), &mut lines);
     variants::<ColdRecord>("ColdRecord", &mut enums, |_| "-".to_owned(), &mut lines);
-    whole::<Batch>("Batch", &mut enums, &mut lines);
-    whole::<Reply>("Reply", &mut enums, &mut lines);
-    whole::<JournalRecord>("JournalRecord", &mut enums, &mut lines);
-    whole::<State>("State", &mut enums, &mut lines);
-    // Enums inside of all these: their bytes are their places.
+    struct_line::<Batch>("Batch", &mut enums, &mut lines);
+    struct_line::<Reply>("Reply", &mut enums, &mut lines);
+    struct_line::<JournalRecord>("JournalRecord", &mut enums, &mut lines);
+    struct_line::<State>("State", &mut enums, &mut lines);
+    // For nested enums, only the tag of each variant is recorded.
     for (name, variants) in &enums {
         if !lines.iter().any(|line| line.starts_with(&format!("{name} 0 |"))) {
-            let places = variants.iter().enumerate();
-            lines.extend(places.map(|(place, variant)| format!("{name} {place} | - | {variant}")));
+            let tags = variants.iter().enumerate();
+            lines.extend(tags.map(|(tag, variant)| format!("{name} {tag} | - | {variant}")));
         }
     }
     lines
@@ -88,13 +89,13 @@ fn places() -> Vec<String> {
 
 #[test]
 fn wire_tags_equal_the_golden_file() {
-    let now = places();
+    let now = current_lines();
     #[expect(clippy::disallowed_methods, reason = "the test rewrites its own golden file on request")]
     if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/frozen/places.txt");
         return std::fs::write(path, now.join("\n") + "\n").expect("the source tree is writable");
     }
-    let frozen: Vec<_> = PLACES.lines().collect();
+    let frozen: Vec<_> = GOLDEN.lines().collect();
     let key = |line: &str| line.split(" | ").next().unwrap_or_default().to_owned();
     for line in &frozen {
         let same = now.iter().find(|now| key(now) == key(line));

@@ -1,7 +1,7 @@
-//! A value of any type that can be read, made up as it is asked for, and told in words on the way.
+//! A deserializer that generates a sample value of any type, together with a readable description of it.
 //!
-//! Numbers and texts count up, so that each field holds a value of its own; options are there, lists have one
-//! element, and an enum is at its first variant, but for the one that the caller chose.
+//! Numbers and strings count up, so each field has a distinct value. Options are `Some`, lists have one element, and
+//! enums take their first variant, except for the outermost one, which the caller chooses.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -10,34 +10,34 @@ use serde::de::value::{Error, U32Deserializer};
 use serde::de::{DeserializeSeed, EnumAccess, IntoDeserializer, MapAccess, SeqAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-/// Every enum that was met, with the names of its variants in their order.
+/// Every enum encountered, with its variant names in order.
 pub(super) type Enums = BTreeMap<String, &'static [&'static str]>;
 
-/// One made-up value in the making.
+/// The state of generating one sample value.
 pub(super) struct Sampler<'a> {
     /// The variant of the outermost enum.
     variant: Option<u32>,
     next: u8,
-    /// The value in words: names of fields and variants, no names of types.
-    words: String,
+    /// The description of the value: field and variant names, but no type names.
+    description: String,
     enums: &'a mut Enums,
 }
 
-/// A value whose outermost enum is at `variant`, and what it says in words.
+/// Returns a sample value whose outermost enum has the tag `variant`, and its description.
 ///
 /// # Panics
-/// When the type refuses what is made up.
+/// If the type rejects the generated data.
 pub(super) fn sample<'de, T: Deserialize<'de>>(variant: Option<u32>, enums: &mut Enums) -> (T, String) {
-    let mut sampler = Sampler { variant, next: 0, words: String::new(), enums };
-    let value = T::deserialize(&mut sampler).expect("types of the domain take any value of their form");
-    (value, sampler.words)
+    let mut sampler = Sampler { variant, next: 0, description: String::new(), enums };
+    let value = T::deserialize(&mut sampler).expect("domain types accept any well-formed value");
+    (value, sampler.description)
 }
 
 impl Sampler<'_> {
     fn count(&mut self) -> u8 {
-        // Below 250, where a number takes one byte.
+        // Stay below 250, so that a varint takes one byte.
         self.next = self.next % 249 + 1;
-        let _ = write!(self.words, "{}", self.next);
+        let _ = write!(self.description, "{}", self.next);
         self.next
     }
 }
@@ -60,18 +60,18 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Error> {
-        unreachable!("what is written by position knows its types")
+        unreachable!("a positional format is not self-describing")
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.words.push_str("true");
+        self.description.push_str("true");
         visitor.visit_bool(true)
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.words.push('"');
+        self.description.push('"');
         let text = format!("t{}", self.count());
-        self.words.push('"');
+        self.description.push('"');
         visitor.visit_string(text)
     }
 
@@ -80,17 +80,17 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
     }
 
     fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.words.push('b');
+        self.description.push('b');
         visitor.visit_byte_buf(vec![self.count()])
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.words.push('?');
+        self.description.push('?');
         visitor.visit_some(self)
     }
 
     fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.words.push_str("()");
+        self.description.push_str("()");
         visitor.visit_unit()
     }
 
@@ -116,9 +116,9 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.words.push('{');
+        self.description.push('{');
         let value = visitor.visit_map(OneEntry { sampler: self, given: false })?;
-        self.words.push('}');
+        self.description.push('}');
         Ok(value)
     }
 
@@ -128,9 +128,9 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        self.words.push('{');
+        self.description.push('{');
         let value = visitor.visit_seq(Parts { sampler: self, names: fields, given: 0, length: fields.len() })?;
-        self.words.push('}');
+        self.description.push('}');
         Ok(value)
     }
 
@@ -140,15 +140,15 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        // Two enums of one name are told apart by where their variants begin.
+        // Two enums with the same name are distinguished by their first variant.
         let key = match self.enums.get(name) {
             Some(known) if *known != variants => format!("{name} of {}", variants[0]),
             _ => name.to_owned(),
         };
         self.enums.insert(key, variants);
         let variant = self.variant.take().unwrap_or(0);
-        self.words.push_str(variants[variant as usize]);
-        visitor.visit_enum(Chosen { sampler: self, variant })
+        self.description.push_str(variants[variant as usize]);
+        visitor.visit_enum(ChosenVariant { sampler: self, variant })
     }
 
     serde::forward_to_deserialize_any! { i8 f32 f64 char bytes unit_struct identifier ignored_any }
@@ -156,9 +156,9 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
 
 impl Sampler<'_> {
     fn list<'de, V: Visitor<'de>>(&mut self, visitor: V, length: usize, around: &str) -> Result<V::Value, Error> {
-        self.words.push_str(&around[..1]);
+        self.description.push_str(&around[..1]);
         let value = visitor.visit_seq(Parts { sampler: self, names: &[], given: 0, length })?;
-        self.words.push_str(&around[1..]);
+        self.description.push_str(&around[1..]);
         Ok(value)
     }
 }
@@ -179,10 +179,10 @@ impl<'de> SeqAccess<'de> for Parts<'_, '_> {
             return Ok(None);
         }
         if self.given > 0 {
-            self.sampler.words.push(' ');
+            self.sampler.description.push(' ');
         }
         if let Some(name) = self.names.get(self.given) {
-            let _ = write!(self.sampler.words, "{name}:");
+            let _ = write!(self.sampler.description, "{name}:");
         }
         self.given += 1;
         seed.deserialize(&mut *self.sampler).map(Some)
@@ -205,27 +205,27 @@ impl<'de> MapAccess<'de> for OneEntry<'_, '_> {
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Error> {
-        self.sampler.words.push('=');
+        self.sampler.description.push('=');
         seed.deserialize(&mut *self.sampler)
     }
 }
 
-struct Chosen<'s, 'a> {
+struct ChosenVariant<'s, 'a> {
     sampler: &'s mut Sampler<'a>,
     variant: u32,
 }
 
-impl<'de> EnumAccess<'de> for Chosen<'_, '_> {
+impl<'de> EnumAccess<'de> for ChosenVariant<'_, '_> {
     type Error = Error;
     type Variant = Self;
 
     fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Self), Error> {
-        let place: U32Deserializer<Error> = self.variant.into_deserializer();
-        Ok((seed.deserialize(place)?, self))
+        let tag: U32Deserializer<Error> = self.variant.into_deserializer();
+        Ok((seed.deserialize(tag)?, self))
     }
 }
 
-impl<'de> VariantAccess<'de> for Chosen<'_, '_> {
+impl<'de> VariantAccess<'de> for ChosenVariant<'_, '_> {
     type Error = Error;
 
     fn unit_variant(self) -> Result<(), Error> {
@@ -233,17 +233,17 @@ impl<'de> VariantAccess<'de> for Chosen<'_, '_> {
     }
 
     fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Error> {
-        self.sampler.words.push(' ');
+        self.sampler.description.push(' ');
         seed.deserialize(self.sampler)
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, length: usize, visitor: V) -> Result<V::Value, Error> {
-        self.sampler.words.push(' ');
+        self.sampler.description.push(' ');
         self.sampler.list(visitor, length, "()")
     }
 
     fn struct_variant<V: Visitor<'de>>(self, fields: &'static [&'static str], visitor: V) -> Result<V::Value, Error> {
-        self.sampler.words.push(' ');
+        self.sampler.description.push(' ');
         self.sampler.deserialize_struct("", fields, visitor)
     }
 }

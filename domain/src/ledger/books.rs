@@ -1,5 +1,5 @@
-//! The general ledger of one province: turnover per account, and the one place where anything is
-//! posted. What does not balance stops the replica.
+//! The general ledger of a province: turnover per account. All postings go through [`Books::post`], and an imbalance
+//! stops the replica.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::ledger::{LedgerAccount, TrialBalanceLine};
 
-/// Debit and credit turnover in fen since the beginning.
+/// Cumulative debit and credit turnover, in fen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Turnover {
     pub(crate) debit: i128,
@@ -25,23 +25,22 @@ impl Turnover {
     }
 }
 
-/// All books but the single wallets, which are the accounts themselves.
+/// The general ledger. Wallets appear only as a total; their individual balances are in the account rows.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Books {
-    /// All wallets together.
+    /// The total turnover of all wallets.
     wallets: Turnover,
     others: Table<LedgerAccount, Turnover, 64>,
     all: Turnover,
-    /// What the wallets hold by the accounts' own rows, counted with every change of one, apart
-    /// from what is posted.
+    /// The sum of the balances in the account rows, in fen. Tracked independently of the postings, as a cross-check.
     wallets_hold: i128,
 }
 
 impl Books {
-    /// Posts one set: positive debits, negative credits.
+    /// Posts one balanced set of amounts: debits are positive, credits negative.
     ///
     /// # Panics
-    /// When the set does not sum to zero.
+    /// If the set does not sum to zero.
     pub(crate) fn post(&mut self, postings: &[(LedgerAccount, Money)]) {
         let mut sum = 0_i128;
         for &(account, amount) in postings {
@@ -62,15 +61,15 @@ impl Books {
         assert!(sum == 0, "broken invariant: debits and credits of a posting differ by {sum} fen: {postings:?}");
     }
 
-    /// Notes that a wallet's row changed by so much.
+    /// Records that the balance in an account row changed by `by`.
     pub(crate) fn wallet_changed(&mut self, by: Money) {
         self.wallets_hold += i128::from(by.as_fen());
     }
 
-    /// Checks the invariants that hold after every command.
+    /// Checks that debits equal credits and that the wallets match the ledger.
     ///
     /// # Panics
-    /// When it does not: the replica must not go on.
+    /// If either invariant is violated: the replica must stop.
     pub(crate) fn check(&self) {
         assert!(self.all.debit == self.all.credit, "broken invariant: debits and credits differ: {:?}", self.all);
         assert!(
@@ -81,33 +80,33 @@ impl Books {
         );
     }
 
-    /// Sum of all wallets, in fen.
+    /// Returns the sum of all wallet balances, in fen.
     pub(crate) fn wallets_hold(&self) -> i128 {
         self.wallets_hold
     }
 
-    /// Turnover of all debits and all credits.
+    /// Returns the total turnover of all accounts.
     pub(crate) fn all(&self) -> Turnover {
         self.all
     }
 
-    /// Turnover of one account other than a wallet.
+    /// Returns the turnover of a non-wallet account.
     pub(crate) fn turnover(&self, account: LedgerAccount) -> Turnover {
         self.others.get(&account).copied().unwrap_or_default()
     }
 
-    /// Balance of one account other than a wallet, in fen: positive in debit.
+    /// Returns the balance of a non-wallet account, in fen; a debit balance is positive.
     pub(crate) fn balance(&self, account: LedgerAccount) -> i128 {
         let turnover = self.turnover(account);
         turnover.debit - turnover.credit
     }
 
-    /// The same of all of them.
+    /// Returns the balances of all non-wallet accounts.
     pub(crate) fn balances(&self) -> impl Iterator<Item = (LedgerAccount, i128)> {
         self.others.iter().map(|(account, turnover)| (*account, turnover.debit - turnover.credit))
     }
 
-    /// The lines of the trial balance.
+    /// Returns the rows of the trial balance.
     pub(crate) fn lines(&self) -> Vec<TrialBalanceLine> {
         let line = |name, turnover: Turnover| TrialBalanceLine { name, debit: turnover.debit, credit: turnover.credit };
         let others = self.others.iter().map(|(account, turnover)| line(account.to_string(), *turnover));

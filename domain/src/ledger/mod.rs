@@ -1,5 +1,5 @@
-//! The books: double-entry ledger in integer fen (product §7). Debits equal credits after every command;
-//! history is never edited.
+//! Double-entry ledger in integer fen (product §7). Debits equal credits after every command, and postings are never
+//! modified.
 
 pub(crate) mod books;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{AccountId, ProvinceId, RailName, SpId};
 
-/// An account of the books. Debit balances are positive, credit balances negative.
+/// A ledger account. Debit balances are positive, credit balances negative.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum LedgerAccount {
     /// Payable to a subscriber: stored value; its balance is the account's `available + held`.
@@ -18,23 +18,23 @@ pub enum LedgerAccount {
     DueTo(ProvinceId),
     /// Receivable from another province.
     DueFrom(ProvinceId),
-    /// Cash taken or paid out by agents.
+    /// Cash received or paid out by agents.
     AgentCash,
     /// Held at a rail and not captured yet.
     RailHeld(RailName),
-    /// Receivable from the system behind a rail: money taken from subscribers.
+    /// Receivable from a rail's external system for amounts debited from subscribers.
     RailClearing(RailName),
-    /// On its way back to subscribers by a rail, not acknowledged yet.
+    /// Being returned to subscribers through a rail, and not acknowledged yet.
     RailReturning(RailName),
-    /// Suspense: money whose place is unknown until reconciliation decides.
+    /// Suspense (挂账): unattributed money, pending reconciliation.
     Suspense,
     /// An SP's deposit for prizes.
     PrizePool(SpId),
     /// Our account at the settlement bank, where SPs pay in.
     SettlementAccount,
-    /// Debited from prize pools and not yet with the winner's home province.
+    /// Debited from prize pools and not yet credited by the winner's home province.
     AwardsPending,
-    /// Payable to winners whose prize no account could take yet.
+    /// Payable to winners who have no account that can accept the prize yet.
     AwardsWaiting,
     /// Tax withheld from prizes.
     TaxPayable,
@@ -44,7 +44,7 @@ pub enum LedgerAccount {
     FeeIncome,
     /// 通道成本: fees that rails, the UPP and agents have charged.
     ChannelFees,
-    /// 风险准备金: an SP's money that is kept back for refunds.
+    /// 风险准备金: an SP's money that is withheld to cover refunds.
     SpReserve(SpId),
     /// 在途出款: payouts that are approved and not paid yet.
     PayoutsUnderWay,
@@ -53,7 +53,7 @@ pub enum LedgerAccount {
 }
 
 impl std::fmt::Display for LedgerAccount {
-    /// The name in the trial balance; every wallet is `wallets`.
+    /// Formats the name used in the trial balance; all wallets are `wallets`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Wallet(_) => f.write_str("wallets"),
@@ -80,7 +80,7 @@ impl std::fmt::Display for LedgerAccount {
     }
 }
 
-/// One line of the trial balance.
+/// One row of the trial balance.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrialBalanceLine {
     /// The account's name: `wallets`, `sp_payable:S…`, `due_to:51`, `due_from:51`, `agent_cash`,
@@ -88,22 +88,22 @@ pub struct TrialBalanceLine {
     /// `settlement_account`, `awards_pending`, `awards_waiting`, `tax_payable`, `due_to:upp`,
     /// `fee_income`, `channel_fees`, `sp_reserve:S…`, `payouts_under_way`, `written_off`.
     pub name: String,
-    /// Debit turnover in fen since the beginning.
+    /// Cumulative debit turnover, in fen.
     pub debit: i128,
-    /// Credit turnover in fen since the beginning.
+    /// Cumulative credit turnover, in fen.
     pub credit: i128,
 }
 
-/// All books of one province at one log position.
+/// The trial balance of a province at one log index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrialBalance {
-    /// By name; subscriber wallets are one line.
+    /// One row per ledger account; all subscriber wallets share one row.
     pub lines: Vec<TrialBalanceLine>,
     /// Sum of debits in fen.
     pub debits: i128,
     /// Sum of credits in fen.
     pub credits: i128,
-    /// Index of the log entry after which it was drawn up.
+    /// Index of the last log entry included.
     pub index: u64,
     /// The state's running digest after that entry.
     pub digest: u128,

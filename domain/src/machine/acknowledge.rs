@@ -1,4 +1,4 @@
-//! Acknowledgement of effects: they leave the outbox.
+//! Acknowledgement of effects, which removes them from the outbox.
 
 use crate::base::ids::EffectId;
 use crate::rails::binding_request;
@@ -8,15 +8,14 @@ use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Acknowledges effects that are done and need no answer.
+/// Acknowledges effects that were sent and expect no response.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct AcknowledgeEffects {
     /// Ids of the effects to remove.
     pub effects: Vec<EffectId>,
 }
 
-/// See [`crate::Verb::AcknowledgeEffects`]. An effect that waits for an answer is not done by being
-/// sent, so it stays whatever is acknowledged.
+/// Removes the acknowledged effects. An effect that expects a response is kept until that response is recorded.
 pub(crate) fn acknowledge_effects(
     state: &mut State,
     AcknowledgeEffects { effects: ids }: &AcknowledgeEffects,

@@ -9,25 +9,25 @@ use crate::base::version::StateVersion;
 use crate::machine::command::{RaiseVersion, Verb};
 use crate::state::requests::Request;
 
-/// One log entry: many commands that share a time.
+/// One log entry: a batch of commands with a common timestamp.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Batch {
-    /// The leader's wall clock when it proposed; log time never goes back, so `apply` takes the
-    /// later of this and the state's own.
+    /// The leader's wall clock at proposal. Log time never decreases, so `apply` uses the later of this and the state's
+    /// time.
     pub at: LogTime,
     /// The commands, in the order they are applied.
     pub commands: Vec<Command>,
 }
 
-/// One command of the log.
+/// A command in the log, with its idempotency key and origin.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Command {
-    /// The caller's request id, when the caller has one. Commands that are idempotent by what they
-    /// name (a payment id, an effect id) carry none.
+    /// The caller's idempotency key. `None` for commands that are idempotent through an id in their arguments, such as
+    /// a payment id or an effect id.
     pub request: Option<Request>,
     /// The authenticated source of the command.
     pub origin: Origin,
-    /// What to do, with its arguments.
+    /// The operation and its arguments.
     pub verb: Verb,
 }
 
@@ -46,13 +46,13 @@ pub enum Origin {
 }
 
 impl Command {
-    /// A command with [`Origin::Local`] and an optional idempotency key.
+    /// Creates a command with [`Origin::Local`] and an optional idempotency key.
     #[must_use]
     pub const fn new(request: Option<Request>, verb: Verb) -> Self {
         Self { request, origin: Origin::Local, verb }
     }
 
-    /// A command that is idempotent by what it names.
+    /// Creates a local command without an idempotency key.
     #[must_use]
     pub const fn internal(verb: Verb) -> Self {
         Self::new(None, verb)
@@ -66,7 +66,7 @@ impl From<Verb> for Command {
 }
 
 impl Batch {
-    /// The highest version this entry raises the state to, when it does.
+    /// Returns the highest state version that a command of this entry activates, if any.
     #[must_use]
     pub fn raises_to(&self) -> Option<StateVersion> {
         let raises = self.commands.iter().filter_map(|command| match command.verb {

@@ -1,5 +1,4 @@
-//! The capabilities that keep rows or timers: one entry for each says what must hold between its rows, and what of them is
-//! forgotten when. The rows themselves stand in [`crate::state`].
+//! Per-module hooks for invariant checks, pruning and timers. The rows themselves are in [`crate::state`].
 
 use std::collections::BTreeMap;
 
@@ -19,25 +18,25 @@ use crate::staff::waiting;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Open orders, transfers and top-ups of each account, counted by its rows.
+/// Number of open orders, transfers and top-ups per account, recounted from their rows.
 pub(crate) type OpenOrders = BTreeMap<AccountId, u32>;
 
-/// What is done with the rows of a capability, whatever they are.
+/// The invariant check and the pruning functions of one module.
 pub(crate) struct Capability {
-    /// Checks what must hold between its rows, and counts what is open.
+    /// Checks the module's invariants and adds its open transactions to the count.
     pub(crate) check: fn(&State, &mut OpenOrders) -> Result<(), String>,
-    /// Log time at which something of it can be forgotten, when that is known; rows are kept for so many ms.
+    /// Returns the log time at which a row can next be pruned, if known, given the retention in ms.
     pub(crate) prune_due: fn(&State, u64) -> Option<LogTime>,
-    /// Forgets rows issued before this time, so many at most.
+    /// Prunes rows issued before the given time, up to the given number.
     pub(crate) prune: fn(&mut State, LogTime, usize),
 }
 
-/// A capability whose rows hold no promise and stay.
-const PLAIN: Capability = Capability { check: |_, _| Ok(()), prune_due: |_, _| None, prune: |_, _, _| {} };
+/// Default hooks: no invariants and no pruning.
+const NO_HOOKS: Capability = Capability { check: |_, _| Ok(()), prune_due: |_, _| None, prune: |_, _, _| {} };
 
-/// One entry for each, in the order in which their rows are forgotten, which is part of the rules.
+/// The hooks of all modules, in pruning order. The order affects the replicated state.
 pub(crate) const CAPABILITIES: &[Capability] = &[
-    Capability { prune: awards::ask::prune_awards, ..PLAIN },
+    Capability { prune: awards::ask::prune_awards, ..NO_HOOKS },
     Capability {
         check: recharge::check::check_recharges,
         prune_due: recharge::ask::prune_recharges_due,
@@ -51,7 +50,7 @@ pub(crate) const CAPABILITIES: &[Capability] = &[
     Capability {
         check: |state, _| binding_request::check::check_binding_requests(state),
         prune: binding_request::ask::prune_binding_requests,
-        ..PLAIN
+        ..NO_HOOKS
     },
     Capability {
         check: |state, _| payment_codes::check::check_codes(state),
@@ -66,39 +65,39 @@ pub(crate) const CAPABILITIES: &[Capability] = &[
     Capability {
         check: |state, _| admission::check::check_admissions(state),
         prune: admission::ask::prune_admissions,
-        ..PLAIN
+        ..NO_HOOKS
     },
     Capability {
         check: |state, _| pin_cards::check::check_vault(state),
         prune: |state, _, _| pin_cards::load::forget_batches(state),
-        ..PLAIN
+        ..NO_HOOKS
     },
-    Capability { check: |state, _| tickets::check::check_tickets(state), ..PLAIN },
-    Capability { check: |state, _| bills::check::check_bills(state), ..PLAIN },
-    Capability { check: |state, _| shipping::check::check_shipments(state), ..PLAIN },
-    Capability { check: |state, _| draws::check_draws(state), ..PLAIN },
-    Capability { check: |state, _| upp::check::check_upp(state), ..PLAIN },
-    Capability { check: |state, _| confirmation::check::check_confirmations(state), ..PLAIN },
-    Capability { check: |state, _| keys::check::check_sp_keys(state), ..PLAIN },
-    Capability { check: |state, _| events::check::check_sp_events(state), ..PLAIN },
-    Capability { check: |state, _| goods_reference::check_references(state), ..PLAIN },
-    Capability { check: |state, _| national_goods::check::check_national_goods(state), ..PLAIN },
-    Capability { check: |state, _| cash::check_cash(state), ..PLAIN },
-    Capability { check: |state, _| office_freeze::check_office_freezes(state), ..PLAIN },
+    Capability { check: |state, _| tickets::check::check_tickets(state), ..NO_HOOKS },
+    Capability { check: |state, _| bills::check::check_bills(state), ..NO_HOOKS },
+    Capability { check: |state, _| shipping::check::check_shipments(state), ..NO_HOOKS },
+    Capability { check: |state, _| draws::check_draws(state), ..NO_HOOKS },
+    Capability { check: |state, _| upp::check::check_upp(state), ..NO_HOOKS },
+    Capability { check: |state, _| confirmation::check::check_confirmations(state), ..NO_HOOKS },
+    Capability { check: |state, _| keys::check::check_sp_keys(state), ..NO_HOOKS },
+    Capability { check: |state, _| events::check::check_sp_events(state), ..NO_HOOKS },
+    Capability { check: |state, _| goods_reference::check_references(state), ..NO_HOOKS },
+    Capability { check: |state, _| national_goods::check::check_national_goods(state), ..NO_HOOKS },
+    Capability { check: |state, _| cash::check_cash(state), ..NO_HOOKS },
+    Capability { check: |state, _| office_freeze::check_office_freezes(state), ..NO_HOOKS },
     Capability {
         check: |state, _| cancellation::check_cancellations(state),
         prune: cancellation::prune_draws,
-        ..PLAIN
+        ..NO_HOOKS
     },
     Capability {
         check: |state, _| waiting::check_asked(state),
         prune: |state, _, rows_max| waiting::prune_approvals(state, rows_max),
-        ..PLAIN
+        ..NO_HOOKS
     },
     Capability {
         check: |state, _| accounting::check::check_accounting(state),
         prune: accounting::forget::prune_with_payments,
-        ..PLAIN
+        ..NO_HOOKS
     },
     Capability {
         check: |state, _| cold::check::check_cold(state),
@@ -107,7 +106,7 @@ pub(crate) const CAPABILITIES: &[Capability] = &[
     },
 ];
 
-/// Does what a timer is for: one line for each kind.
+/// Runs the handler of a timer that is due.
 pub(crate) fn fire(state: &mut State, timer: Timer) {
     match timer.what {
         TimerKind::DeliveryDeadline(order) => reversal::delivery_overdue(state, order),

@@ -1,5 +1,5 @@
-//! The invariants over the whole state, for tests, snapshots and the proof of the books. What single
-//! commands touch is checked as they are applied.
+//! Whole-state invariant checks, for tests, snapshots and ledger verification. Each command also checks the rows that
+//! it changes.
 
 use std::collections::BTreeMap;
 
@@ -23,10 +23,10 @@ fn ensure(holds: bool, otherwise: impl FnOnce() -> String) -> Result<(), String>
 }
 
 impl State {
-    /// Walks all rows and checks what must hold between them. Takes time; use a clone.
+    /// Checks all invariants between rows. This scans the whole state, so call it on a clone.
     ///
     /// # Errors
-    /// A sentence that names the first thing that does not hold.
+    /// A description of the first violated invariant.
     pub fn check_all(&self) -> Result<(), String> {
         check_books(self)?;
         let mut open = BTreeMap::new();
@@ -57,7 +57,7 @@ fn check_books(state: &State) -> Result<(), String> {
     ensure(hold == state.books.wallets_hold(), || {
         format!("wallets hold {hold} fen, the books say {}", state.books.wallets_hold())
     })?;
-    // By trade alone, what we owe an SP never turns into a claim: no more is taken back than was sold.
+    // Trade alone never makes an SP a debtor, because refunds and reversals cannot exceed sales.
     for (id, _) in state.sps.by_id.iter() {
         ensure(state.traded(LedgerAccount::SpPayable(*id)) <= 0, || format!("the SP {id} owes us"))?;
     }
@@ -85,19 +85,19 @@ fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
             })?;
         }
         let effect = state.outbox.effects.get(&order.waits_for).map(|row| &row.effect);
-        let waits_rightly = match (order.status, effect) {
+        let effect_matches = match (order.status, effect) {
             (OrderStatus::Delivering, Some(Effect::DeliveryNotice { order, .. }))
             | (OrderStatus::Paying, Some(Effect::ResolvePayment { order, .. }))
             | (OrderStatus::AwaitingConfirmation, Some(Effect::AskConfirmation { order, .. }))
             | (OrderStatus::Reversing, Some(Effect::ReversePayment { order, .. })) => order == id,
-            // A payment by an account outside has calls of its own.
+            // A payment from an external account is driven by its calls, not by an effect of the order.
             (OrderStatus::Paying, None) => here && state.rail_payment(order.payment).is_some(),
             (OrderStatus::AwaitingConfirmation, None) => here && state.confirmation(order.payment).is_some(),
             (OrderStatus::Reserved, None) => order.waits_for == EffectId(0),
             (status, None) => status.is_final() && order.waits_for == EffectId(0),
             _ => false,
         };
-        ensure(waits_rightly, || format!("{id} is {:?} and waits for {effect:?}", order.status))?;
+        ensure(effect_matches, || format!("{id} is {:?} and waits for {effect:?}", order.status))?;
         let paid = order.paid_at().is_some();
         let in_books = match order.status {
             OrderStatus::Created
@@ -173,7 +173,7 @@ fn check_transfers(state: &State, open: &mut OpenOrders) -> Result<(), String> {
 
 fn check_calls(state: &State) -> Result<(), String> {
     let mut open = BTreeMap::<AccountId, u32>::new();
-    // What each rail must hold, owe us and have to give back, by the payments and calls.
+    // The expected held and returning balance of each rail, computed from the payments and calls.
     let mut expected = BTreeMap::<LedgerAccount, i128>::new();
     let mut add = |account, amount: Money| *expected.entry(account).or_default() += i128::from(amount.as_fen());
     for call in state.calls() {
@@ -188,11 +188,11 @@ fn check_calls(state: &State) -> Result<(), String> {
         }
         ensure(state.calls_about(call.subject).any(|other| other.id == id), || format!("{id} is nobody's call"))?;
         match (call.step, call.phase) {
-            // Nothing is booked for a recharge card before it is used.
+            // Nothing is posted for a recharge card before it is used.
             _ if call.rail == RailName::Recharge => {}
-            // A payout has an account of its own.
+            // Payouts have their own ledger account.
             _ if call.rail == RailName::Custody => {}
-            // Nor for a top-up by bank card before the bank has taken the money.
+            // Nothing is posted for a top-up by bank card before the bank has debited it.
             _ if matches!(call.subject, Subject::BankTopUp(_)) => {}
             (CallStep::Capture, phase) if !phase.is_final() => add(LedgerAccount::RailHeld(call.rail), call.amount),
             (CallStep::Void, Phase::Declined(_)) => {}
@@ -202,16 +202,16 @@ fn check_calls(state: &State) -> Result<(), String> {
             _ => {}
         }
     }
-    for (id, outside) in state.rails.payments.iter() {
+    for (id, rail_payment) in state.rails.payments.iter() {
         let payment = state.orders.payments.get(id).ok_or_else(|| format!("{id} has lost its payment"))?;
-        if payment.status == PaymentStatus::Reserved && outside.rail.profile().holds {
-            add(LedgerAccount::RailHeld(outside.rail), payment.amount);
+        if payment.status == PaymentStatus::Reserved && rail_payment.rail.profile().holds {
+            add(LedgerAccount::RailHeld(rail_payment.rail), payment.amount);
         }
         let asked = state.calls_of(*id).any(|call| call.step.is_asked() && !call.phase.is_final());
         ensure(asked == (payment.status == PaymentStatus::Pending), || {
             format!("{id} is {:?} and somebody is asked: {asked}", payment.status)
         })?;
-        // Queued calls go when the one before them ends.
+        // A queued call starts when the previous call finishes.
         let queued = state.calls_of(*id).any(|call| call.phase == Phase::Queued);
         let moving = state.calls_of(*id).filter(|call| !call.phase.is_final() && call.phase != Phase::Queued).count();
         ensure(moving <= 1 && (!queued || moving == 1), || format!("{id} has {moving} calls under way"))?;

@@ -1,4 +1,4 @@
-//! Commands: what may be asked of the state machine, one line each.
+//! The command table: every operation of the state machine and the rule that applies it.
 //!
 //! ```text
 //!  RecordReceipt(RecordReceipt) => fulfilment::shipping::steps::record_receipt;
@@ -7,10 +7,10 @@
 //!  └─ its name
 //! ```
 //!
-//! The log identifies a command by its position in the table, so new lines go at the end. A command that is added after a
-//! release names its state version with `since`, because older binaries cannot decode it.
+//! The log identifies a command by its position in the table, so new commands go at the end. A command that is added
+//! after a release names its state version with `since`, because older binaries cannot decode it.
 //!
-//! The time comes with the batch; identities are issued by `apply` from log time, so equal logs issue equal identities.
+//! Commands carry no timestamp: the batch does. `apply` derives new ids from log time, so equal logs yield equal ids.
 
 use serde::{Deserialize, Serialize};
 
@@ -106,61 +106,61 @@ use crate::{
     staff,
 };
 
-/// The result of a rule: some can not refuse.
-trait Decided {
-    fn decided(self) -> Result<Outcome, Refusal>;
+/// Converts the return value of a rule, fallible or not, to a `Result`.
+trait RuleResult {
+    fn into_result(self) -> Result<Outcome, Refusal>;
 }
 
-impl Decided for Outcome {
-    fn decided(self) -> Result<Outcome, Refusal> {
+impl RuleResult for Outcome {
+    fn into_result(self) -> Result<Outcome, Refusal> {
         Ok(self)
     }
 }
 
-impl Decided for Result<Outcome, Refusal> {
-    fn decided(self) -> Result<Outcome, Refusal> {
+impl RuleResult for Result<Outcome, Refusal> {
+    fn into_result(self) -> Result<Outcome, Refusal> {
         self
     }
 }
 
 macro_rules! commands {
-    ($($name:ident $(($says:ty))? $(since $version:ident)? => $rule:path;)*) => {
+    ($($name:ident $(($args:ty))? $(since $version:ident)? => $rule:path;)*) => {
         /// Every command of the state machine. Each variant is described by the struct that it holds.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum Verb {
-            $(#[doc = concat!("Decided by `", stringify!($rule), "`.")] $name $(($says))?,)*
+            $(#[doc = concat!("Decided by `", stringify!($rule), "`.")] $name $(($args))?,)*
         }
 
         impl Verb {
-            /// The state version that a verb came with: programs that know less can not read it.
+            /// Returns the state version that introduced this command. Binaries without that version cannot decode it.
             #[must_use]
             pub const fn since(&self) -> StateVersion {
-                match self { $(commands!(@any $name $(($says))?) => commands!(@since $($version)?),)* }
+                match self { $(commands!(@any $name $(($args))?) => commands!(@since $($version)?),)* }
             }
 
-            /// Name of the command, for logs.
+            /// Returns the name of the command, for logs.
             #[must_use]
             pub const fn name(&self) -> &'static str {
-                match self { $(commands!(@any $name $(($says))?) => stringify!($name),)* }
+                match self { $(commands!(@any $name $(($args))?) => stringify!($name),)* }
             }
 
             /// Runs the rule of this command.
             ///
             /// # Errors
-            /// The rule's refusal; nothing has moved.
+            /// The rule's refusal; no money has moved.
             pub(crate) fn decide(&self, state: &mut State) -> Result<Outcome, Refusal> {
-                match self { $(commands!(@says said $name $(($says))?) => commands!(@rule state said $rule $(, $says)?).decided(),)* }
+                match self { $(commands!(@args value $name $(($args))?) => commands!(@rule state value $rule $(, $args)?).into_result(),)* }
             }
         }
     };
     (@since) => { StateVersion::FIRST };
     (@since $version:ident) => { StateVersion::$version };
-    (@any $name:ident ($says:ty)) => { Self::$name(_) };
+    (@any $name:ident ($args:ty)) => { Self::$name(_) };
     (@any $name:ident) => { Self::$name };
-    (@says $said:ident $name:ident ($says:ty)) => { Self::$name($said) };
-    (@says $said:ident $name:ident) => { Self::$name };
-    (@rule $state:ident $said:ident $rule:path, $says:ty) => { $rule($state, $said) };
-    (@rule $state:ident $said:ident $rule:path) => { $rule($state) };
+    (@args $value:ident $name:ident ($args:ty)) => { Self::$name($value) };
+    (@args $value:ident $name:ident) => { Self::$name };
+    (@rule $state:ident $value:ident $rule:path, $args:ty) => { $rule($state, $value) };
+    (@rule $state:ident $value:ident $rule:path) => { $rule($state) };
 }
 
 commands! {
@@ -295,7 +295,8 @@ commands! {
     NoOp since TEST => machine::raise_version::no_op;
 }
 
-/// A command that runs another one is opened by `machine::execute`, above this table. Inside an act it is refused.
+/// Placeholder rule for commands that wrap another command, which `machine::execute` handles itself. It is reached only
+/// when such a command is nested in an approval request, and refuses it.
 const fn envelope<T>(_: &mut State, _: &T) -> Result<Outcome, Refusal> {
     Err(Refusal::NotPermitted)
 }

@@ -1,11 +1,11 @@
-//! Detection of a replica that has diverged.
+//! Detection of replica divergence.
 
 use serde::{Deserialize, Serialize};
 
 use crate::state::State;
 use crate::state::outcome::{Divergence, Outcome};
 
-/// The leader's running digest at an earlier log entry; a replica that has another one there has diverged.
+/// The leader's running digest at an earlier log entry. A replica with a different digest there has diverged.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CompareDigest {
     /// Index of the entry.
@@ -15,7 +15,7 @@ pub struct CompareDigest {
 }
 
 pub(crate) fn compare_digest(state: &mut State, &CompareDigest { index, digest: leader }: &CompareDigest) -> Outcome {
-    // An entry that is too old, or from before this replica's history, can not be compared.
+    // The digest is unavailable if the entry is too old or predates this replica's state.
     if let Some(ours) = state.digests.at(index)
         && ours != leader
     {

@@ -1,5 +1,5 @@
-//! Retention: orders, payments and transfers that reached their end are kept for the
-//! policy's retention and then forgotten; their records stay on the read side.
+//! Retention: prunes final orders, payments and transfers after the policy's retention period. Their journal records
+//! remain.
 
 use crate::base::ids::{BindingId, EffectId, IssuedId};
 use crate::base::table::Table;
@@ -14,40 +14,40 @@ use crate::rails::upp;
 use crate::state::State;
 use crate::state::retention::Retention;
 
-/// What other provinces may still ask about is kept this much longer than the order it belongs to,
-/// so that a refund that was stored and forwarded finds its payment.
+/// Extra retention, in ms, of rows that other provinces can still refer to, so that a refund that was stored and
+/// forwarded finds its payment.
 const FORWARDING_MS: u64 = 30 * 86_400_000;
 
-/// Rows of one table that one tick looks at.
+/// Maximum number of rows that one tick examines per table.
 const ROWS_PER_TICK_MAX: usize = 512;
 
-/// Time between two walks through the tables.
-const WALK_EVERY_MS: u64 = 60_000;
+/// Interval between two scans of the tables, in ms.
+const SCAN_INTERVAL_MS: u64 = 60_000;
 
-/// Looks at some rows issued before `before`, from `cursor` on; gives those that are to be
-/// forgotten, and sets the cursor to go on there, or to 0 when the walk is over.
-fn walk_on<I: IssuedId, V: Clone, const LEAF: usize>(
+/// Examines a limited number of rows issued before `before`, starting at `cursor`, and returns the ids of those to
+/// prune. Advances `cursor`, or resets it to 0 when the scan is complete.
+fn scan_from<I: IssuedId, V: Clone, const LEAF: usize>(
     table: &Table<I, V, LEAF>,
     cursor: &mut u64,
     before: LogTime,
-    forget: impl Fn(&V) -> bool,
+    is_expired: impl Fn(&V) -> bool,
 ) -> Vec<I> {
-    let mut forgotten = Vec::new();
+    let mut expired = Vec::new();
     let mut rows = table.iter_from(I::from_bits(*cursor)).take_while(|(id, _)| id.issued_at() < before);
     for _ in 0..ROWS_PER_TICK_MAX {
         let Some((&id, row)) = rows.next() else {
             *cursor = 0;
-            return forgotten;
+            return expired;
         };
-        if forget(row) {
-            forgotten.push(id);
+        if is_expired(row) {
+            expired.push(id);
         }
         *cursor = id.bits() + 1;
     }
-    forgotten
+    expired
 }
 
-/// Log time at which [`State::prune`] has something to do next; `None` for never.
+/// Returns the log time at which [`prune`] next has work, if ever.
 pub(crate) fn prune_due(state: &State) -> Option<LogTime> {
     let (keep, longer) = (state.policy.retention_ms, state.policy.retention_ms.saturating_add(FORWARDING_MS));
     let oldest = [
@@ -62,7 +62,7 @@ pub(crate) fn prune_due(state: &State) -> Option<LogTime> {
     Some(first.plus_ms(1).max(state.retention.due))
 }
 
-/// Forgets what was kept long enough, a bounded number of rows at a time.
+/// Prunes a limited number of rows whose retention period has passed.
 pub(crate) fn prune(state: &mut State) {
     if prune_due(state).is_none_or(|due| due > state.now) {
         return;
@@ -70,13 +70,13 @@ pub(crate) fn prune(state: &mut State) {
     let keep = state.policy.retention_ms;
     let orders_before = LogTime(state.now.0.saturating_sub(keep));
     let before = LogTime(orders_before.0.saturating_sub(FORWARDING_MS));
-    // Raised first: from here on nothing older is taken for new.
+    // Raise the watermark before pruning, so that a pruned id is never treated as new.
     state.retention.forgotten_before = state.retention.forgotten_before.max(before);
 
-    let mut walk = Retention { due: state.now.plus_ms(WALK_EVERY_MS), ..state.retention.clone() };
+    let mut progress = Retention { due: state.now.plus_ms(SCAN_INTERVAL_MS), ..state.retention.clone() };
     let ended_before = |at: LogTime, before: LogTime| at < before;
-    let orders = walk_on(&state.orders.by_id, &mut walk.orders, orders_before, |order: &Order| {
-        let last = order.timeline.last().expect("an order has a beginning").at;
+    let orders = scan_from(&state.orders.by_id, &mut progress.orders, orders_before, |order: &Order| {
+        let last = order.timeline.last().expect("a timeline is never empty").at;
         let captured = state.orders.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0));
         order.status.is_final()
             && !order.refund_pending.is_positive()
@@ -86,22 +86,23 @@ pub(crate) fn prune(state: &mut State) {
             && !shipping::follow::is_on_its_way(state, order)
             && ended_before(last, orders_before)
     });
-    let payments = walk_on(&state.orders.payments, &mut walk.payments, before, |payment| {
+    let payments = scan_from(&state.orders.payments, &mut progress.payments, before, |payment| {
         let order_kept = payment.serving == state.province && payment.order.is_some_and(|id| state.order(id).is_some());
         let open = state.calls_of(payment.id).any(|call| !call.phase.is_final());
-        // One that was asked for long ago and is held only since is not over.
+        // An old payment may have been put on hold only recently; it is not final.
         let held = payment.status == PaymentStatus::Reserved;
         ended_before(payment.at, before) && !order_kept && !open && !held
     });
-    let transfers = walk_on(&state.accounts.transfers, &mut walk.transfers, before, |transfer| {
+    let transfers = scan_from(&state.accounts.transfers, &mut progress.transfers, before, |transfer| {
         transfer.final_at.is_some_and(|(at, _)| ended_before(at, before))
     });
-    let incoming =
-        walk_on(&state.accounts.incoming, &mut walk.incoming, before, |transfer| ended_before(transfer.at, before));
-    if [walk.orders, walk.payments, walk.transfers, walk.incoming] != [0; 4] {
-        walk.due = state.now;
+    let incoming = scan_from(&state.accounts.incoming, &mut progress.incoming, before, |transfer| {
+        ended_before(transfer.at, before)
+    });
+    if [progress.orders, progress.payments, progress.transfers, progress.incoming] != [0; 4] {
+        progress.due = state.now;
     }
-    state.retention = walk;
+    state.retention = progress;
 
     for id in orders {
         leave::before_forgetting(state, id);
@@ -122,14 +123,14 @@ pub(crate) fn prune(state: &mut State) {
             upp::queries::forget_upp(state, &payment);
             bills::count::forget_bill_payment(state, id);
         }
-        if let Some(outside) = state.rails.payments.remove(&id) {
-            for call in outside.calls {
+        if let Some(rail_payment) = state.rails.payments.remove(&id) {
+            for call in rail_payment.calls {
                 state.rails.calls.remove(&call);
             }
         }
     }
-    // Few, and each looked at once a walk.
-    let over: Vec<BindingId> = state
+    // Bindings are few, so they need no cursor.
+    let ended_bindings: Vec<BindingId> = state
         .rails
         .bindings
         .iter()
@@ -138,7 +139,7 @@ pub(crate) fn prune(state: &mut State) {
         .map(|(id, _)| *id)
         .take(ROWS_PER_TICK_MAX)
         .collect();
-    for id in over {
+    for id in ended_bindings {
         state.rails.bindings.remove(&id);
     }
     for capability in CAPABILITIES {

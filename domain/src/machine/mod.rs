@@ -1,5 +1,5 @@
-//! The state machine: a batch of commands goes in, a reply for each comes out. It knows which verb is
-//! whose; what a verb does is in the verb's file.
+//! The state machine: applies a batch of commands and returns one reply per command. This module dispatches; each rule
+//! is in the module of its command.
 
 pub(crate) mod acknowledge;
 pub mod batch;
@@ -30,17 +30,16 @@ use crate::state::entry::BATCH_COMMANDS_MAX;
 use crate::state::outcome::{Applied, Outcome, Reply};
 use crate::state::requests::Known;
 
-/// Log time at most: identities count milliseconds since 2020 in 41 bits.
+/// The latest supported log time. Ids store milliseconds since 2020 in 41 bits.
 const LOG_TIME_MAX: LogTime = LogTime(1_577_836_800_000 + (1 << 41) - 86_400_000);
 
 impl State {
-    /// Applies log entry `index`. Total: whatever the commands say, each gets a reply, and a
-    /// refusal is a reply.
+    /// Applies log entry `index`. Every command gets a reply; an invalid command gets a refusal.
     ///
     /// # Panics
-    /// When a money invariant does not hold afterwards: the replica must not go on. When entries do
-    /// not come in the order of the log, or hold more than [`BATCH_COMMANDS_MAX`] commands. When an
-    /// entry raises the version above [`StateVersion::NEWEST`]: see [`Batch::raises_to`].
+    /// - If a money invariant is violated after a command: the replica must stop.
+    /// - If `index` is not above the last applied index, or the batch has more than [`BATCH_COMMANDS_MAX`] commands.
+    /// - If the batch raises the state version above [`StateVersion::NEWEST`]; check [`Batch::raises_to`] first.
     pub fn apply(&mut self, index: u64, batch: &Batch) -> Applied {
         assert!(index > self.index, "log entry {index} comes after {}", self.index);
         assert!(batch.commands.len() <= BATCH_COMMANDS_MAX, "a log entry holds {} commands", batch.commands.len());
@@ -67,18 +66,18 @@ impl State {
         self.entry.digest.feed(&self.entry.journal);
 
         let mut replies = Vec::with_capacity(batch.commands.len());
-        // A purchase, the usual command, leaves six records; a delivery, of which one command has many, three.
+        // A purchase, the most common command, writes six records. Each delivery of a `RecordDeliveries` writes three.
         let records = |command: &Command| match &command.verb {
-            Verb::RecordDeliveries(told) => 3 * told.answers.len(),
+            Verb::RecordDeliveries(deliveries) => 3 * deliveries.answers.len(),
             _ => 6,
         };
         self.entry.journal.reserve(batch.commands.iter().map(records).sum());
-        for (place, command) in batch.commands.iter().enumerate() {
-            if place.is_multiple_of(prefetch::COMMANDS) {
-                prefetch::rows_of(self, &batch.commands[place..batch.commands.len().min(place + prefetch::COMMANDS)]);
+        for (offset, command) in batch.commands.iter().enumerate() {
+            if offset.is_multiple_of(prefetch::COMMANDS) {
+                prefetch::rows_of(self, &batch.commands[offset..batch.commands.len().min(offset + prefetch::COMMANDS)]);
             }
             let records = self.entry.journal.len();
-            let reply = answer(self, command);
+            let reply = reply_to(self, command);
             self.books.check();
             suspense::check(self);
             self.entry.notes = CommandNotes::default();
@@ -99,8 +98,8 @@ impl State {
     }
 }
 
-/// The first answer again to a repeated request, or the verb's.
-fn answer(state: &mut State, command: &Command) -> Reply {
+/// Executes `command`, or replays the stored reply if its request id is known.
+fn reply_to(state: &mut State, command: &Command) -> Reply {
     let not_in_memory = Reply { outcome: Outcome::NotInMemory, index: state.index, replayed: false };
     if !gate::admits(state, &command.verb) {
         return not_in_memory;
@@ -108,20 +107,20 @@ fn answer(state: &mut State, command: &Command) -> Reply {
     let Some(request) = command.request else {
         return Reply { outcome: execute(state, command), index: state.index, replayed: false };
     };
-    let asked = if let Verb::AskAct(ask) = &command.verb { &ask.verb } else { &command.verb };
-    let order = match *asked {
+    let inner = if let Verb::AskAct(wrapper) = &command.verb { &wrapper.verb } else { &command.verb };
+    let order = match *inner {
         Verb::ReverseOrder(ReverseOrder { order, .. })
         | Verb::RefundOrder(RefundOrder { order, .. })
         | Verb::RevealCards(RevealCards { order, .. }) => Some(order),
         _ => None,
     };
-    let place = match state.look_up(request, order) {
-        Known::Nothing(place) => place,
+    let slot = match state.look_up(request, order) {
+        Known::Nothing(slot) => slot,
         #[cfg(feature = "mutants")]
         Known::Same(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {
             return Reply { outcome: execute(state, command), index: state.index, replayed: false };
         }
-        // Whoever asked reads the rows that the answer names.
+        // The caller will read the rows that the stored outcome refers to, so they must be in memory.
         Known::Same(first) if !gate::admits(state, &first.outcome) => return not_in_memory,
         Known::Cold => return not_in_memory,
         Known::Same(first) => return Reply { outcome: first.outcome, index: first.index, replayed: true },
@@ -132,9 +131,9 @@ fn answer(state: &mut State, command: &Command) -> Reply {
     };
     let outcome = execute(state, command);
     if !matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient()) {
-        // With an order that is not kept its answers would never be forgotten.
+        // Replies stored under an order are pruned with it, so the order must exist.
         let kept = order.filter(|id| state.order(*id).is_some());
-        state.remember(&place, request, kept, outcome.clone());
+        state.remember(&slot, request, kept, outcome.clone());
     }
     Reply { outcome, index: state.index, replayed: false }
 }
@@ -146,7 +145,7 @@ fn execute(state: &mut State, Command { origin, verb, .. }: &Command) -> Outcome
     }
     let run = |state: &mut State| {
         let result = match verb {
-            Verb::AskAct(ask) => approval::ask_act(state, ask),
+            Verb::AskAct(request) => approval::ask_act(state, request),
             Verb::DecideAct(decision) => approval::decide_act(state, decision),
             _ => verb.decide(state),
         };
@@ -167,7 +166,7 @@ fn execute(state: &mut State, Command { origin, verb, .. }: &Command) -> Outcome
     }
 }
 
-/// Chains the digest of what this entry did, and hands it out.
+/// Updates the running digest and returns the results of the entry.
 fn finish_entry(state: &mut State, replies: Vec<Reply>) -> Applied {
     let journal = std::mem::take(&mut state.entry.journal);
     state.entry.digest.feed(&(state.index, state.now, state.version));

@@ -1,7 +1,7 @@
-//! Brings the rows that an entry will need into the processor's cache, all at once.
+//! Prefetches the rows that a log entry will need into the CPU cache.
 //!
-//! A purchase searches five tables that have a row for each subscriber or request, and each step of a search waits for memory.
-//! Side by side, the searches of many commands wait together. Nothing is changed or decided here: what is left out is only slower.
+//! A purchase searches five tables with a row per subscriber or request, and each search step is a cache miss.
+//! Interleaving the searches of many commands overlaps these misses. Prefetching affects only speed, never results.
 
 use std::hint::black_box;
 
@@ -12,11 +12,11 @@ use crate::machine::batch::Command;
 use crate::machine::command::Verb;
 use crate::state::State;
 
-/// Commands that are looked ahead at once: their rows must still be in the cache when their turn comes.
+/// Number of commands prefetched at once; small enough that their rows are still cached when they are applied.
 pub(super) const COMMANDS: usize = 2 * LANES;
-/// Fewer searches are not worth doing twice.
+/// Minimum number of searches for which prefetching pays off.
 const SEARCHES_MIN: usize = 4;
-/// A table of fewer rows stays in the cache anyway.
+/// Minimum table size for prefetching; smaller tables stay in the cache anyway.
 const ROWS_MIN: usize = 2_048;
 
 pub(super) fn rows_of(state: &State, commands: &[Command]) {
@@ -31,7 +31,7 @@ pub(super) fn rows_of(state: &State, commands: &[Command]) {
     }
     if state.orders.by_id.len() >= ROWS_MIN {
         let answers = commands.iter().flat_map(|command| match &command.verb {
-            Verb::RecordDeliveries(told) => told.answers.as_slice(),
+            Verb::RecordDeliveries(deliveries) => deliveries.answers.as_slice(),
             _ => &[],
         });
         delivered(state, &answers.map(|(order, _)| *order).collect::<Vec<_>>());

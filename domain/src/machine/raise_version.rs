@@ -1,18 +1,18 @@
-//! State version upgrade: newer rules come in force at one entry of the log.
+//! State version upgrade: activates newer rules at one log entry.
 
 use crate::base::version::StateVersion;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Decide by newer rules from here on. The leader proposes it when every replica can.
+/// Activates a newer state version. The leader proposes it once every replica supports that version.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RaiseVersion {
-    /// The version to decide by.
+    /// The version to activate.
     pub to: StateVersion,
 }
 
-/// Puts newer rules in force, from the next command on. A lower or equal version changes nothing.
+/// Activates version `to` from the next command on. A lower or equal version changes nothing.
 pub(crate) fn raise_version(state: &mut State, &RaiseVersion { to }: &RaiseVersion) -> Outcome {
     state.version = state.version.max(to);
     Outcome::Done

@@ -1,4 +1,4 @@
-//! Rotation of the vault's key: a node opens each sealed value and seals it anew, and the log exchanges the bytes.
+//! Vault key rotation: a node re-encrypts each secret, and a command replaces the ciphertexts.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,48 +9,48 @@ use crate::sps::keys::SpKeyMaterial;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// The row of a sealed value, with what it is sealed for.
+/// The location of an encrypted value, with the context that its encryption is bound to.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum SealedPlace {
     /// The PIN of a card in the vault.
     Card(CardSerial, ProductId, CardNumber),
     /// The PIN of a recharge card that is being checked.
     Recharge(TopUpId, AccountId),
-    /// The number of a bank card that is being linked.
+    /// The bank card number of a binding request.
     Binding(BindingRequestId, Msisdn),
-    /// The settlement account of the SP of this name.
+    /// The settlement account in an SP application, with the SP's name.
     BankAccount(SpApplicationId, String),
-    /// A secret of an SP.
+    /// A signing secret of an SP.
     SpSecret(SpId, SpKeyId),
-    /// A counterparty's payout account at this place among its versions, of the holder of this name.
+    /// A counterparty's payout account, with the index of its version and the holder's name.
     PayoutAccount(PartyKey, u32, String),
 }
 
-/// Exchange sealed values. One that was wiped or changed meanwhile stays as it is.
+/// Replaces ciphertexts. A value that was erased or changed in the meantime is skipped.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Reseal {
-    /// Place, old bytes, new bytes.
+    /// The location, old ciphertext and new ciphertext of each value.
     pub values: Vec<(SealedPlace, Vec<u8>, Vec<u8>)>,
 }
 
-pub(crate) fn reseal(state: &mut State, ask: &Reseal) -> Outcome {
-    state.entry.digest.feed(ask);
-    for (place, old, new) in &ask.values {
-        if let Some(bytes) = bytes_at(state, place).filter(|bytes| *bytes == old) {
+pub(crate) fn reseal(state: &mut State, command: &Reseal) -> Outcome {
+    state.entry.digest.feed(command);
+    for (location, old, new) in &command.values {
+        if let Some(bytes) = bytes_at(state, location).filter(|bytes| *bytes == old) {
             bytes.clone_from(new);
         }
     }
     Outcome::Done
 }
 
-fn bytes_at<'a>(state: &'a mut State, place: &SealedPlace) -> Option<&'a mut Vec<u8>> {
-    Some(match place {
+fn bytes_at<'a>(state: &'a mut State, location: &SealedPlace) -> Option<&'a mut Vec<u8>> {
+    Some(match location {
         SealedPlace::Card(serial, ..) => &mut state.pin_cards.cards.get_mut(serial)?.pin.0,
         SealedPlace::Recharge(id, _) => &mut state.rails.recharges.rows.get_mut(id)?.pin.0,
         SealedPlace::Binding(id, _) => &mut state.rails.binding_requests.rows.get_mut(id)?.number.0,
         SealedPlace::BankAccount(id, _) => &mut state.sps.admissions.rows.get_mut(id)?.account.number.0,
-        SealedPlace::PayoutAccount(party, place, _) => {
-            &mut state.accounting.settlements.accounts.get_mut(party)?.get_mut(*place as usize)?.account.number.0
+        SealedPlace::PayoutAccount(party, index, _) => {
+            &mut state.accounting.settlements.accounts.get_mut(party)?.get_mut(*index as usize)?.account.number.0
         }
         SealedPlace::SpSecret(sp, key) => match &mut state.sps.keys.rows.get_mut(&(*sp, *key))?.material {
             SpKeyMaterial::Secret(secret) => &mut secret.0,
@@ -60,7 +60,7 @@ fn bytes_at<'a>(state: &'a mut State, place: &SealedPlace) -> Option<&'a mut Vec
 }
 
 impl State {
-    /// All values that are sealed with the vault's key, but for payment codes, which last a minute.
+    /// Returns all values encrypted with the vault key, except payment codes, which expire after a minute.
     pub fn sealed_values(&self) -> impl Iterator<Item = (SealedPlace, &[u8])> {
         use SealedPlace::*;
         let cards =
@@ -82,7 +82,7 @@ impl State {
         let payouts = self.accounting.settlements.accounts.iter().flat_map(|(party, rows)| {
             (0..)
                 .zip(rows)
-                .map(|(place, row)| (PayoutAccount(*party, place, row.holder.clone()), row.account.number.as_bytes()))
+                .map(|(index, row)| (PayoutAccount(*party, index, row.holder.clone()), row.account.number.as_bytes()))
         });
         secrets
             .chain(accounts)

@@ -1,4 +1,4 @@
-//! Timers and expiry: what is due fires (product §4: no order stays open for ever).
+//! The tick command: fires due timers, so that no order stays open indefinitely (product §4).
 
 use crate::accounting::days::cut;
 use crate::base::time::LogTime;
@@ -8,26 +8,26 @@ use crate::machine::forget;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Timers one tick fires at most; the rest wait for the next.
+/// Maximum number of timers fired per tick; the rest wait for the next tick.
 const TIMERS_PER_TICK_MAX: usize = 1_024;
 
 impl State {
-    /// The earliest moment at which a [`crate::Verb::Tick`] has something to do.
+    /// Returns the earliest log time at which a [`crate::Verb::Tick`] has work.
     #[must_use]
     pub fn next_timer(&self) -> Option<LogTime> {
         let first = self.timers.first().map(|(timer, ())| timer.due);
         [first, forget::prune_due(self)].into_iter().flatten().min()
     }
 
-    /// The earliest moment at which a quiet province needs a log entry: for a timer, for midnight, to end a CDR file, or for rows
-    /// to leave memory.
+    /// Returns the earliest log time at which an idle province needs a log entry: for a timer, the day cut, closing a
+    /// CDR file, or evicting rows.
     #[must_use]
     pub fn next_tick(&self) -> Option<LogTime> {
         [self.next_timer(), cut::next_due(self), leave::next_due(self)].into_iter().flatten().min()
     }
 }
 
-/// Fires what is due, oldest first, and forgets what has been kept long enough.
+/// Fires due timers, oldest first, and prunes expired rows.
 pub(crate) fn tick(state: &mut State) -> Outcome {
     for _ in 0..TIMERS_PER_TICK_MAX {
         let Some((&timer, ())) = state.timers.first().filter(|(timer, ())| timer.due <= state.now) else { break };

@@ -1,13 +1,12 @@
-//! Home province check. Every debit names the epoch it was routed by, and a province that is
-//! not home under its own newer plan refuses, so that the sender looks it up again (product §1).
+//! Home province check. Every debit carries the epoch of the number plan that routed it. A province that is not the
+//! home under its own, newer plan refuses, so that the sender routes again (product §1).
 
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::base::refusal::Refusal;
 use crate::state::State;
 
-/// Checks that the plan in force here has `msisdn` as ours and at home in `home`, as the sender
-/// found under `epoch`. Nothing is checked before the first plan is installed, nor when the
-/// sender's plan is newer: it knows better.
+/// Checks that the active plan lists `msisdn` as our subscriber with the home province `home`, which the sender
+/// resolved under `epoch`. The check is skipped if no plan is installed or the sender's plan is newer.
 ///
 /// # Errors
 /// [`Refusal::UnknownNumber`], [`Refusal::ForeignOperator`] or [`Refusal::NotHome`].
@@ -23,10 +22,10 @@ pub(crate) fn check_home(state: &State, msisdn: Msisdn, home: ProvinceId, epoch:
     if belonging.home == home { Ok(()) } else { Err(Refusal::NotHome) }
 }
 
-/// Checks that this province is the number's home, by its own plan. The national platform is nobody's.
+/// Checks that this province is the number's home under its own plan. The national platform is never a home.
 ///
 /// # Errors
-/// As [`State::check_home`].
+/// Those of [`check_home`].
 pub(crate) fn check_home_is_here(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
     if state.province.is_national() {
         return Err(Refusal::NotHome);

@@ -1,4 +1,4 @@
-//! Installation of rules that are data: number plan, portability, policy. They come in force through the log.
+//! Commands that install replicated configuration: the number plan, ported numbers and the policy.
 
 use serde::Deserialize;
 use serde::Serialize;
@@ -12,11 +12,10 @@ use crate::number_plan::{NumberPlan, Operator, Ported, previous_home};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Puts a newer number plan in force. Numbers that were noted here as carried to another
-/// operator stay so, unless the plan says otherwise of them.
+/// Activates a newer number plan. Ported numbers recorded earlier are kept, unless the new plan overrides them.
 ///
 /// # Errors
-/// [`Refusal::PlanNotNewer`] when its epoch is not higher or its ranges are not ascending.
+/// [`Refusal::PlanNotNewer`] if its epoch is not higher or its ranges are not ascending.
 pub(crate) fn install_number_plan(state: &mut State, plan: &NumberPlan) -> Result<Outcome, Refusal> {
     let ascending = plan.ranges.iter().all(|range| range.first <= range.last)
         && plan.ranges.windows(2).all(|pair| pair[0].last < pair[1].first);
@@ -32,23 +31,22 @@ pub(crate) fn install_number_plan(state: &mut State, plan: &NumberPlan) -> Resul
     Ok(Outcome::Done)
 }
 
-/// Number portability: a number was carried to another operator. The home province stays.
+/// Number portability: records that a number is ported to another operator. Its home province does not change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PortNumber {
-    /// The number carried.
+    /// The ported number.
     pub msisdn: Msisdn,
-    /// The operator that serves it now.
+    /// The new operator.
     pub operator: Operator,
     /// Log time from which the new operator serves it.
     pub from: LogTime,
 }
 
-/// Notes that a number was carried to another operator, or back to us. The home province stays.
-/// What is noted for later leaves the present as it is, and takes the place of what was noted for
-/// later before.
+/// Records that a number is ported to another operator or back to us. A future porting does not affect the current
+/// operator, and replaces any future porting recorded earlier.
 ///
 /// # Errors
-/// [`Refusal::UnknownNumber`] when a plan is in force and no range of it holds the number.
+/// [`Refusal::UnknownNumber`] if a plan is installed and none of its ranges contains the number.
 pub(crate) fn port_number(
     state: &mut State,
     &PortNumber { msisdn, operator, from }: &PortNumber,
@@ -66,10 +64,10 @@ pub(crate) fn port_number(
     Ok(Outcome::Done)
 }
 
-/// Puts a newer policy in force.
+/// Activates a newer policy.
 ///
 /// # Errors
-/// [`Refusal::PolicyNotNewer`] when its version is not higher or it contradicts itself.
+/// [`Refusal::PolicyNotNewer`] if its version is not higher or it is inconsistent.
 pub(crate) fn set_policy(state: &mut State, policy: &Policy) -> Result<Outcome, Refusal> {
     if policy.version <= state.policy.version || !policy.is_consistent() {
         return Err(Refusal::PolicyNotNewer);

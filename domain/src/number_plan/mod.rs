@@ -1,5 +1,5 @@
-//! The number plan: first seven digits → home province and operator. It is data with an epoch,
-//! replicated, so that every decision names the plan it was made under (product §1).
+//! The number plan, which maps the first seven digits of a number to its home province and operator. It is replicated
+//! and has an epoch, so that every decision records the plan it was based on (product §1).
 
 pub(crate) mod home_check;
 pub(crate) mod install;
@@ -55,7 +55,7 @@ impl Operator {
     ];
 }
 
-/// Number range (号段): neighbouring prefixes with one province and one operator, both ends inclusive.
+/// Number range (号段): an inclusive range of prefixes with the same province and operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NumberRange {
     /// First seven-digit prefix.
@@ -64,14 +64,14 @@ pub struct NumberRange {
     pub last: u32,
     /// Home province.
     pub province: ProvinceId,
-    /// Operator, unless the number was carried to another.
+    /// The operator of all numbers that are not ported.
     pub operator: Operator,
 }
 
-/// A number carried to another operator. The home province stays.
+/// The porting of a number to another operator. Its home province does not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ported {
-    /// The operator it was carried to.
+    /// The new operator.
     pub operator: Operator,
     /// Log time from which that operator serves it.
     pub from: LogTime,
@@ -93,16 +93,16 @@ pub struct Belonging {
 /// The number plan of one epoch.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NumberPlan {
-    /// Rises with each plan.
+    /// Increases with each new plan.
     pub epoch: u64,
     /// Number ranges, ascending, without overlaps.
     pub ranges: Vec<NumberRange>,
-    /// Numbers carried to another operator; they override the ranges.
+    /// Ported numbers; they override the operator of their range.
     pub ported: BTreeMap<Msisdn, Ported>,
 }
 
 impl NumberPlan {
-    /// Home province and operator of a number at time `at`: the override first, then the range.
+    /// Returns the home province and operator of a number at `at`, or `None` if no range contains it.
     #[must_use]
     pub fn lookup(&self, msisdn: Msisdn, at: LogTime) -> Option<Belonging> {
         let prefix = msisdn.prefix();
@@ -116,26 +116,26 @@ impl NumberPlan {
         Some(Belonging { home: range.province, operator, epoch: self.epoch })
     }
 
-    /// The home province of one of our subscribers.
+    /// Returns the home province of one of our subscribers.
     ///
     /// # Errors
-    /// [`Refusal::UnknownNumber`] outside every range, [`Refusal::ForeignOperator`] when the number
-    /// is not ours.
+    /// [`Refusal::UnknownNumber`] if no range contains the number, [`Refusal::ForeignOperator`] if another operator
+    /// serves it.
     pub fn home_of(&self, msisdn: Msisdn, at: LogTime) -> Result<Belonging, Refusal> {
         let belonging = self.lookup(msisdn, at).ok_or(Refusal::UnknownNumber)?;
         if belonging.operator == Operator::ChinaTelecom { Ok(belonging) } else { Err(Refusal::ForeignOperator) }
     }
 }
 
-/// Neighbouring prefixes that were at home in one province until a plan took them elsewhere.
+/// A range of prefixes that a newer plan moved away from its home province.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormerHome {
     /// First seven-digit prefix.
     pub first: u32,
     /// Last seven-digit prefix.
     pub last: u32,
-    /// Their home province before that.
+    /// The former home province.
     pub province: ProvinceId,
-    /// Log time at which the plan came in force that took them away.
+    /// Log time at which the newer plan was activated.
     pub until: LogTime,
 }

@@ -1,12 +1,12 @@
-//! Former home provinces of numbers (product §1). What is known by somebody else's number alone,
-//! such as an order of the UPP, is with the home that the subscriber had when it came, and is looked for there. What a
-//! plan moves while older rules are in force is not remembered, so numbers are moved before or after a nation is raised.
+//! Former home provinces of numbers (product §1). A record that is identified only by an external number, such as a UPP
+//! order, stays in the province that was the subscriber's home when it was created, and must be looked up there.
 
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::number_plan::{FormerHome, NumberPlan, NumberRange};
 use crate::state::State;
 
-/// Pieces of the older ranges that are elsewhere, or nowhere, by the newer ones. Both ascend without overlaps.
+/// Returns the parts of the `older` ranges that `newer` moves to another province or drops. Both lists must be
+/// ascending and without overlaps.
 fn moved(older: &[NumberRange], newer: &[NumberRange]) -> impl Iterator<Item = (u32, u32, ProvinceId)> {
     let mut pieces: Vec<(u32, u32, ProvinceId)> = Vec::new();
     let mut add = |first: u32, last: u32, province: ProvinceId| match pieces.last_mut() {
@@ -14,7 +14,7 @@ fn moved(older: &[NumberRange], newer: &[NumberRange]) -> impl Iterator<Item = (
         _ => pieces.push((first, last, province)),
     };
     for range in older {
-        // Up to here it is settled.
+        // All prefixes below `next` have been handled.
         let mut next = range.first;
         let from = newer.partition_point(|other| other.last < range.first);
         for other in newer[from..].iter().take_while(|other| other.first <= range.last) {
@@ -34,7 +34,7 @@ fn moved(older: &[NumberRange], newer: &[NumberRange]) -> impl Iterator<Item = (
 }
 
 impl State {
-    /// Other provinces in which a number was at home while anything of then is kept, the last one first.
+    /// Returns the other provinces that were the number's home within the retention period, most recent first.
     #[must_use]
     pub fn former_homes(&self, msisdn: Msisdn) -> Vec<ProvinceId> {
         let prefix = msisdn.prefix();
@@ -51,7 +51,7 @@ impl State {
     }
 }
 
-/// A newer plan takes the place of the one in force.
+/// Records the ranges that `newer` moves, before it replaces the active plan.
 pub(crate) fn remember_former_homes(state: &mut State, newer: &NumberPlan) {
     let (now, retention_ms) = (state.now, state.policy.retention_ms);
     let former = &mut state.number_plan.former_homes;
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn what_moves_is_remembered_and_nothing_else() {
+    fn moved_returns_only_reassigned_or_dropped_prefixes() {
         let older = plan(&[(10, 19, 44), (20, 29, 44), (30, 39, 51), (50, 50, 11)]);
         let pieces = |newer: &[(u32, u32, u8)]| moved(&older, &plan(newer)).collect::<Vec<_>>();
         assert_eq!(pieces(&[(10, 29, 44), (30, 39, 51), (50, 60, 11)]), []);

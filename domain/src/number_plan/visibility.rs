@@ -1,5 +1,5 @@
-//! Product visibility by home and visited province (product §1, source §4.2). One pure function, used by every path
-//! that shows or sells.
+//! Product visibility by home and visited province (product §1, source §4.2). Every code path that lists or sells
+//! products uses [`visible`].
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -29,11 +29,11 @@ impl Scope {
     }
 }
 
-/// Checks that a subscriber of `home`, who is in `location` now, may see and buy a product of `scope` that
-/// belongs to `province`.
+/// Checks that a subscriber of `home`, who is in `location` now, may see and buy a product of `scope` that belongs to
+/// `province`.
 ///
 /// # Errors
-/// The first reason that hides it.
+/// The reason why the product is hidden.
 pub fn visible(
     scope: Scope,
     province: ProvinceId,

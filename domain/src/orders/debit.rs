@@ -1,4 +1,4 @@
-//! Debits the payer of an order, here or by the rail that has the money. The one place where a purchase is paid.
+//! Debits the payer of an order, from local stored value or through a rail. Every purchase is paid through this module.
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::Owed;
@@ -18,10 +18,10 @@ use crate::state::journal::PostingReason;
 use crate::state::timer::{Timer, TimerKind};
 use crate::{orders, sms};
 
-/// Debits the payer of an order at home here; with `reserve` only places a hold.
+/// Debits the payer of an order whose home is this province; with `reserve`, only places a hold.
 pub(crate) fn pay_here(state: &mut State, order: &mut Order, payer: Payer, reserve: bool) {
-    let outside = payer.rail.is_some();
-    let what = Debit {
+    let is_external = payer.rail.is_some();
+    let details = Debit {
         payment: order.payment,
         order: order.id,
         serving: state.province,
@@ -34,14 +34,14 @@ pub(crate) fn pay_here(state: &mut State, order: &mut Order, payer: Payer, reser
         title: title_of(state, order.product),
         hold: reserve,
     };
-    if outside {
+    if is_external {
         orders::progress::order_event(state, order, OrderEvent::PaymentAsked);
         order.waits_until = state.now.plus_ms(state.policy.payment_bound_ms);
         state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(order.id)), ());
     }
     accounting::note_goods(state, order);
-    debit(state, what);
-    match (outside, reserve) {
+    debit(state, details);
+    match (is_external, reserve) {
         (true, _) => {}
         (false, true) => orders::paid::order_reserved(state, order),
         (false, false) => {
@@ -57,7 +57,7 @@ pub(crate) fn title_of(state: &State, product: ProductRef) -> String {
     row.versions[product.version as usize - 1].title.clone()
 }
 
-/// Debits, keeps the payment, tells the subscriber; or asks the rail. The one place where a purchase is paid.
+/// Debits stored value, stores the payment and notifies the subscriber; for an external account, starts a rail call.
 pub(crate) fn debit(state: &mut State, debit: Debit) {
     if let Some(rail) = debit.payer.rail {
         payment_calls::ask_rail(state, rail, debit);

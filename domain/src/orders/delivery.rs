@@ -1,5 +1,5 @@
-//! Delivery of orders by SPs: the answers to delivery notices, and what happens when none comes (product §5, 6.3.1
-//! steps 3 and 4). Cards of the vault we deliver ourselves.
+//! Records the responses of SPs to delivery requests (product §5, 6.3.1 steps 3 and 4). Cards from the vault are
+//! delivered without an SP.
 
 use crate::base::ids::OrderId;
 use crate::orders;
@@ -14,16 +14,15 @@ fn in_map_order(answers: &[(OrderId, bool)]) -> Vec<(OrderId, bool)> {
     answers.iter().copied().collect::<std::collections::HashMap<_, _>>().into_iter().collect()
 }
 
-/// Answers of SPs to delivery notices. Serving province.
+/// Records responses of SPs to delivery requests. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordDeliveries {
-    /// Each order, and true when the SP accepted it.
+    /// Each order, with `true` if the SP accepted it.
     pub answers: Vec<(OrderId, bool)>,
 }
 
-/// Records answers: accepted is delivered, refused is reversed. Harmless when repeated; an order
-/// that is not known or waits for no answer is passed over. When one entry can not take all
-/// answers, the rest keep their delivery notices and are answered again.
+/// Marks accepted orders as delivered and reverses refused ones. Idempotent; orders that are unknown or await no
+/// response are skipped. If the entry fills up, the remaining orders keep their delivery effects, which are retried.
 pub(crate) fn record_deliveries(state: &mut State, RecordDeliveries { answers }: &RecordDeliveries) -> Outcome {
     #[cfg(feature = "mutants")]
     let shuffled = state.is_mutant(crate::base::mutant::Mutant::DigestByMapOrder).then(|| in_map_order(answers));

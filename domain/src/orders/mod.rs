@@ -30,7 +30,7 @@ use crate::number_plan::visibility::Scope;
 use crate::orders::confirmation::ConfirmationRequest;
 use crate::products::ProductRef;
 
-/// Orders taken here and payments made here.
+/// The orders that this province serves and the payments of its subscribers.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct OrderRows {
     pub(crate) by_id: Table<OrderId, Order, 64>,
@@ -44,7 +44,7 @@ pub(crate) struct OrderRows {
     pub(crate) confirmations: confirmation::Confirmations,
 }
 
-/// Sales channel that an order came through.
+/// The sales channel of an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Channel {
     /// Desktop web.
@@ -64,7 +64,7 @@ pub enum Channel {
 }
 
 impl Channel {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -79,30 +79,30 @@ impl Channel {
     }
 }
 
-/// Life cycle of an order (product §4).
+/// The status of an order (product §4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum OrderStatus {
-    /// Recorded; nothing was asked for yet.
+    /// Recorded; no payment has been requested yet.
     Created,
-    /// Waits for the home province to debit.
+    /// Awaiting the debit by the home province.
     Paying,
-    /// Debited; the delivery notice is not sent yet.
+    /// Debited; delivery has not been requested yet.
     Paid,
-    /// Waits for the SP's answer to the delivery notice.
+    /// Awaiting the SP's response to the delivery request.
     Delivering,
-    /// The SP has accepted. Final, though it may still be refunded.
+    /// The SP has accepted. Final, though it may still be reversed or refunded.
     Delivered,
     /// Not debited. Final.
     Declined,
-    /// Waits for the home province to acknowledge the reversal.
+    /// Awaiting the home province's acknowledgement of the reversal.
     Reversing,
-    /// Reversed: the payer has the money back, as if it had never been taken. Final.
+    /// Reversed: any debit was undone. Final.
     Reversed,
-    /// Refunded in part. Final, though more may be refunded.
+    /// Partly refunded. Final, though more may be refunded.
     PartlyRefunded,
-    /// Refunded whole. Final.
+    /// Fully refunded. Final.
     Refunded,
-    /// Waits for the subscriber's purchase confirmation (二次确认).
+    /// Awaiting the subscriber's purchase confirmation (二次确认).
     AwaitingConfirmation,
     /// The subscriber did not confirm in time. Final.
     Expired,
@@ -111,7 +111,7 @@ pub enum OrderStatus {
 }
 
 impl OrderStatus {
-    /// All of them, in the order of declaration.
+    /// All statuses, in declaration order.
     pub const ALL: [Self; 13] = [
         Self::Created,
         Self::Paying,
@@ -128,7 +128,7 @@ impl OrderStatus {
         Self::Reserved,
     ];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -148,8 +148,8 @@ impl OrderStatus {
         }
     }
 
-    /// The life cycle (product §4): the status after `event`, or `None` when it can not happen.
-    /// `left` is what the order is still worth after the event: amount less refunds.
+    /// Returns the status after `event`, or `None` if the transition is not allowed (product §4). `left` is the order's
+    /// amount less its refunds after the event.
     #[must_use]
     pub fn next(self, event: &OrderEvent, left: Money) -> Option<Self> {
         use OrderEvent as E;
@@ -186,7 +186,7 @@ impl OrderStatus {
         })
     }
 
-    /// True when the order can not move on without a new request.
+    /// Returns `true` if the status cannot change without a new request.
     #[must_use]
     pub const fn is_final(self) -> bool {
         matches!(
@@ -196,18 +196,18 @@ impl OrderStatus {
     }
 }
 
-/// The reason of a reversal.
+/// The reason for a reversal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ReversalReason {
     /// The SP refused to deliver.
     SpRefused,
-    /// The SP did not answer by the deadline.
+    /// The SP did not respond before the deadline.
     DeliveryTimedOut,
-    /// The home province did not answer by the bound.
+    /// The payment result was still unknown at the timeout.
     PaymentUnknown,
-    /// The SP asked for it.
+    /// The SP requested it.
     SpAsked,
-    /// Customer service, the subscriber or an operator asked for it.
+    /// Customer service, the subscriber or an operator requested it.
     Requested,
     /// The SP did not charge the reservation in time.
     ReservationLapsed,
@@ -216,7 +216,7 @@ pub enum ReversalReason {
 }
 
 impl ReversalReason {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -234,50 +234,50 @@ impl ReversalReason {
 /// An event in the life cycle of an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OrderEvent {
-    /// Taken by the serving province.
+    /// Created by the serving province.
     Created,
-    /// The home province was asked to debit.
+    /// The debit was requested.
     PaymentAsked,
     /// Debited in the home province.
     Paid,
     /// Not debited, for this reason.
     Declined(Refusal),
-    /// The SP was sent a delivery notice.
+    /// Delivery was requested from the SP.
     DeliveryAsked,
     /// The SP accepted.
     Delivered,
-    /// A reversal was asked for.
+    /// A reversal was requested.
     ReversalAsked(ReversalId, ReversalReason),
-    /// Reversed: the money is back, or was never taken.
+    /// Reversed: the money was returned or never debited.
     Reversed,
-    /// A refund was asked for; its amount in fen is no longer refundable.
+    /// A refund was requested; its amount, in fen, is no longer refundable.
     RefundAsked(RefundId, Money),
-    /// A refund of this amount reached the payer.
+    /// A refund of this amount, in fen, was completed.
     Refunded(RefundId, Money),
     /// The home province refused a refund.
     RefundDeclined(RefundId, Refusal),
     /// The SP accepted after the reversal had begun. Changes nothing.
     LateAcceptance,
-    /// The home province debited after the reversal had begun. Revives nothing.
+    /// The home province reported a debit after the reversal had begun. Changes nothing.
     LatePayment,
-    /// The cards of the order were shown to the buyer for the first time.
+    /// The order's cards were revealed to the buyer for the first time.
     CardsShown,
-    /// The ticket at this place of the order was checked at a gate.
+    /// The order's ticket with this index was accepted at a gate.
     TicketChecked(u32),
-    /// The SP has shipped the goods.
+    /// The SP has shipped the order.
     Shipped,
-    /// The buyer has received the goods.
+    /// The buyer has received the shipment.
     Received,
-    /// The subscriber was asked to confirm the purchase.
+    /// A purchase confirmation was requested from the subscriber.
     ConfirmationAsked,
     /// The money is held for the SP.
     Reserved,
-    /// This many pieces of the reservation were charged.
+    /// This many units of the reservation were charged.
     Charged(u32),
 }
 
 impl OrderEvent {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -310,24 +310,24 @@ impl OrderEvent {
 pub struct TimelineEntry {
     /// Log time of the event.
     pub at: LogTime,
-    /// Index of the log entry that made it happen.
+    /// Index of the log entry that caused the event.
     pub index: u64,
-    /// What happened.
+    /// The event.
     pub event: OrderEvent,
 }
 
-/// An order. Everything that can be computed from the timeline is: status, refunded amounts.
+/// An order. Its status and refund totals are derived from its timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
     /// Order id; issued by the serving province.
     pub id: OrderId,
-    /// Its payment; issued by the serving province together with the order.
+    /// The order's payment; issued by the serving province together with the order.
     pub payment: PaymentId,
     /// The buyer's number.
     pub msisdn: Msisdn,
     /// The buyer's home province, which makes the payment.
     pub home: ProvinceId,
-    /// Province the buyer is in, home or visited, as the channel reported it.
+    /// The buyer's current province, home or visited, as reported by the channel.
     pub location: ProvinceId,
     /// The product, in the version that was bought.
     pub product: ProductRef,
@@ -335,57 +335,57 @@ pub struct Order {
     pub sp: SpId,
     /// Scope of the sale: local, roaming or national.
     pub scope: Scope,
-    /// Number of pieces.
+    /// Number of units.
     pub quantity: u32,
     /// Price × quantity, in fen.
     pub amount: Money,
-    /// The account that the buyer asked to pay from.
+    /// The account that the buyer chose to pay from.
     pub account: AccountSelector,
     /// Sales channel.
     pub channel: Channel,
-    /// Epoch of the number plan that it was routed by.
+    /// Epoch of the number plan used for routing.
     pub epoch: u64,
-    /// Where it is in its life cycle.
+    /// The current status.
     pub status: OrderStatus,
-    /// Sum of the refunds made, in fen.
+    /// Sum of the completed refunds, in fen.
     pub refunded: Money,
-    /// Sum of the refunds under way, in fen.
+    /// Sum of the refunds in flight, in fen.
     pub refund_pending: Money,
-    /// True once the serving side's books hold the sale (debit at home or `due_from`).
+    /// Whether the sale is posted in the serving province's ledger, against the local debit or `due_from`.
     pub booked: bool,
-    /// Log time by which the SP must answer the delivery notice; zero when none is open.
+    /// Log time by which the SP must respond to the delivery request; zero if none was made.
     pub deliver_by: LogTime,
-    /// The effect whose answer the order waits for (delivery notice, payment, reversal); 0 when none.
+    /// The effect whose response is pending (delivery, payment or reversal); 0 if none.
     pub waits_for: EffectId,
-    /// Log time at which that wait ends by itself; zero when it does not.
+    /// Log time at which the current wait times out; zero if there is no timeout.
     pub waits_until: LogTime,
-    /// Everything that happened, oldest first.
+    /// All events, oldest first.
     pub timeline: Vec<TimelineEntry>,
 }
 
-/// An order as it was at a log entry.
+/// The state of an order as of a log entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OrderAsOf<'a> {
     /// Its status at that entry.
     pub status: OrderStatus,
-    /// Sum of the refunds made by then, in fen.
+    /// Sum of the refunds completed by that entry, in fen.
     pub refunded: Money,
-    /// Sum of the refunds under way then, in fen.
+    /// Sum of the refunds in flight at that entry, in fen.
     pub refund_pending: Money,
     /// The events up to that entry, oldest first.
     pub timeline: &'a [TimelineEntry],
 }
 
 impl Order {
-    /// The order as it was after log entry `index`, so that a repeated request can be given its
-    /// first answer. An index before the order's first event gives the order as it was taken.
+    /// Returns the order as of log entry `index`, so that a repeated request gets its original response. An index
+    /// before the first event yields a newly created order.
     #[must_use]
     pub fn as_of(&self, index: u64) -> OrderAsOf<'_> {
         let timeline = &self.timeline[..self.timeline.partition_point(|entry| entry.index <= index)];
         let mut then =
             OrderAsOf { status: OrderStatus::Created, refunded: Money::ZERO, refund_pending: Money::ZERO, timeline };
         for entry in timeline {
-            then.follow(self.amount, timeline, &entry.event);
+            then.apply_event(self.amount, timeline, &entry.event);
         }
         then
     }
@@ -393,7 +393,7 @@ impl Order {
     /// Applies an event to the order.
     ///
     /// # Panics
-    /// When the life cycle does not know it: the verb has not checked what it must.
+    /// If the transition is not allowed; the rule must check the status first.
     pub(crate) fn happen(&mut self, at: LogTime, index: u64, event: OrderEvent) {
         let mut now = OrderAsOf {
             status: self.status,
@@ -401,30 +401,30 @@ impl Order {
             refund_pending: self.refund_pending,
             timeline: &[],
         };
-        now.follow(self.amount, &self.timeline, &event);
+        now.apply_event(self.amount, &self.timeline, &event);
         (self.status, self.refunded, self.refund_pending) = (now.status, now.refunded, now.refund_pending);
         self.timeline.push(TimelineEntry { at, index, event });
     }
 
-    /// Log time of the debit; `None` when it was not paid.
+    /// Returns the log time of the debit, or `None` if the order was never paid.
     #[must_use]
     pub fn paid_at(&self) -> Option<LogTime> {
         self.timeline.iter().find(|entry| entry.event == OrderEvent::Paid).map(|entry| entry.at)
     }
 
-    /// True when the SP has accepted it, whatever happened afterwards.
+    /// Returns `true` if the SP accepted the order, even if it was reversed or refunded later.
     #[must_use]
     pub fn was_delivered(&self) -> bool {
         self.timeline.iter().any(|entry| entry.event == OrderEvent::Delivered)
     }
 
-    /// Log time at which its cards were first shown to the buyer.
+    /// Returns the log time at which the order's cards were first revealed to the buyer.
     #[must_use]
     pub fn shown_at(&self) -> Option<LogTime> {
         self.timeline.iter().find(|entry| entry.event == OrderEvent::CardsShown).map(|entry| entry.at)
     }
 
-    /// The reversal that was asked for, with its reason.
+    /// Returns the id and reason of the order's reversal, if one was requested.
     #[must_use]
     pub fn reversal(&self) -> Option<(ReversalId, ReversalReason)> {
         self.timeline.iter().find_map(|entry| match entry.event {
@@ -433,7 +433,7 @@ impl Order {
         })
     }
 
-    /// Amount that can still be refunded, in fen.
+    /// Returns the amount that can still be refunded, in fen.
     #[must_use]
     pub fn refundable(&self) -> Money {
         self.amount - self.refunded - self.refund_pending
@@ -441,19 +441,19 @@ impl Order {
 }
 
 impl OrderAsOf<'_> {
-    fn follow(&mut self, amount: Money, timeline: &[TimelineEntry], event: &OrderEvent) {
+    fn apply_event(&mut self, amount: Money, timeline: &[TimelineEntry], event: &OrderEvent) {
         match *event {
-            OrderEvent::RefundAsked(_, asked) => self.refund_pending += asked,
-            OrderEvent::Refunded(_, given) => {
-                self.refund_pending -= given;
-                self.refunded += given;
+            OrderEvent::RefundAsked(_, requested) => self.refund_pending += requested,
+            OrderEvent::Refunded(_, refunded) => {
+                self.refund_pending -= refunded;
+                self.refunded += refunded;
             }
             OrderEvent::RefundDeclined(declined, _) => {
-                let asked = timeline.iter().find_map(|entry| match entry.event {
-                    OrderEvent::RefundAsked(refund, asked) if refund == declined => Some(asked),
+                let requested = timeline.iter().find_map(|entry| match entry.event {
+                    OrderEvent::RefundAsked(refund, requested) if refund == declined => Some(requested),
                     _ => None,
                 });
-                self.refund_pending -= asked.expect("only a refund that was asked for is declined");
+                self.refund_pending -= requested.expect("a declined refund was requested");
             }
             _ => {}
         }
@@ -466,20 +466,20 @@ impl OrderAsOf<'_> {
     }
 }
 
-/// A purchase. See [`crate::Verb::PlaceOrder`].
+/// The arguments of [`crate::Verb::PlaceOrder`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Purchase {
     /// The buyer's number.
     pub msisdn: Msisdn,
     /// The buyer's home province, by the number plan.
     pub home: ProvinceId,
-    /// Epoch of the number plan that gave `home`.
+    /// Epoch of the number plan from which `home` was resolved.
     pub epoch: u64,
-    /// Province the buyer is in, home or visited.
+    /// The buyer's current province, home or visited.
     pub location: ProvinceId,
     /// The product to buy, in its newest version.
     pub product: ProductId,
-    /// Number of pieces.
+    /// Number of units.
     pub quantity: u32,
     /// The account to pay from.
     pub account: AccountSelector,
@@ -512,13 +512,13 @@ pub enum PurchaseKind {
 }
 
 impl PurchaseKind {
-    /// The bill of a bill payment.
+    /// Returns the bill of a bill payment.
     #[must_use]
     pub fn bill(&self) -> Option<Bill> {
         if let Self::Bill { bill, .. } = self { Some(**bill) } else { None }
     }
 
-    /// The recipient of shipped products.
+    /// Returns the recipient of a shipped purchase.
     #[must_use]
     pub fn recipient(&self) -> Option<&Recipient> {
         if let Self::Shipped(recipient) = self { Some(recipient) } else { None }
@@ -526,10 +526,10 @@ impl PurchaseKind {
 }
 
 impl Purchase {
-    /// The password's verdict, for a buyer of this province.
+    /// Returns the result of the password verification for a local buyer.
     ///
     /// # Errors
-    /// [`Refusal::PasswordChanged`] when the edge took another province for home: let it look again.
+    /// [`Refusal::PasswordChanged`] if there is none because the proposer assumed another home province; it will retry.
     fn password(&self) -> Result<PasswordVerdict, Refusal> {
         self.verdict.ok_or(Refusal::PasswordChanged)
     }

@@ -1,4 +1,4 @@
-//! Delivery after payment: the SP is asked to deliver, the delivery captures what is held.
+//! The steps after payment: requesting delivery from the SP, and capturing holds on delivery.
 
 use crate::accounting::events as accounting;
 use crate::accounts::movement;
@@ -17,21 +17,21 @@ use crate::state::effect::Effect;
 use crate::state::journal::PostingReason;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Longest delay of a notice, in ms: what it is about ends before, so it is never sent.
-const NEVER_TOLD_MS: u64 = 86_400_000;
+/// Delay, in ms, for a delivery request that must never be sent; its order is reversed long before then.
+const NEVER_SENT_MS: u64 = 86_400_000;
 
-/// Time an SP has to charge a reservation, in ms. Well before home takes what is held as delivered.
+/// Time an SP has to charge a reservation, in ms. Well below the time after which the home province captures a hold.
 pub const RESERVED_MS: u64 = 3_600_000;
 
-/// The order is delivered: captures what is held for it.
+/// Marks the order as delivered and captures its hold, if any.
 pub(crate) fn delivered(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
     orders::progress::order_event(state, order, OrderEvent::Delivered);
     if order.home == state.province {
         let payment = state.orders.payments.get(&order.payment).expect("a payment is kept with its order");
-        let account = payment.account.expect("what was captured has an account");
+        let account = payment.account.expect("a captured payment has an account");
         let (payment, amount) = (payment.id, order.amount);
-        let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
+        let account = state.accounts.by_id.get_mut(&account).expect("accounts are never removed");
         account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
         accounting::note_goods(state, order);
         payment_calls::capture_held(state, payment, amount);
@@ -40,8 +40,8 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
     }
 }
 
-/// The order is paid: tell the SP to deliver. Cards of the vault are delivered by ourselves, at once;
-/// no SP is asked.
+/// Marks the order as paid and requests delivery from the SP. Cards from the vault are delivered immediately, without
+/// the SP.
 pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline_ms: u32) {
     orders::progress::order_event(state, order, OrderEvent::Paid);
     orders::progress::order_event(state, order, OrderEvent::DeliveryAsked);
@@ -49,13 +49,13 @@ pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline
         delivered(state, order);
         return;
     }
-    // The draw may have been moved to an earlier time since the bet was taken.
+    // The draw's closing time may have been moved forward since the bet was placed.
     let draw = state.draw_of(order.id);
     let closes_at = draw.and_then(|draw| Some(draws::closing_time(state, order.id)?.min(draw.closes_at)));
     let closes_at = closes_at.unwrap_or(LogTime(u64::MAX)).max(state.now);
     order.deliver_by = state.now.plus_ms(u64::from(delivery_deadline_ms)).min(closes_at);
-    // Paid after the close: the SP is not told, and the next tick takes the bet back.
-    let not_before = if closes_at == state.now { state.now.plus_ms(NEVER_TOLD_MS) } else { state.now };
+    // If the bet was paid after the draw closed, the SP is not notified and the next tick reverses the order.
+    let not_before = if closes_at == state.now { state.now.plus_ms(NEVER_SENT_MS) } else { state.now };
     let notice = Effect::DeliveryNotice { sp: order.sp, order: order.id };
     order.waits_for = state.add_effect_not_before(not_before, notice);
     if not_before == state.now {
@@ -67,7 +67,7 @@ pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline
     state.timers.insert(Timer::new(order.deliver_by, TimerKind::DeliveryDeadline(order.id)), ());
 }
 
-/// An order was delivered whose money the home province holds: asks home to capture it.
+/// Requests the home province to capture the order's hold, if there is one and no capture is pending.
 pub(crate) fn have_captured(state: &mut State, order: &Order) {
     if state.orders.holds.get(&order.id).is_some_and(|effect| *effect == EffectId(0)) {
         let effect = state.add_effect(Effect::CapturePayment { order: order.id, home: order.home });
@@ -75,7 +75,7 @@ pub(crate) fn have_captured(state: &mut State, order: &Order) {
     }
 }
 
-/// The home province has debited, or holds: the sale is in our books, and the SP is told.
+/// Posts the sale after the home province has debited or held the amount, and requests delivery.
 pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
     #[cfg(feature = "mutants")]
@@ -94,7 +94,7 @@ pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
     order_paid(state, order, deadline_ms);
 }
 
-/// The money of an order is held for its SP.
+/// Marks the order as reserved and starts its expiry timer.
 pub(crate) fn order_reserved(state: &mut State, order: &mut Order) {
     orders::progress::order_event(state, order, OrderEvent::Reserved);
     order.waits_until = state.now.plus_ms(RESERVED_MS);

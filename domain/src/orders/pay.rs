@@ -1,6 +1,6 @@
-//! Payments of the home province for orders taken elsewhere (product §5, 6.3.3; source §6.3.3): debit,
-//! reverse, refund. The payment id is the key: whatever is repeated, late or out of order, a payment
-//! id debits at most once, and never after its reversal.
+//! The home province's side of orders served by other provinces: debit, reversal, capture and refund (product §5,
+//! 6.3.3; source §6.3.3). Even with duplicated, late or reordered messages, a payment id debits at most once, and never
+//! after its reversal.
 
 use crate::accounts::AccountSelector;
 use crate::accounts::movement::OpenOrders;
@@ -24,18 +24,18 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Reversal (冲正) of a payment, even of one never seen. Home province.
+/// Reverses (冲正) a payment, even one that has not arrived. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ReversePayment {
     /// The payment to reverse; issued by the serving province.
     pub payment: PaymentId,
     /// Reversal id; the same on every retry.
     pub reversal: ReversalId,
-    /// The order, named in the subscriber's text message.
+    /// The order, for the subscriber's SMS.
     pub order: OrderId,
 }
 
-/// The reply for a payment that is neither refused nor reversed.
+/// Returns the outcome for a payment that is neither declined nor reversed.
 fn outcome_of(status: PaymentStatus, account: AccountId) -> Outcome {
     match status {
         PaymentStatus::Pending => Outcome::PaymentPending(account),
@@ -44,47 +44,46 @@ fn outcome_of(status: PaymentStatus, account: AccountId) -> Outcome {
     }
 }
 
-/// The reply to a repeated payment id whose purchase confirmation is still open.
-fn asked_again(asked: &Confirmation, request: &PayRequest) -> Result<Outcome, Refusal> {
-    let same = (asked.order, asked.msisdn, asked.amount) == (request.order, request.msisdn, request.amount);
-    if same && asked.account == request.account {
-        Ok(Outcome::ConfirmationAsked(asked.payment))
+/// Returns the reply to a repeated payment id whose purchase confirmation is still open.
+fn replay_confirmation(open: &Confirmation, request: &PayRequest) -> Result<Outcome, Refusal> {
+    let same = (open.order, open.msisdn, open.amount) == (request.order, request.msisdn, request.amount);
+    if same && open.account == request.account {
+        Ok(Outcome::ConfirmationAsked(open.payment))
     } else {
         Err(Refusal::PaymentMismatch)
     }
 }
 
-/// The reply to a repeated payment id.
-fn answer_again(known: &Payment, request: &PayRequest) -> Result<Outcome, Refusal> {
+/// Returns the reply to a repeated payment id.
+fn replay_payment(known: &Payment, request: &PayRequest) -> Result<Outcome, Refusal> {
     let same_account = match (request.account, known.account) {
-        (AccountSelector::Id(asked), Some(used)) => asked == used,
+        (AccountSelector::Id(requested), Some(used)) => requested == used,
         _ => true,
     };
     let same = known.order == Some(request.order)
         && known.msisdn == Some(request.msisdn)
         && known.amount == request.amount
         && same_account;
-    // A reversal that came before its payment knows nothing to compare with.
+    // The tombstone of a reversal that arrived before its payment has no content to compare.
     if known.order.is_some() && !same {
         return Err(Refusal::PaymentMismatch);
     }
     match known.status {
         PaymentStatus::Declined(refusal) => Err(refusal),
         PaymentStatus::Reversed | PaymentStatus::Released | PaymentStatus::Reversing => Err(Refusal::AlreadyReversed),
-        status => Ok(outcome_of(status, known.account.expect("what was asked was asked of an account"))),
+        status => Ok(outcome_of(status, known.account.expect("an accepted payment has an account"))),
     }
 }
 
-/// Pays for an order taken by another province or the national platform.
+/// Pays for an order served by another province or the national platform.
 ///
 /// # Errors
-/// In this order: the payment id names another serving province or ours
-/// ([`Refusal::PaymentMismatch`]); what is known of the payment id (the same answer again,
-/// [`Refusal::PaymentMismatch`], [`Refusal::AlreadyReversed`]); its age
-/// ([`Refusal::RequestTooOld`]); then amount, number, scope, and the list of [`crate::orders::purchase`]
-/// from 7 on. From the amount on, a refusal is kept under the payment id unless it is transient.
-/// By a code the list of [`State::check_payer_by_code`] stands in the place of 7 and 8: the same payment asked
-/// again gets the same answer, though the code is used.
+/// In this order: [`Refusal::PaymentMismatch`] if the id's issuer is not the serving province, or is this province; for
+/// a known id, the stored result, [`Refusal::PaymentMismatch`] or [`Refusal::AlreadyReversed`];
+/// [`Refusal::RequestTooOld`]; then the checks of amount, number and scope, and steps 7 to 11 of
+/// [`crate::orders::purchase`]. From the amount on, a refusal is stored under the payment id unless it is transient.
+/// With a payment code, [`payment_codes::present::check_payer_by_code`] replaces steps 7 and 8; a retry gets the same
+/// response although the code is used.
 pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     if request.payment.province() != Some(request.serving) || request.serving == state.province {
         return Err(Refusal::PaymentMismatch);
@@ -96,11 +95,11 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
         Some(known)
             if known.status == PaymentStatus::Reversed
                 && state.is_mutant(crate::base::mutant::Mutant::LateDebitRevives) => {}
-        Some(known) => return answer_again(known, request),
+        Some(known) => return replay_payment(known, request),
         None => {}
     }
-    if let Some(asked) = state.confirmation(request.payment) {
-        return asked_again(asked, request);
+    if let Some(open) = state.confirmation(request.payment) {
+        return replay_confirmation(open, request);
     }
     if state.is_too_old(request.payment.issued_at()) {
         return Err(Refusal::RequestTooOld);
@@ -120,7 +119,7 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
         return Err(Refusal::NotHome);
     }
     home_check::check_home(state, request.msisdn, state.province, request.epoch)?;
-    // National goods are sold by the national platform, all others by their province.
+    // National products are sold by the national platform, all others by their province.
     if (request.scope == Scope::National) != request.serving.is_national() {
         return Err(Refusal::WrongPlaceForScope);
     }
@@ -147,7 +146,7 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
         }
     };
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     if let PaymentKind::Code(code) = request.kind {
         payment_codes::present::use_code(state, code, payment);
     }
@@ -162,8 +161,8 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
             amount,
             epoch: request.epoch,
             against: LedgerAccount::DueTo(serving),
-            // The serving province never tells how the order ended, so it can not hold the account
-            // open; what comes back after a closing lands all the same.
+            // The serving province never reports the order's final status, so the order cannot count as open. A refund
+            // after closure is still credited.
             open_orders: OpenOrders::Same,
             title: request.title.clone(),
             hold: request.kind == PaymentKind::Hold,
@@ -173,39 +172,38 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
     Ok(outcome_of(status, payer.id))
 }
 
-/// Reverses a payment, even one never seen: from then on it can never debit.
+/// Reverses a payment, even one that has not arrived, which then can never debit.
 ///
-/// The window for reversals is not judged here. It was judged where the order is, against the
-/// order's own time; a reversal may then be stored and forwarded for as long as this province
-/// can not be reached. Refusing it for its lateness would leave the order reversed there and
+/// The serving province has already checked the reversal window. It is not checked again, because the reversal may have
+/// been queued for as long as this province was unreachable, and refusing it would leave the order reversed there but
 /// paid here.
 ///
 /// # Errors
-/// [`Refusal::PaymentMismatch`] for a payment of our own orders or of another order,
-/// [`Refusal::RequestTooOld`] for one never seen that could have been forgotten,
-/// [`Refusal::PartlyRefunded`] once something was refunded.
-pub(crate) fn reverse_payment(state: &mut State, asked: &ReversePayment) -> Result<Outcome, Refusal> {
-    let Some(serving) = asked.payment.province().filter(|serving| *serving != state.province) else {
+/// [`Refusal::PaymentMismatch`] for a payment of this province's own orders or of another order,
+/// [`Refusal::RequestTooOld`] for an unknown payment that may have been pruned, [`Refusal::PartlyRefunded`] after any
+/// refund.
+pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Result<Outcome, Refusal> {
+    let Some(serving) = command.payment.province().filter(|serving| *serving != state.province) else {
         return Err(Refusal::PaymentMismatch);
     };
-    if let Some(row) = state.confirmation(asked.payment) {
-        if row.order != asked.order {
+    if let Some(row) = state.confirmation(command.payment) {
+        if row.order != command.order {
             return Err(Refusal::PaymentMismatch);
         }
-        confirmation::answer::recall_confirmation(state, asked.payment, asked.reversal);
+        confirmation::answer::recall_confirmation(state, command.payment, command.reversal);
         return Ok(Outcome::Reversed);
     }
-    let Some(slot) = state.orders.payments.find(&asked.payment) else {
-        // One this old may have been paid and forgotten: to say that it is reversed could be a lie.
-        if state.can_be_forgotten(asked.payment.issued_at()) {
+    let Some(slot) = state.orders.payments.find(&command.payment) else {
+        // A payment this old may have been debited and pruned, so reporting it as reversed could be wrong.
+        if state.can_be_forgotten(command.payment.issued_at()) {
             return Err(Refusal::RequestTooOld);
         }
-        let tombstone = progress::payment_decided(state, asked.payment, serving, PaymentStatus::Reversed);
-        state.orders.payments.insert(asked.payment, Payment { reversal: Some(asked.reversal), ..tombstone });
+        let tombstone = progress::payment_decided(state, command.payment, serving, PaymentStatus::Reversed);
+        state.orders.payments.insert(command.payment, Payment { reversal: Some(command.reversal), ..tombstone });
         return Ok(Outcome::Reversed);
     };
     let payment = state.orders.payments.at(slot);
-    if payment.order.is_some_and(|order| order != asked.order) {
+    if payment.order.is_some_and(|order| order != command.order) {
         return Err(Refusal::PaymentMismatch);
     }
     match payment.status {
@@ -216,8 +214,8 @@ pub(crate) fn reverse_payment(state: &mut State, asked: &ReversePayment) -> Resu
             state.orders.payments.at_mut(slot).status = PaymentStatus::Captured;
             reversal::undo_payment(
                 state,
-                asked.payment,
-                asked.reversal,
+                command.payment,
+                command.reversal,
                 LedgerAccount::DueTo(serving),
                 OpenOrders::Same,
             );
@@ -227,8 +225,8 @@ pub(crate) fn reverse_payment(state: &mut State, asked: &ReversePayment) -> Resu
         PaymentStatus::Captured | PaymentStatus::Pending | PaymentStatus::Reserved => {
             reversal::undo_payment(
                 state,
-                asked.payment,
-                asked.reversal,
+                command.payment,
+                command.reversal,
                 LedgerAccount::DueTo(serving),
                 OpenOrders::Same,
             );
@@ -236,27 +234,27 @@ pub(crate) fn reverse_payment(state: &mut State, asked: &ReversePayment) -> Resu
         PaymentStatus::Released | PaymentStatus::Declined(_) => {
             let payment = state.orders.payments.at_mut(slot);
             payment.status = PaymentStatus::Reversed;
-            payment.reversal = Some(asked.reversal);
+            payment.reversal = Some(command.reversal);
         }
     }
     Ok(Outcome::Reversed)
 }
 
-/// Capture of a hold for an order that was delivered elsewhere. Home province.
+/// Captures the hold of an order that another province delivered. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CapturePayment {
     /// The payment whose hold is captured.
     pub payment: PaymentId,
-    /// Amount to capture, in fen; the rest is released. `None`: all of it.
+    /// Amount to capture, in fen; the rest is released. `None` captures the whole hold.
     pub amount: Option<Money>,
 }
 
-/// Captures what is held for an order that was delivered elsewhere, or less of it. Harmless when
-/// repeated, and when the payment was reversed meanwhile.
+/// Captures all or part of the hold of an order that another province delivered. Idempotent, and does nothing if the
+/// payment was reversed in the meantime.
 ///
 /// # Errors
-/// In this order: [`Refusal::PaymentNotFound`]; [`Refusal::PaymentMismatch`] for our own orders;
-/// [`Refusal::AmountOutOfRange`] when more would be taken than is held.
+/// In this order: [`Refusal::PaymentNotFound`]; [`Refusal::PaymentMismatch`] for this province's own orders;
+/// [`Refusal::AmountOutOfRange`] if the amount is not positive or exceeds the hold.
 pub(crate) fn capture_payment(
     state: &mut State,
     &CapturePayment { payment: id, amount }: &CapturePayment,
@@ -274,7 +272,7 @@ pub(crate) fn capture_payment(
     Ok(Outcome::Done)
 }
 
-/// Refund (退款) of a payment, whole or in part. Home province.
+/// Refunds (退款) all or part of a payment. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RefundPayment {
     /// The payment to refund.
@@ -285,13 +283,12 @@ pub struct RefundPayment {
     pub amount: Money,
 }
 
-/// Refunds part or all of a payment.
+/// Refunds all or part of a payment.
 ///
 /// # Errors
-/// In this order: the amount; the payment ([`Refusal::PaymentNotFound`], or
-/// [`Refusal::PaymentMismatch`] for our own orders); a known refund id with another amount
-/// ([`Refusal::PaymentMismatch`]); [`Refusal::AlreadyReversed`]; what is left
-/// ([`Refusal::RefundExceedsPaid`]).
+/// In this order: [`Refusal::AmountOutOfRange`]; [`Refusal::PaymentNotFound`]; [`Refusal::PaymentMismatch`] for this
+/// province's own orders or a known refund id with another amount; [`Refusal::AlreadyReversed`];
+/// [`Refusal::RefundExceedsPaid`].
 pub(crate) fn refund_payment(
     state: &mut State,
     &RefundPayment { payment: id, refund, amount }: &RefundPayment,
@@ -308,7 +305,7 @@ pub(crate) fn refund_payment(
         return Err(Refusal::AlreadyReversed);
     }
     if payment.status == PaymentStatus::Reserved {
-        // What is refunded was delivered: the word of it is still on its way.
+        // Only delivered orders are refunded, so the capture must still be in flight.
         let held = payment.amount;
         payment_calls::capture_held(state, id, held);
     }

@@ -1,4 +1,4 @@
-//! Payment request of a serving province to a home province.
+//! The payment request from a serving province to a home province.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ use crate::fulfilment::payment_codes::PaymentCode;
 use crate::number_plan::visibility::Scope;
 use crate::orders::confirmation::ConfirmationRequest;
 
-/// A payment request of a serving province to the payer's home province.
+/// A payment request from a serving province to the payer's home province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayRequest {
     /// Payment id; the same on every retry.
@@ -22,19 +22,19 @@ pub struct PayRequest {
     pub serving: ProvinceId,
     /// The payer's number.
     pub msisdn: Msisdn,
-    /// Epoch of the number plan that it was routed by.
+    /// Epoch of the number plan used for routing.
     pub epoch: u64,
     /// Scope of the sale: local, roaming or national.
     pub scope: Scope,
-    /// Province the payer is in, home or visited.
+    /// The payer's current province, home or visited.
     pub location: ProvinceId,
     /// The account to debit.
     pub account: AccountSelector,
     /// Amount in fen.
     pub amount: Money,
-    /// The product's title, for the text message.
+    /// The product's title, for the SMS.
     pub title: String,
-    /// Result of checking the password, reached in the home province.
+    /// Result of the password verification in the home province.
     pub verdict: PasswordVerdict,
     /// How the payment is authorised.
     pub kind: PaymentKind,

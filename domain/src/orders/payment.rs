@@ -7,7 +7,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// Life cycle of a payment.
+/// The status of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PaymentStatus {
     /// Held, not captured yet.
@@ -18,20 +18,20 @@ pub enum PaymentStatus {
     Released,
     /// Declined: never debited, and never will be. Final.
     Declined(Refusal),
-    /// Reversed, or cancelled before it arrived: it can never debit again. Final.
+    /// Reversed, possibly before it arrived; it can never debit again. Final.
     Reversed,
-    /// Refunded in part.
+    /// Partly refunded.
     PartlyRefunded,
-    /// Refunded whole. Final.
+    /// Fully refunded. Final.
     Refunded,
-    /// The bank, ISMP or UPP was asked and has not answered.
+    /// Awaiting the response of the bank, ISMP or UPP.
     Pending,
-    /// Captured; the reversal is under way at the bank, ISMP or UPP.
+    /// Captured; the reversal is in progress at the bank, ISMP or UPP.
     Reversing,
 }
 
 impl PaymentStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -53,11 +53,11 @@ impl PaymentStatus {
 pub struct Payment {
     /// Payment id; issued by the serving province.
     pub id: PaymentId,
-    /// The order it pays for. `None` when a reversal came before the payment.
+    /// The order being paid; `None` if the reversal arrived before the payment.
     pub order: Option<OrderId>,
-    /// The payer's number. `None` when a reversal came before the payment.
+    /// The payer's number; `None` if the reversal arrived before the payment.
     pub msisdn: Option<Msisdn>,
-    /// The account debited. `None` when it was never found.
+    /// The account debited; `None` if the payment was declined or reversed before an account was charged.
     pub account: Option<AccountId>,
     /// The serving province, which is owed the money.
     pub serving: ProvinceId,
@@ -65,24 +65,24 @@ pub struct Payment {
     pub amount: Money,
     /// Sum of its refunds, in fen.
     pub refunded: Money,
-    /// Where it is in its life cycle.
+    /// The current status.
     pub status: PaymentStatus,
-    /// Epoch of the number plan that it was decided under.
+    /// Epoch of the number plan used for routing.
     pub epoch: u64,
-    /// The business day whose limit it counts towards.
+    /// The business day whose limit the payment counts against.
     pub day: BusinessDay,
     /// Log time of the decision.
     pub at: LogTime,
     /// Index of the log entry that decided it.
     pub index: u64,
-    /// The reversal that undid it or forbade it.
+    /// The reversal that undid or pre-empted the payment.
     pub reversal: Option<ReversalId>,
-    /// Refunds by id, to recognise a repeated one.
+    /// The id and amount of each refund, to detect duplicates.
     pub refunds: Vec<(RefundId, Money)>,
 }
 
 impl Payment {
-    /// Amount that can still be refunded, in fen; zero unless it was captured.
+    /// Returns the amount that can still be refunded, in fen; zero unless the payment was captured.
     #[must_use]
     pub fn refundable(&self) -> Money {
         match self.status {

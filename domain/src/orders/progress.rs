@@ -1,4 +1,4 @@
-//! Status changes of an order, the one place for them: its life cycle, its timeline, and whatever follows it.
+//! Order status changes. Every change goes through this module, which updates the timeline and the dependent modules.
 
 use crate::accounting::events as accounting;
 use crate::base::ids::{OrderId, PaymentId, ProvinceId};
@@ -11,10 +11,10 @@ use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Usual number of events in a timeline.
+/// Typical number of events in a timeline, used as its initial capacity.
 pub(crate) const TIMELINE_USUAL: usize = 4;
 
-/// Applies an event to an order with all that goes with it, and tells the journal.
+/// Applies an event to an order, journals it and updates the dependent modules.
 pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEvent) {
     let before = order.status;
     order.happen(state.now, state.index, event);
@@ -28,7 +28,7 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     accounting::order_moved(state, order, event);
 }
 
-/// Ends what an order waits for: the effect and the timer.
+/// Removes the effect and the timer that the order is waiting on.
 pub(crate) fn end_wait(state: &mut State, order: &mut Order) {
     state.end_effect(std::mem::take(&mut order.waits_for));
     let kind = match order.status {
@@ -39,22 +39,21 @@ pub(crate) fn end_wait(state: &mut State, order: &mut Order) {
     state.timers.remove(&Timer::new(std::mem::take(&mut order.waits_until), kind));
 }
 
-/// Takes an order out of its table, lets it be changed together with the rest of the state, and
-/// puts it back.
+/// Runs `change` with mutable access to both an order and the rest of the state, and writes the order back.
 ///
 /// # Panics
-/// When there is no such order: the verb has not checked what it must.
+/// If there is no such order; the rule must check that first.
 pub(crate) fn change_order<R>(state: &mut State, id: OrderId, change: impl FnOnce(&mut State, &mut Order) -> R) -> R {
-    let slot = state.orders.by_id.find(&id).expect("the verb has found the order");
+    let slot = state.orders.by_id.find(&id).expect("the rule has looked up the order");
     let row = state.orders.by_id.at_mut(slot);
-    // Everything but the timeline is plain data, so this copies no more than one row.
+    // All fields but the timeline are `Copy`, so this does not allocate.
     let mut order = Order { timeline: std::mem::take(&mut row.timeline), ..*row };
     let result = change(state, &mut order);
     *state.orders.by_id.at_mut(slot) = order;
     result
 }
 
-/// A payment decided now, and nothing but that.
+/// Returns a payment decided in the current entry, with all other fields empty.
 pub(crate) fn payment_decided(state: &State, id: PaymentId, serving: ProvinceId, status: PaymentStatus) -> Payment {
     Payment {
         id,

@@ -1,36 +1,34 @@
-//! 购买, taking an order (product §4, §5; source §4.2, §6.3).
+//! 购买, placing an order (product §4, §5; source §4.2, §6.3).
 //!
 //! ```text
-//!  home here       checks ─▶ debit, order, payment, text, delivery notice: one step, or a refusal
-//!                            that leaves nothing behind
-//!  home elsewhere  checks ─▶ order in `paying`; home is asked ─▶ RecordPayment ─▶ delivery notice
-//!  from the vault  as these, with cards reserved by the same step; delivered once it is paid
+//!  local home      checks ─▶ debit, order, payment, SMS and delivery request in one step,
+//!                            or a refusal that creates no order
+//!  remote home     checks ─▶ order in `paying`; request to home ─▶ RecordPayment ─▶ delivery request
+//!  from the vault  as above, and the same step reserves the cards; delivered once paid
 //! ```
 //!
-//! Precedence of refusals, each before anything moves. First the request id
-//! ([`Refusal::DuplicateRequest`], in the machine). Then, where the order is taken:
+//! All checks run before any money moves, in the following order. The state machine first checks the request id
+//! ([`Refusal::DuplicateRequest`]). The serving province then checks:
 //!
-//! 1. quantity and amount, more cards than one order may take, and a bill above the most that its product
-//!    is for: [`Refusal::AmountOutOfRange`]
+//! 1. quantity and amount, including the maximum number of cards per order and the product's maximum bill amount:
+//!    [`Refusal::AmountOutOfRange`]
 //! 2. the number: [`Refusal::UnknownNumber`], [`Refusal::ForeignOperator`], [`Refusal::NotHome`]
 //! 3. the product: [`Refusal::ProductNotFound`], [`Refusal::ProductNotPublished`]
 //! 4. its SP: [`Refusal::SpSuspended`]
 //! 5. the scope: [`Refusal::NotVisible`]
-//! 6. the stock of a product that is sold from the vault: [`Refusal::OutOfStock`]; whether a bill goes with
-//!    the product and can be had: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
-//!    [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`]; whether it is said to whom goods are sent:
-//!    [`Refusal::RecipientNeeded`], [`Refusal::NotShippedGoods`]; whether it is paid per use, when it is paid by a
-//!    code: [`Refusal::NotPayPerUse`]; what waits at the SP already: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]
+//! 6. the vault's stock: [`Refusal::OutOfStock`]; the bill: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
+//!    [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`]; the recipient: [`Refusal::RecipientNeeded`],
+//!    [`Refusal::NotShippedGoods`]; with a payment code, the product's kind: [`Refusal::NotPayPerUse`]; the SP's
+//!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]
 //!
-//! and then at home, by [`State::check_payer`], whether the order was taken there or elsewhere (by a code,
-//! [`State::check_payer_by_code`] stands in the place of 7 and 8):
+//! The home province then runs [`payer::check_payer`], for local and remote orders alike. With a payment code,
+//! [`payment_codes::present::check_payer_by_code`] replaces steps 7 and 8.
 //!
 //! 7. the account: [`Refusal::AccountNotFound`], [`Refusal::AccountKindUnsupported`]
-//! 8. the password: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`]; or of a
-//!    bill without one: [`Refusal::PasswordLocked`], [`Refusal::PasswordNeeded`]
-//! 9. the account's status: [`Refusal::AccountPending`], [`Refusal::AccountFrozen`],
-//!    [`Refusal::AccountClosed`]
-//! 10. limits, or of a bill its own ceilings: [`Refusal::PerPaymentLimitExceeded`], then
+//! 8. the password: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`]; for a bill
+//!    without a password: [`Refusal::PasswordLocked`], [`Refusal::PasswordNeeded`]
+//! 9. the account's status: [`Refusal::AccountPending`], [`Refusal::AccountFrozen`], [`Refusal::AccountClosed`]
+//! 10. the account's limits, or for a bill the bill limits: [`Refusal::PerPaymentLimitExceeded`], then
 //!     [`Refusal::DailyLimitExceeded`]
 //! 11. funds: [`Refusal::InsufficientFunds`]
 
@@ -57,36 +55,36 @@ use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
-/// A quote: the product, its price and its version, as far as an order needs them.
+/// The product data that an order needs: version, SP, scope and total amount.
 #[derive(Clone, Copy)]
 struct Quote {
     product: ProductRef,
     sp: SpId,
     scope: Scope,
     amount: Money,
-    /// True when it is sold from our own stock of cards.
+    /// Whether the product is sold from the card vault.
     from_vault: bool,
     /// The draw of a bet; `None` for other products.
     draw: Option<Draw>,
 }
 
-/// Takes an order.
+/// Places an order.
 ///
 /// # Errors
-/// In the order of the module's list.
+/// Those listed in the module documentation, in that order.
 pub(crate) fn place_order(state: &mut State, purchase: &Purchase) -> Result<Outcome, Refusal> {
-    let quote = check_deal(state, purchase)?;
+    let quote = check_purchase(state, purchase)?;
     if purchase.home == state.province {
-        sell_at_home(state, purchase, &quote)
+        place_local(state, purchase, &quote)
     } else {
-        sell_away(state, purchase, &quote)
+        place_remote(state, purchase, &quote)
     }
 }
 
-/// The checks of the serving province.
-fn check_deal(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> {
+/// Runs the serving province's checks (steps 1 to 6) and returns the quote.
+fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> {
     let product = state.product(purchase.product);
-    // No price is below one fen, so a quantity can be too large whatever the product.
+    // The minimum price is one fen, so such a quantity is too large for any product.
     if purchase.quantity == 0 || i64::from(purchase.quantity) > Money::REQUEST_MAX.as_fen() {
         return Err(Refusal::AmountOutOfRange);
     }
@@ -136,11 +134,11 @@ fn check_deal(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> {
     })
 }
 
-fn sell_at_home(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
+fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
     let &Purchase { msisdn, account, .. } = purchase;
     let payer = match purchase.kind {
         PurchaseKind::Code(code) => {
-            // Without it the edge took another province for home: let it look again.
+            // The code is missing if the proposer assumed another home province; this refusal makes it retry.
             let code = code.ok_or(Refusal::PasswordChanged)?;
             payment_codes::present::check_payer_by_code(
                 state,
@@ -158,10 +156,10 @@ fn sell_at_home(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result
         PurchaseKind::Plain | PurchaseKind::Shipped(_) => {
             payer::check_payer(state, msisdn, account, Approval::Password(purchase.password()?), quote.amount)?
         }
-        PurchaseKind::Confirmed(ask) => return ask_at_home(state, purchase, quote, ask),
+        PurchaseKind::Confirmed(terms) => return place_local_for_confirmation(state, purchase, quote, terms),
     };
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);
     if let PurchaseKind::Code(Some(code)) = purchase.kind {
         payment_codes::present::use_code(state, code, order.payment);
@@ -173,16 +171,16 @@ fn sell_at_home(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result
     Ok(Outcome::Order(id))
 }
 
-/// Takes an order whose buyer is at home here, and asks the buyer to confirm it.
-fn ask_at_home(
+/// Places the order of a local buyer and requests the buyer's confirmation.
+fn place_local_for_confirmation(
     state: &mut State,
     purchase: &Purchase,
     quote: &Quote,
-    ask: ConfirmationRequest,
+    terms: ConfirmationRequest,
 ) -> Result<Outcome, Refusal> {
     confirmation::ask::check_askable(state, purchase.msisdn, purchase.account, quote.amount)?;
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);
     let id = order.id;
     orders::progress::order_event(state, &mut order, OrderEvent::Created);
@@ -196,37 +194,37 @@ fn ask_at_home(
         amount: order.amount,
         epoch: order.epoch,
         title: debit::title_of(state, order.product),
-        code: ask.code,
+        code: terms.code,
         wrong_codes: 0,
         until: state.now.plus_ms(CONFIRM_WITHIN_MS),
-        reserve: ask.reserve,
+        reserve: terms.reserve,
     };
-    let merchant = state.sp(order.sp).expect("the deal has found the SP").name.clone();
+    let merchant = state.sp(order.sp).expect("the purchase checks have looked up the SP").name.clone();
     state.orders.by_id.insert(id, order);
     confirmation::ask::ask_subscriber(state, row, &merchant);
     Ok(Outcome::Order(id))
 }
 
-fn sell_away(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
-    // From here it must succeed.
+fn place_remote(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
+    // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);
     let id = order.id;
     orders::progress::order_event(state, &mut order, OrderEvent::Created);
-    if let PurchaseKind::Confirmed(ask) = purchase.kind {
+    if let PurchaseKind::Confirmed(terms) = purchase.kind {
         orders::progress::order_event(state, &mut order, OrderEvent::ConfirmationAsked);
         order.waits_for = state.add_effect(Effect::AskConfirmation { order: id, home: order.home });
-        // Home has its own bound and says so; this one is for a home that is never heard of.
+        // The home province reports its own expiry; this timeout covers a home province that never responds.
         order.waits_until = state.now.plus_ms(CONFIRM_WITHIN_MS + state.policy.payment_bound_ms);
         state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(id)), ());
-        if ask.reserve {
+        if terms.reserve {
             state.orders.reservations.insert(id, ());
         }
         state.orders.by_id.insert(id, order);
         return Ok(Outcome::Order(id));
     }
     orders::progress::order_event(state, &mut order, OrderEvent::PaymentAsked);
-    // Whoever took the order asks at once; only when nobody has recorded an answer after a
-    // while does the driver of open orders take over.
+    // The request handler contacts the home province immediately. The effect worker takes over only if no response has
+    // been recorded by the takeover time.
     let takeover = state.now.plus_ms(state.policy.payment_takeover_ms);
     let resolve = Effect::ResolvePayment { order: id, home: order.home };
     order.waits_for = state.add_effect_not_before(takeover, resolve);

@@ -1,4 +1,4 @@
-//! Payment results of the home province for orders taken here (product §5, 6.3.3 steps 3 to 5).
+//! Records the home province's payment results for orders served by this province (product §5, 6.3.3 steps 3 to 5).
 
 use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId};
@@ -9,26 +9,25 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// The home province's answer to a payment request. Serving province.
+/// Records the home province's response to a payment request. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordPayment {
     /// The order that was to be paid.
     pub order: OrderId,
-    /// Debited, or the refusal.
+    /// `Ok` if debited, otherwise the refusal.
     pub result: Result<(), Refusal>,
 }
 
-/// See [`RecordPayment`].
+/// Applies a [`RecordPayment`] command through [`record_payment`].
 pub(crate) fn record(state: &mut State, &RecordPayment { order, result }: &RecordPayment) -> Result<Outcome, Refusal> {
     record_payment(state, order, result)
 }
 
-/// Records home's answer. Harmless when repeated, and when it comes after the reversal has begun:
-/// the debit is then undone at home by that reversal, so nothing is booked here.
+/// Records the home province's response. Idempotent. If a reversal has already begun, nothing is posted, because the
+/// reversal undoes the debit in the home province.
 ///
-/// A transient refusal is no answer that home keeps under the payment id: the same payment might
-/// still debit when a copy of the request arrives late. So it ends in a reversal, after which
-/// it can not, and never in `declined`.
+/// The home province does not store a transient refusal under the payment id, so a late duplicate of the request could
+/// still debit. A transient refusal therefore reverses the order, which prevents that, instead of declining it.
 ///
 /// # Errors
 /// [`Refusal::OrderNotFound`].
@@ -60,15 +59,15 @@ pub(crate) fn record_payment(state: &mut State, id: OrderId, result: Result<(), 
     Ok(outcome_of(state, id))
 }
 
-/// The home province has placed a pre-authorisation hold for an order. Serving province.
+/// Records that the home province placed a pre-authorisation hold for an order. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordHold {
     /// The order whose money is held.
     pub order: OrderId,
 }
 
-/// The home province holds the money: the order is paid, and the money is taken once it is
-/// delivered. Harmless as [`State::record_payment`] is.
+/// Records a hold. A reservation becomes reserved; any other order counts as paid and is captured on delivery.
+/// Idempotent, like [`record_payment`].
 ///
 /// # Errors
 /// [`Refusal::OrderNotFound`].
@@ -87,15 +86,14 @@ pub(crate) fn record_hold(state: &mut State, &RecordHold { order: id }: &RecordH
     record_payment(state, id, Ok(()))
 }
 
-/// The home province has acknowledged a capture. Serving province.
+/// Records that the home province acknowledged a capture. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordCapture {
     /// The order whose hold was captured.
     pub order: OrderId,
 }
 
-/// The home province has acknowledged a capture, or has nothing more to take. Harmless when
-/// repeated.
+/// Records that the home province captured the hold or has nothing left to capture. Idempotent.
 ///
 /// # Errors
 /// [`Refusal::OrderNotFound`].
@@ -112,9 +110,9 @@ pub(crate) fn record_capture(
     Ok(Outcome::Order(id))
 }
 
-/// The reply for an order; a declined one names its refusal.
+/// Returns the outcome for an order, with the refusal if it was declined.
 fn outcome_of(state: &State, id: OrderId) -> Outcome {
-    let order = state.order(id).expect("the verb has found the order");
+    let order = state.order(id).expect("the rule has looked up the order");
     match order.timeline.last().map(|entry| entry.event) {
         Some(OrderEvent::Declined(refusal)) => Outcome::OrderDeclined(id, refusal),
         _ => Outcome::Order(id),

@@ -1,5 +1,5 @@
-//! 退款, refund: a new transaction that gives back part or all of what was captured, the way it came
-//! (product §4, §5 6.5). Never more in total than was paid.
+//! 退款, refund: a new transaction that returns all or part of a captured amount to its source (product §4, §5 6.5).
+//! Refunds never total more than the payment.
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::Owed;
@@ -23,26 +23,26 @@ use crate::state::outcome::Outcome;
 use crate::{orders, sms};
 use serde::{Deserialize, Serialize};
 
-/// 退款, refund of an order, whole or in part. Serving province.
+/// 退款, refund of all or part of an order. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RefundOrder {
     /// The order to refund.
     pub order: OrderId,
     /// Amount in fen.
     pub amount: Money,
-    /// Reason given by whoever asked, for the record.
+    /// The requester's reason; recorded in the journal.
     pub note: String,
 }
 
-/// Refunds part or all of a delivered order. With home here it is done at once; else the amount
-/// is set aside, so that no other refund can have it, and home is asked.
+/// Refunds `amount` (fen) of a delivered order. For a local subscriber the refund posts in this log entry; otherwise
+/// the amount is reserved against other refunds and a request to the home province is queued.
 ///
 /// # Errors
-/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::OrderNotFound`],
-/// [`Refusal::AlreadyReversed`], [`Refusal::WrongOrderStatus`] (before delivery),
-/// [`Refusal::CardShown`], [`Refusal::DrawClosed`], [`Refusal::RequestTooOld`] (home no longer keeps the payment),
-/// [`Refusal::RefundExceedsPaid`], [`Refusal::WholePiecesOnly`] (for cards of the vault, which go back
-/// into stock, tickets, and bills), [`Refusal::TicketUsed`] (fewer are unused), [`Refusal::OrderAwarded`].
+/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`],
+/// [`Refusal::WrongOrderStatus`] (before delivery), [`Refusal::CardShown`], [`Refusal::DrawClosed`],
+/// [`Refusal::RequestTooOld`] (the payment is past retention), [`Refusal::RefundExceedsPaid`],
+/// [`Refusal::WholePiecesOnly`] (for vault cards, which return to stock, tickets and bills), [`Refusal::TicketUsed`]
+/// (too few unused tickets), [`Refusal::OrderAwarded`].
 pub(crate) fn refund_order(
     state: &mut State,
     &RefundOrder { order: id, amount, ref note }: &RefundOrder,
@@ -64,7 +64,7 @@ pub(crate) fn refund_order(
     }
     pin_cards::reveal::check_not_shown(state, order)?;
     draws::check_not_at_stake(state, id)?;
-    let paid_at = order.paid_at().expect("what was delivered was paid");
+    let paid_at = order.paid_at().expect("a delivered order was paid");
     if state.now.ms_since(paid_at) > state.policy.retention_ms {
         return Err(Refusal::RequestTooOld);
     }
@@ -83,7 +83,7 @@ pub(crate) fn refund_order(
     Ok(Outcome::Refund(id, refund))
 }
 
-/// Begins a refund that every check has passed; gives its id.
+/// Starts a refund that has passed all checks and returns its id.
 pub(crate) fn begin_refund(state: &mut State, id: OrderId, amount: Money) -> RefundId {
     let refund: RefundId = state.ids.issue(state.now, state.province);
     orders::progress::change_order(state, id, |state, order| {
@@ -100,32 +100,32 @@ pub(crate) fn begin_refund(state: &mut State, id: OrderId, amount: Money) -> Ref
     refund
 }
 
-/// The home province's answer to a refund. Serving province.
+/// Records the home province's response to a refund. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordRefund {
     /// The order refunded.
     pub order: OrderId,
-    /// The refund that was answered.
+    /// The refund.
     pub refund: RefundId,
-    /// Refunded, or the refusal.
+    /// `Ok` if refunded, otherwise the refusal.
     pub result: Result<(), Refusal>,
 }
 
-/// Records what home answered to a refund. Harmless when repeated.
+/// Records the home province's response to a refund. Idempotent.
 ///
 /// # Errors
-/// [`Refusal::OrderNotFound`], [`Refusal::WrongOrderStatus`] when it was never asked for.
+/// [`Refusal::OrderNotFound`]; [`Refusal::WrongOrderStatus`] if the refund was never requested.
 pub(crate) fn record_refund(
     state: &mut State,
     &RecordRefund { order: id, refund, result }: &RecordRefund,
 ) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
-    let asked = order.timeline.iter().find_map(|entry| match entry.event {
+    let requested = order.timeline.iter().find_map(|entry| match entry.event {
         OrderEvent::RefundAsked(known, amount) if known == refund => Some(amount),
         _ => None,
     });
-    let amount = asked.ok_or(Refusal::WrongOrderStatus)?;
-    // The effect is there exactly as long as the answer is waited for.
+    let amount = requested.ok_or(Refusal::WrongOrderStatus)?;
+    // The effect exists only while the response is pending, so a duplicate changes nothing.
     if let Some(effect) = state.orders.refund_effects.remove(&refund) {
         state.end_effect(effect);
         orders::progress::change_order(state, id, |state, order| match result {
@@ -141,18 +141,18 @@ pub(crate) fn record_refund(
     Ok(Outcome::Refund(id, refund))
 }
 
-/// Gives part or all of a payment back as a refund, and tells the subscriber. It lands whatever
-/// the account's status, and gives nothing of the day's limit back: it is a new transaction.
+/// Refunds all or part of a payment to its account and notifies the subscriber. The account is credited regardless of
+/// its status. The daily limit is not restored, because a refund is a new transaction.
 pub(crate) fn give_back(state: &mut State, id: PaymentId, refund: RefundId, amount: Money, against: LedgerAccount) {
-    let payment = state.orders.payments.get_mut(&id).expect("the verb has found the payment");
+    let payment = state.orders.payments.get_mut(&id).expect("the rule has looked up the payment");
     payment.refunded += amount;
     assert!(payment.refunded <= payment.amount, "broken invariant: more is refunded than was paid");
     payment.refunds.push((refund, amount));
     payment.status =
         if payment.refunded == payment.amount { PaymentStatus::Refunded } else { PaymentStatus::PartlyRefunded };
-    let order = payment.order.expect("what was captured has an order");
-    let msisdn = payment.msisdn.expect("what was captured has a payer");
-    let account = payment.account.expect("what was captured has an account");
+    let order = payment.order.expect("a captured payment has an order");
+    let msisdn = payment.msisdn.expect("a captured payment has a payer");
+    let account = payment.account.expect("a captured payment has an account");
     if state.rail_payment(id).is_some() {
         payment_calls::refund_outside(state, id, refund, amount);
         return;

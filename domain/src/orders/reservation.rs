@@ -1,12 +1,12 @@
-//! 预留, reservation: a hold for an SP, which later charges all or a part of it (Parlay X `reserveAmount`).
+//! 预留, reservation: a hold for an SP, which later charges all or part of it (Parlay X `reserveAmount`).
 //!
 //! ```text
-//!  confirmed, reserve ─▶ order `reserved` ─┬─ charge, all or a part ─▶ paid ─▶ delivery, as any order
-//!                                          └─ release, or an hour without a word ─▶ reversed: what was set aside is free
+//!  confirmed, reserve ─▶ order `reserved` ─┬─ charge all or part ─▶ paid ─▶ delivery, as for any order
+//!                                          └─ release, or no charge for an hour ─▶ reversed: the hold is released
 //! ```
 //!
-//! Of a part that is charged the rest is free at once. All of it is taken when the order is delivered, as by any
-//! account that holds first.
+//! A partial charge is captured immediately, which releases the rest. A full charge is captured on delivery, like any
+//! other hold.
 
 use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId};
@@ -20,28 +20,28 @@ use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 impl State {
-    /// True when the home province, another one, is asked to hold the money of this order instead of capturing it.
+    /// Returns `true` if this order requests only a hold, not a debit, from a remote home province.
     #[must_use]
     pub fn is_reservation(&self, id: OrderId) -> bool {
         self.orders.reservations.get(&id).is_some()
     }
 }
 
-/// An SP charges a part of its reservation; the rest is released. Serving province.
+/// Charges all or part of an SP's reservation and releases the rest. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ChargeReservation {
     /// The reserved order.
     pub order: OrderId,
-    /// Number of pieces to charge; at least 1.
+    /// Number of units to charge; at least 1.
     pub quantity: u32,
 }
 
-/// Charges pieces of a reservation; the others are released.
+/// Charges `quantity` units of a reservation and releases the rest.
 ///
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`]; [`Refusal::AlreadyReversed`]; [`Refusal::WrongOrderStatus`];
-/// [`Refusal::SpSuspended`]; [`Refusal::AmountOutOfRange`] for none, or more than are reserved;
-/// [`Refusal::WholePiecesOnly`] for a part of what is sold from the vault.
+/// [`Refusal::SpSuspended`]; [`Refusal::AmountOutOfRange`] for zero units or more than are reserved;
+/// [`Refusal::WholePiecesOnly`] for a partial charge of vault cards.
 pub(crate) fn charge_reservation(
     state: &mut State,
     &ChargeReservation { order: id, quantity }: &ChargeReservation,
@@ -63,7 +63,7 @@ pub(crate) fn charge_reservation(
         return Err(Refusal::WholePiecesOnly);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::end_wait(state, order);
         let terms = state.terms_of(order).expect("a product that was sold is kept");
@@ -89,7 +89,7 @@ pub(crate) fn charge_reservation(
     Ok(Outcome::Order(id))
 }
 
-/// The SP did not charge the reservation in time: releases it.
+/// Releases a reservation that the SP did not charge in time.
 pub(crate) fn reservation_lapses(state: &mut State, id: OrderId) {
     reversal::begin_reversal(state, id, ReversalReason::ReservationLapsed);
 }

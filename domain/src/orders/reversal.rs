@@ -1,12 +1,11 @@
-//! 冲正, reversal: an order is undone as if it had never been (product §4, §5 6.5; source §6.5).
+//! 冲正, reversal: undoes an order completely (product §4, §5 6.5; source §6.5).
 //!
 //! ```text
-//!  begin ─▶ home here       money back, books undone: reversed in the same step
-//!        └▶ home elsewhere  `reversing`; the effect is forwarded until home acknowledges ─▶ reversed
+//!  begin ─▶ local home   money returned, postings reversed: reversed in the same step
+//!        └▶ remote home  `reversing`; the effect is retried until home acknowledges ─▶ reversed
 //! ```
 //!
-//! Once a reversal has begun nothing revives the order: a late payment or a late acceptance only
-//! leaves a line in the timeline.
+//! A reversal cannot be cancelled once it has begun. A late payment or a late acceptance only adds a timeline entry.
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::Owed;
@@ -30,24 +29,24 @@ use crate::state::outcome::Outcome;
 use crate::{orders, sms};
 use serde::{Deserialize, Serialize};
 
-/// 冲正, reversal of an order. Serving province.
+/// 冲正, reversal of an order. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ReverseOrder {
     /// The order to reverse.
     pub order: OrderId,
     /// The reason, kept in the timeline.
     pub reason: ReversalReason,
-    /// Reason given by whoever asked, for the record.
+    /// The requester's reason; recorded in the journal.
     pub note: String,
 }
 
 /// Reverses an order on request.
 ///
 /// # Errors
-/// In this order: [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`],
-/// [`Refusal::WrongOrderStatus`], [`Refusal::PartlyRefunded`] (also while a refund is under
-/// way), for a delivered order [`Refusal::CardShown`], [`Refusal::TicketUsed`],
-/// [`Refusal::AlreadyShipped`], [`Refusal::DrawClosed`] and [`Refusal::ReversalWindowClosed`], and for a bet that was awarded [`Refusal::OrderAwarded`].
+/// In this order: [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`], [`Refusal::WrongOrderStatus`],
+/// [`Refusal::PartlyRefunded`] (also while a refund is in flight); for a delivered order [`Refusal::CardShown`],
+/// [`Refusal::TicketUsed`], [`Refusal::AlreadyShipped`], [`Refusal::DrawClosed`] and [`Refusal::ReversalWindowClosed`];
+/// for an awarded bet [`Refusal::OrderAwarded`].
 pub(crate) fn reverse_order(
     state: &mut State,
     &ReverseOrder { order: id, reason, ref note }: &ReverseOrder,
@@ -67,7 +66,7 @@ pub(crate) fn reverse_order(
             tickets::issue::check_no_ticket_used(state, id)?;
             shipping::steps::check_not_shipped(state, id)?;
             draws::check_not_at_stake(state, id)?;
-            let paid_at = order.paid_at().expect("what was delivered was paid");
+            let paid_at = order.paid_at().expect("a delivered order was paid");
             if state.now.ms_since(paid_at) > state.policy.reversal_window_ms {
                 return Err(Refusal::ReversalWindowClosed);
             }
@@ -80,14 +79,14 @@ pub(crate) fn reverse_order(
     Ok(Outcome::Order(id))
 }
 
-/// Reversal of an order whose payment result is still unknown at its bound. Serving province.
+/// Reverses an order whose payment result is still unknown at the timeout. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct GiveUpPayment {
     /// The order whose payment is unknown.
     pub order: OrderId,
 }
 
-/// Reverses an order whose payment result is unknown. Harmless unless it is still waited for.
+/// Reverses an order whose payment result is unknown. Does nothing if the order no longer awaits its payment.
 ///
 /// # Errors
 /// [`Refusal::OrderNotFound`].
@@ -102,17 +101,17 @@ pub(crate) fn give_up_payment(
     Ok(Outcome::Order(id))
 }
 
-/// The home province has acknowledged a reversal. Serving province.
+/// Records that the home province acknowledged a reversal. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordReversal {
     /// The order reversed.
     pub order: OrderId,
 }
 
-/// The home province has acknowledged a reversal. Harmless when repeated.
+/// Completes a reversal that the home province has acknowledged. Idempotent.
 ///
 /// # Errors
-/// [`Refusal::OrderNotFound`], [`Refusal::WrongOrderStatus`] when no reversal was asked for.
+/// [`Refusal::OrderNotFound`]; [`Refusal::WrongOrderStatus`] if no reversal was requested.
 pub(crate) fn record_reversal(
     state: &mut State,
     &RecordReversal { order: id }: &RecordReversal,
@@ -125,13 +124,12 @@ pub(crate) fn record_reversal(
     Ok(Outcome::Order(id))
 }
 
-/// Begins the reversal of an order that waits for its subscriber's word, or is paying, reserved, delivering or
-/// delivered.
+/// Begins the reversal of an order that is awaiting confirmation, paying, reserved, delivering or delivered.
 pub(crate) fn begin_reversal(state: &mut State, id: OrderId, reason: ReversalReason) {
     orders::progress::change_order(state, id, |state, order| {
         let reversal: ReversalId = state.ids.issue(state.now, state.province);
         let before = order.status;
-        // Of what is sold from the vault an SP was told nothing.
+        // The SP receives no delivery request for vault cards, so it needs no cancellation.
         let sp_may_know = matches!(before, OrderStatus::Delivering | OrderStatus::Delivered)
             && !pin_cards::reservation::is_from_vault(state, order.id);
         orders::progress::end_wait(state, order);
@@ -156,12 +154,12 @@ pub(crate) fn begin_reversal(state: &mut State, id: OrderId, reason: ReversalRea
     });
 }
 
-/// The SP has not answered a delivery notice in time.
+/// Reverses an order whose SP did not respond to the delivery request in time.
 pub(crate) fn delivery_overdue(state: &mut State, id: OrderId) {
     overdue(state, id, &[OrderStatus::Delivering], ReversalReason::DeliveryTimedOut);
 }
 
-/// The home province has not answered in time whether it has paid.
+/// Reverses an order whose payment result did not arrive in time.
 pub(crate) fn payment_overdue(state: &mut State, id: OrderId) {
     overdue(state, id, &[OrderStatus::Paying, OrderStatus::AwaitingConfirmation], ReversalReason::PaymentUnknown);
 }
@@ -184,8 +182,8 @@ fn finish_reversal(state: &mut State, order: &mut Order) {
     orders::progress::order_event(state, order, OrderEvent::Reversed);
 }
 
-/// Gives a captured payment back as if it had never been, and tells the subscriber. It lands
-/// whatever the account's status: the money is the subscriber's.
+/// Reverses a captured payment or releases a hold, and notifies the subscriber. The account is credited regardless of
+/// its status, because the money belongs to the subscriber.
 pub(crate) fn undo_payment(
     state: &mut State,
     id: PaymentId,
@@ -206,9 +204,9 @@ pub(crate) fn undo_payment(
     payment.status = PaymentStatus::Reversed;
     payment.reversal = Some(reversal);
     let amount = payment.amount;
-    let order = payment.order.expect("what was captured has an order");
-    let msisdn = payment.msisdn.expect("what was captured has a payer");
-    let account = payment.account.expect("what was captured has an account");
+    let order = payment.order.expect("a captured payment has an order");
+    let msisdn = payment.msisdn.expect("a captured payment has a payer");
+    let account = payment.account.expect("a captured payment has an account");
     let day = bills::count::counted_day(state, id);
     bills::count::uncount_bill(state, id, amount);
     let balance = movement::move_money(

@@ -1,5 +1,5 @@
-//! Effects (outbox): what the world has to be told, kept as rows of state until it is acknowledged through
-//! the log. A leader may die at any moment; the next one finds the rows.
+//! Effects: outbound messages in a transactional outbox. An effect stays in the replicated state until a command
+//! removes it, so a new leader continues the work of a failed one.
 
 use serde::{Deserialize, Serialize};
 
@@ -24,11 +24,11 @@ pub(crate) struct OutboxRows {
 /// One row of the outbox.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EffectRow {
-    /// Effect id; ascending in the order of events.
+    /// Effect id, in creation order.
     pub id: EffectId,
-    /// Log time at which it was decided.
+    /// Log time at which the effect was created.
     pub at: LogTime,
-    /// Log time before which it must not be done.
+    /// Log time before which the effect must not be executed.
     pub not_before: LogTime,
     /// The effect itself.
     pub effect: Effect,
@@ -37,45 +37,44 @@ pub struct EffectRow {
 /// An action outside the state machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Effect {
-    /// Send a text; removed by [`crate::Verb::AcknowledgeEffects`].
+    /// Sends an SMS; removed by [`crate::Verb::AcknowledgeEffects`].
     Sms {
         /// The recipient's number.
         to: Msisdn,
-        /// Language of the text.
+        /// Language of the SMS.
         language: Language,
-        /// The text.
+        /// The SMS template and its arguments.
         text: SmsText,
     },
-    /// Tell the SP to deliver; removed when its answer or the deadline is recorded.
+    /// Requests delivery from the SP; removed when its response is recorded or the deadline passes.
     DeliveryNotice {
         /// The SP to notify.
         sp: SpId,
         /// The order to deliver.
         order: OrderId,
     },
-    /// Tell the SP that an order it was told about is void; removed by
-    /// [`crate::Verb::AcknowledgeEffects`].
+    /// Notifies the SP that an order is cancelled; removed by [`crate::Verb::AcknowledgeEffects`].
     CancelNotice {
         /// The SP to notify.
         sp: SpId,
-        /// The order that is void.
+        /// The cancelled order.
         order: OrderId,
     },
-    /// Find out what became of a payment whose asker is gone; removed when it is recorded.
+    /// Queries a payment whose result the original request handler did not record; removed when it is recorded.
     ResolvePayment {
-        /// The order whose payment is unknown.
+        /// The order whose payment result is unknown.
         order: OrderId,
         /// Home province of the payer.
         home: ProvinceId,
     },
-    /// Have the home province reverse; stored and forwarded until it is acknowledged.
+    /// Requests a reversal from the home province; retried until it is acknowledged.
     ReversePayment {
         /// The order to reverse.
         order: OrderId,
         /// Home province of the payer.
         home: ProvinceId,
     },
-    /// Have the home province refund; stored and forwarded until it is acknowledged.
+    /// Requests a refund from the home province; retried until it is acknowledged.
     RefundPayment {
         /// The order to refund.
         order: OrderId,
@@ -86,57 +85,57 @@ pub enum Effect {
         /// Home province of the payer.
         home: ProvinceId,
     },
-    /// Have the payee's province credit a transfer; stored and forwarded until it is answered.
+    /// Requests the payee's province to credit a transfer; retried until there is a response.
     CreditTransfer {
         /// The transfer to credit.
         transfer: TransferId,
         /// Home province of the payee.
         payee_home: ProvinceId,
     },
-    /// Send a call to an external system, or query its result; removed and added anew as it moves on.
+    /// Sends a call to an external system or queries its result; replaced by a new effect as the call progresses.
     Call {
         /// The call to send or to query.
         call: CallId,
-        /// The rail of the system that it goes to.
+        /// The rail of the external system.
         rail: RailName,
     },
-    /// Tell the bank how a binding stands; removed by [`crate::Verb::AcknowledgeEffects`].
+    /// Reports the status of a binding to the bank; removed by [`crate::Verb::AcknowledgeEffects`].
     TellBank {
-        /// The binding whose status is told.
+        /// The binding to report.
         binding: BindingId,
     },
-    /// Have the home province take what it holds for a delivered order; stored and forwarded until it
-    /// is acknowledged.
+    /// Requests the home province to capture the hold of a delivered order; retried until it is acknowledged.
     CapturePayment {
         /// The order whose hold is captured.
         order: OrderId,
         /// Home province of the payer.
         home: ProvinceId,
     },
-    /// Have the winner's home province take an award; stored and forwarded until it is answered.
+    /// Requests the winner's home province to credit an award; retried until there is a response.
     CreditAward {
         /// The award to credit.
         award: AwardId,
         /// Home province of the winner.
         home: ProvinceId,
     },
-    /// Tell the UPP how a payment has ended that it was told is pending; removed by
+    /// Notifies the UPP of the result of a payment that was reported as pending; removed by
     /// [`crate::Verb::AcknowledgeEffects`].
     TellUpp {
-        /// The payment that has ended; the notice is known by its id.
+        /// The finished payment; its id also identifies the notification.
         payment: PaymentId,
         /// Order number; issued by the UPP.
         number: UppNumber,
         /// Result of the payment.
         end: UppEnd,
     },
-    /// Send a subscriber's binding request to the bank; removed by
-    /// [`crate::Verb::AcknowledgeEffects`], or when the request is over.
+    /// Sends a subscriber's binding request to the bank; removed by [`crate::Verb::AcknowledgeEffects`], or when the
+    /// request becomes final.
     AskBank {
         /// The binding request.
         binding_request: BindingRequestId,
     },
-    /// Have the home province ask its subscriber, and find out what came of it; removed when that is recorded.
+    /// Requests a purchase confirmation through the home province and polls for the result; removed when the result is
+    /// recorded.
     AskConfirmation {
         /// The order to confirm.
         order: OrderId,
@@ -146,18 +145,19 @@ pub enum Effect {
 }
 
 macro_rules! effects {
-    ($($name:ident $word:literal $ends:ident;)*) => {
+    ($($name:ident $label:literal $ends:ident;)*) => {
         impl Effect {
-            /// The names of all kinds, as metrics show them.
-            pub const NAMES: &'static [&'static str] = &[$($word,)*];
+            /// The names of all kinds, as used in metric labels.
+            pub const NAMES: &'static [&'static str] = &[$($label,)*];
 
-            /// The name of its kind, as metrics show it.
+            /// Returns the name of the kind, as used in metric labels.
             #[must_use]
             pub const fn name(&self) -> &'static str {
-                match self { $(Self::$name { .. } => $word,)* }
+                match self { $(Self::$name { .. } => $label,)* }
             }
 
-            /// True when [`crate::Verb::AcknowledgeEffects`] ends it; any other ends with the answer it waits for.
+            /// Returns `true` if [`crate::Verb::AcknowledgeEffects`] removes this effect. Other effects are removed
+            /// when their response is recorded.
             #[must_use]
             pub const fn ends_when_acknowledged(&self) -> bool {
                 match self { $(Self::$name { .. } => effects!(@$ends),)* }

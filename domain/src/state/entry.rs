@@ -1,5 +1,5 @@
-//! What one log entry leaves behind while it is applied: journal records, and its digest in
-//! the making. Empty between entries, so no part of what replicas agree on.
+//! Scratch data of the log entry being applied: its journal records and its digest. Empty between entries, so not part
+//! of the replicated state.
 
 use crate::accounting::noted::CommandNotes;
 use crate::base::digest::EntryDigest;
@@ -8,13 +8,14 @@ use crate::base::time::LogTime;
 use crate::state::journal::{JournalBody, JournalRecord, OrderedChange};
 use crate::state::outcome::Divergence;
 
-/// Most commands in one log entry; keeps its records countable by 16 bits.
+/// Maximum number of commands in a log entry; helps to keep record offsets within 16 bits.
 pub const BATCH_COMMANDS_MAX: usize = 4_096;
 
-/// Records after which a command that handles many things leaves the rest for the next entry.
+/// Number of records after which a bulk command leaves its remaining items for a later entry.
 const RECORDS_SOFT_MAX: usize = 24_000;
 
-/// Records after which an entry takes no more commands: none leaves as many as are left of 16 bits then.
+/// Number of records after which further commands are refused. No single command can exhaust the remaining 16-bit
+/// offsets.
 const RECORDS_HARD_MAX: usize = 56_000;
 
 /// The entry that is being applied.
@@ -26,7 +27,7 @@ pub(crate) struct Entry {
     pub(crate) effects_added: bool,
     pub(crate) digest: EntryDigest,
     pub(crate) diverged: Option<Divergence>,
-    /// Of the command that is being applied.
+    /// Accounting context of the command being applied.
     pub(crate) notes: CommandNotes,
 }
 
@@ -37,27 +38,27 @@ impl Clone for Entry {
 }
 
 impl Entry {
-    /// Adds a record that follows `previous` in its account's chain.
+    /// Appends a record, linked to its account's `previous` record, and returns its position.
     pub(crate) fn record(&mut self, previous: Option<RecordPosition>, body: JournalBody) -> RecordPosition {
-        let place = u16::try_from(self.journal.len()).expect("commands and records of an entry are bounded");
-        let position = RecordPosition::new(self.index, place);
+        let offset = u16::try_from(self.journal.len()).expect("commands and records of an entry are bounded");
+        let position = RecordPosition::new(self.index, offset);
         self.journal.push(JournalRecord { position, at: self.at, previous, body });
         position
     }
 
-    /// Adds who ordered a change, and why, when either is given.
+    /// Records the initiator and the reason of a change, unless both are empty.
     pub(crate) fn record_ordered(&mut self, change: OrderedChange, by: &str, reason: &str) {
         if !(by.is_empty() && reason.is_empty()) {
             self.record(None, JournalBody::Ordered { change, by: by.to_owned(), reason: reason.to_owned() });
         }
     }
 
-    /// True when another command might leave more records than can be counted.
+    /// Returns `true` if another command could overflow the record offset.
     pub(crate) fn is_full(&self) -> bool {
         self.journal.len() >= RECORDS_HARD_MAX
     }
 
-    /// True while a command that handles many things may handle one more.
+    /// Returns `true` if a bulk command may process one more item.
     pub(crate) fn has_room(&self) -> bool {
         self.journal.len() < RECORDS_SOFT_MAX
     }

@@ -1,5 +1,5 @@
-//! The transaction journal: what happened, for statements, timelines and audit. Records leave the state machine
-//! with each applied batch and are kept on the read side; they are never edited.
+//! The transaction journal, the source of statements, timelines and audits. Each applied batch emits immutable records,
+//! which the journal store keeps outside the state machine.
 
 use serde::{Deserialize, Serialize};
 
@@ -26,26 +26,26 @@ use crate::sps::events::SpEvent;
 /// One record of the journal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JournalRecord {
-    /// Log index and place inside the entry.
+    /// Log index and offset within the entry.
     pub position: RecordPosition,
     /// Log time of the entry.
     pub at: LogTime,
-    /// The record before this one of the same account, so that a statement is a walk back.
+    /// The previous record of the same account; statements follow this chain backwards.
     pub previous: Option<RecordPosition>,
     /// The event recorded.
     pub body: JournalBody,
 }
 
-/// The event that a record is about.
+/// The event that a record describes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JournalBody {
-    /// Money moved in the books; one balanced set of postings.
+    /// One balanced set of ledger postings.
     Posted {
         /// The business reason of the posting.
         reason: PostingReason,
         /// Postings in fen: positive debits, negative credits; they sum to zero.
         postings: Vec<(LedgerAccount, Money)>,
-        /// The line in a subscriber's statement; `None` when no subscriber account is concerned.
+        /// The entry for the subscriber's statement; `None` if no subscriber account is involved.
         statement: Option<StatementLine>,
     },
     /// An account changed without money moving.
@@ -55,39 +55,39 @@ pub enum JournalBody {
         /// The change.
         change: AccountChange,
     },
-    /// An order moved on.
+    /// An event in an order's life cycle.
     OrderMoved {
-        /// The order that moved on.
+        /// The order.
         order: OrderId,
         /// The event.
         event: OrderEvent,
     },
-    /// A call to an external system moved on.
+    /// A call to an external system changed its phase.
     CallMoved {
-        /// The call that moved on.
+        /// The call.
         call: CallId,
-        /// The operation that it asks for.
+        /// The operation that the call requests.
         step: CallStep,
         /// Its phase after the change.
         phase: Phase,
     },
-    /// An event for an SP, under the next number of the SP's own.
+    /// An event in an SP's event stream.
     SpTold {
-        /// The SP that it concerns.
+        /// The SP.
         sp: SpId,
-        /// Event number: one more than that of the SP's event before.
+        /// The event's sequence number within the SP's stream, without gaps.
         number: u64,
         /// The event.
         event: SpEvent,
     },
-    /// Who brought the money of a top-up: accounting settles it with them.
+    /// The source of a top-up's funds, for settlement.
     TopUpFrom {
         /// The top-up.
         top_up: TopUpId,
         /// The agent or bank that accounting settles the money with.
         source: TopUpSource,
     },
-    /// The day on which the system behind a rail settles a call that it has approved.
+    /// The date on which a rail's external system settles a call that it approved.
     CallSettles {
         /// The call.
         call: CallId,
@@ -96,57 +96,57 @@ pub enum JournalBody {
         /// The peer's settlement date.
         on: BusinessDay,
     },
-    /// The agent who paid out the balance of a closed account: accounting gives it back to them.
+    /// The agent who paid out the balance of a closed account and must be reimbursed.
     PaidOutBy {
         /// The account closed.
         account: AccountId,
-        /// The agent's name, as the caller gives it.
+        /// The agent's name, as given by the caller.
         agent: String,
     },
-    /// Name and reason behind a change that somebody ordered, for audit and complaints.
+    /// The initiator and the reason of a manual change, for audits and complaints.
     Ordered {
         /// The change.
         change: OrderedChange,
-        /// Name of whoever ordered it, as the caller gave it; may be empty.
+        /// The initiator's name, as given by the caller; may be empty.
         by: String,
-        /// The reason they gave; may be empty.
+        /// The stated reason; may be empty.
         reason: String,
     },
-    /// A line of the audit log.
+    /// An audit record.
     Audited {
-        /// Its number, from 1 on.
+        /// Its sequence number, starting at 1.
         number: u64,
         /// Canonical JSON, as it is hashed.
         line: String,
     },
-    /// A signed head of the audit log.
+    /// A signed checkpoint of the audit log.
     Checkpointed {
-        /// Its number, from 1 on.
+        /// Its sequence number, starting at 1.
         number: u64,
-        /// Note and keys.
+        /// The signed note and its keys.
         checkpoint: Box<audit::Checkpoint>,
     },
-    /// Another province has signed its request for a debit.
+    /// A debit request signed by another province.
     DebitSigned(Box<audit::SignedDebit>),
     /// A charging record (话单).
     Charged(Box<Cdr>),
-    /// A line with a counterparty (往来流水).
+    /// A clearing entry with a counterparty (往来流水).
     Cleared(Box<ClearingLine>),
     /// A day was cut (日切).
     DayCut(Box<DayCut>),
-    /// A CDR file has ended.
+    /// A CDR file was closed.
     CdrFileClosed(Box<CdrFile>),
-    /// An adjustment was proposed, posted, refused or reversed: as it is now, with both names.
+    /// An adjustment after it was proposed, posted, rejected or reversed, with its maker and checker.
     Adjusted(Box<Adjustment>),
-    /// A settlement moved on: as it is now.
+    /// A settlement after a status change.
     SettledFor(Box<Settlement>),
     /// A day's certificate, as JWS.
     DayCertified(BusinessDay, String),
-    /// Rows that have left memory.
+    /// Rows evicted from memory.
     Cold(Box<ColdRecord>),
 }
 
-/// A change that somebody orders by name or with a reason.
+/// A manual change that is recorded with its initiator or reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OrderedChange {
     /// An order was reversed.
@@ -155,7 +155,7 @@ pub enum OrderedChange {
     Refund(OrderId, RefundId),
     /// A product was approved or rejected.
     Review(ProductId),
-    /// A prize pool was funded, or money was taken out of it.
+    /// Money was deposited into or withdrawn from a prize pool.
     PoolFunded(SpId),
     /// The bank or customer service froze an account.
     Frozen(AccountId),
@@ -163,23 +163,23 @@ pub enum OrderedChange {
     Unfrozen(AccountId),
 }
 
-/// Who brings money into a stored-value account from outside.
+/// The external source of a top-up to a stored-value account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TopUpSource {
-    /// An agent, in cash: the agent's name.
+    /// Cash paid to the agent with this name.
     Agent(String),
-    /// A bank, of its own accord: the bank's number of it.
+    /// A top-up pushed by a bank, with the bank's reference number.
     Bank(String),
 }
 
 impl JournalBody {
-    /// Of records that are numbered for whoever reads on from a number: whose stream it is, and the number in it.
-    /// Numbers of one stream begin with 1 and have no gap, but for those of cold rows.
+    /// Returns the stream id and the sequence number of a record that belongs to a stream. Sequence numbers start at 1
+    /// and have no gaps, except in the streams of evicted rows.
     #[must_use]
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {
             Self::SpTold { sp, number, .. } => Some((sp.bits(), *number)),
-            // A stream of one record; the bits of another province's id are those of no SP of ours.
+            // A single-record stream. Another province's payment id cannot collide with a local SP id.
             Self::DebitSigned(debit) => Some((debit.payment.bits(), 1)),
             Self::Audited { number, .. } => Some((audit::LINES, *number)),
             Self::Checkpointed { number, .. } => Some((audit::CHECKPOINTS, *number)),
@@ -198,27 +198,27 @@ impl JournalBody {
 pub enum PostingReason {
     /// A purchase was paid.
     Purchase(OrderId),
-    /// The serving side booked what a home province paid.
+    /// The serving province posted a payment made in the home province.
     Clearing(OrderId),
     /// A purchase was reversed.
     Reversal(OrderId),
-    /// Part or all of a purchase was given back.
+    /// Part or all of a purchase was refunded.
     Refund(OrderId, RefundId),
     /// A top-up was credited.
     TopUp(TopUpId),
     /// A balance was paid out when the account was closed.
     PayOut(AccountId),
-    /// A transfer went out or came in.
+    /// A transfer was sent or received.
     Transfer(TransferId),
-    /// A transfer that could not be credited came back.
+    /// A transfer that could not be credited was returned.
     TransferReturned(TransferId),
-    /// An external system did, or will never do, what was booked as its to do.
+    /// An external system completed or definitively declined an operation that was posted as pending.
     Settled(CallId),
-    /// An award went on its way, or to the winner.
+    /// An award was debited from its pool or credited to the winner.
     Award(AwardId),
-    /// A prize pool was funded, or money was taken out of it.
+    /// Money was deposited into or withdrawn from a prize pool.
     PoolFunded(SpId),
-    /// A difference was parked, or its parking changed.
+    /// A difference was posted to suspense, or its suspense amount changed.
     Parked(DifferenceId),
     /// An adjustment was posted.
     Adjustment(AdjustmentId),
@@ -226,24 +226,24 @@ pub enum PostingReason {
     Settlement(SettlementId),
     /// Revenue shares of an order moved between SPs.
     Share(OrderId),
-    /// The positions of a day with other provinces were posted.
+    /// A day's net positions with other provinces were posted.
     Positions(BusinessDay),
 }
 
-/// One line of a subscriber's statement.
+/// One entry of a subscriber's statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatementLine {
-    /// The account whose statement it is in.
+    /// The subscriber's account.
     pub account: AccountId,
     /// Change of the balance in fen; negative for a debit.
     pub amount: Money,
-    /// Available balance after it, in fen.
+    /// Available balance afterwards, in fen.
     pub balance: Money,
-    /// Number of the other subscriber; `None` when the other side is none.
+    /// The other subscriber's number, if the counterparty is a subscriber.
     pub counterparty: Option<Msisdn>,
-    /// The SP paid; `None` when none is concerned.
+    /// The SP, if one is involved.
     pub sp: Option<SpId>,
-    /// The other province; `None` when none is concerned.
+    /// The other province, if one is involved.
     pub province: Option<ProvinceId>,
 }
 
@@ -254,17 +254,17 @@ pub enum AccountChange {
     Opened,
     /// Limits or password changed.
     Changed {
-        /// True when a new payment password was set.
+        /// Whether a new payment password was set.
         password: bool,
         /// Limits after the change, in fen: per payment, per day.
         limits: (Money, Money),
     },
     /// Frozen.
     Frozen {
-        /// Log time at which it thaws by itself; `None`: until unfrozen.
+        /// Log time at which the account is unfrozen automatically, if any.
         until: Option<LogTime>,
     },
-    /// Thawed, by the subscriber or on its date.
+    /// Unfrozen, on request or automatically.
     Thawed,
     /// Closed.
     Closed,
@@ -277,9 +277,9 @@ pub enum AccountChange {
     CardChanged,
     /// The subscriber's identity was checked.
     TierRecorded {
-        /// The real-name tier from here on.
+        /// The new real-name tier.
         tier: Tier,
-        /// Name of whoever checked the documents, as the caller gave it.
+        /// Name of the user who checked the documents, as given by the caller.
         checked_by: String,
     },
 }

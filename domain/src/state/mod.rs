@@ -1,4 +1,4 @@
-//! The replicated state of one province: everything its replicas agree on.
+//! The replicated state of a province.
 
 pub mod effect;
 pub mod entry;
@@ -62,12 +62,12 @@ use crate::state::requests::{Known, Request, Requests};
 use crate::state::retention::Retention;
 use crate::state::timer::Timers;
 
-/// Everything the replicas of one province agree on. Cloning it is cheap: big tables are
-/// copy-on-write, so a clone is a consistent view that never stops `apply`.
+/// The replicated state of a province. Large tables are copy-on-write, so a clone is a cheap, consistent view that does
+/// not block `apply`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct State {
     pub(crate) province: ProvinceId,
-    /// The rules by which the next command is applied.
+    /// The active state version, by whose rules the next command is applied.
     pub(crate) version: StateVersion,
     pub(crate) now: LogTime,
     pub(crate) index: u64,
@@ -108,7 +108,7 @@ pub struct State {
     pub(crate) mutant: Option<crate::base::mutant::Mutant>,
 }
 
-/// Number of rows in the big tables.
+/// Row counts of the large tables.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RowCounts {
     /// Accounts, closed ones included.
@@ -119,12 +119,12 @@ pub struct RowCounts {
     pub payments: usize,
     /// Effects in the outbox.
     pub effects: usize,
-    /// Request ids whose answer is in memory.
+    /// Request ids whose stored reply is in memory.
     pub requests: usize,
 }
 
 impl State {
-    /// The state before the first log entry of `province`.
+    /// Returns the state of `province` before its first log entry.
     #[must_use]
     pub fn new(province: ProvinceId) -> Self {
         Self {
@@ -165,38 +165,37 @@ impl State {
         }
     }
 
-    /// The province that this state belongs to.
+    /// Returns the province that this state belongs to.
     #[must_use]
     pub fn province(&self) -> ProvinceId {
         self.province
     }
 
-    /// Log time of the last entry.
+    /// Returns the log time of the last applied entry.
     #[must_use]
     pub fn now(&self) -> LogTime {
         self.now
     }
 
-    /// Index of the last log entry applied.
+    /// Returns the index of the last applied entry.
     #[must_use]
     pub fn index(&self) -> u64 {
         self.index
     }
 
-    /// The running digest: equal on all replicas at equal index.
+    /// Returns the running digest, which is equal on all replicas at the same index.
     #[must_use]
     pub fn digest(&self) -> u128 {
         self.digest
     }
 
-    /// The running digest after an earlier entry; `None` for one too long ago, or from before this state's history.
+    /// Returns the running digest after entry `index`, or `None` if it is no longer or was never in this state.
     #[must_use]
     pub fn digest_at(&self, index: u64) -> Option<u128> {
         self.digests.at(index)
     }
 
-    /// The digest of every row, in one fixed order, and of the version: what a snapshot is verified
-    /// with. It walks the whole state; take it on a clone.
+    /// Returns the digest of the entire state, used to verify snapshots. This scans all rows, so call it on a clone.
     #[must_use]
     pub fn content_digest(&self) -> u128 {
         let mut digest = ContentDigest::default();
@@ -204,36 +203,36 @@ impl State {
         digest.finish()
     }
 
-    /// The policy in force.
+    /// Returns the active policy.
     #[must_use]
     pub fn policy(&self) -> &Policy {
         &self.policy
     }
 
-    /// The number plan in force; epoch 0 before the first was installed.
+    /// Returns the active number plan; its epoch is 0 until a plan is installed.
     #[must_use]
     pub fn plan(&self) -> &Arc<NumberPlan> {
         &self.number_plan.active
     }
 
-    /// A subscriber of this province.
+    /// Returns the subscriber of this province with this number.
     #[must_use]
     pub fn subscriber(&self, msisdn: Msisdn) -> Option<&Subscriber> {
         self.accounts.subscribers.get(&msisdn)
     }
 
-    /// An account.
+    /// Returns the account with this id.
     #[must_use]
     pub fn account(&self, id: AccountId) -> Option<&Account> {
         self.accounts.by_id.get(&id)
     }
 
-    /// All accounts, closed ones included, by id.
+    /// Returns all accounts, including closed ones, in id order.
     pub fn accounts(&self) -> impl Iterator<Item = &Account> {
         self.accounts.by_id.iter().map(|(_, account)| account)
     }
 
-    /// The account a subscriber's request names.
+    /// Returns the subscriber's account that `selector` refers to.
     #[must_use]
     pub fn select_account(&self, msisdn: Msisdn, selector: AccountSelector) -> Option<&Account> {
         match selector {
@@ -242,80 +241,80 @@ impl State {
         }
     }
 
-    /// An order taken here, while it is in memory: see [`crate::cold`].
+    /// Returns an order served by this province, unless it was evicted ([`crate::cold`]).
     #[must_use]
     pub fn order(&self, id: OrderId) -> Option<&Order> {
         self.orders.by_id.get(&id)
     }
 
-    /// All orders in memory, oldest first.
+    /// Returns all orders in memory, oldest first.
     pub fn orders(&self) -> impl Iterator<Item = &Order> {
         self.orders.by_id.iter().map(|(_, order)| order)
     }
 
-    /// Orders taken at `from` or later, oldest first: ids sort by time.
+    /// Returns the orders in memory that were created at or after `from`, oldest first.
     pub fn orders_since(&self, from: LogTime) -> impl Iterator<Item = &Order> {
         self.orders.by_id.iter_from(OrderId::issue(from, ProvinceId::NATIONAL, 0)).map(|(_, order)| order)
     }
 
-    /// All payments in memory, oldest first.
+    /// Returns all payments in memory, oldest first.
     pub fn payments(&self) -> impl Iterator<Item = &Payment> {
         self.orders.payments.iter().map(|(_, payment)| payment)
     }
 
-    /// All transfers that left here and are kept, oldest first.
+    /// Returns all retained outgoing transfers, oldest first.
     pub fn transfers(&self) -> impl Iterator<Item = &Transfer> {
         self.accounts.transfers.iter().map(|(_, transfer)| transfer)
     }
 
-    /// A payment made here, while it is in memory: see [`crate::cold`].
+    /// Returns a payment made in this province, unless it was evicted ([`crate::cold`]).
     #[must_use]
     pub fn payment(&self, id: PaymentId) -> Option<&Payment> {
         self.orders.payments.get(&id)
     }
 
-    /// A transfer that left here.
+    /// Returns the outgoing transfer with this id.
     #[must_use]
     pub fn transfer(&self, id: TransferId) -> Option<&Transfer> {
         self.accounts.transfers.get(&id)
     }
 
-    /// A transfer that came from another province.
+    /// Returns a transfer received from another province.
     #[must_use]
     pub fn incoming_transfer(&self, id: TransferId) -> Option<&IncomingTransfer> {
         self.accounts.incoming.get(&id)
     }
 
-    /// An SP admitted here.
+    /// Returns an SP admitted in this province.
     #[must_use]
     pub fn sp(&self, id: SpId) -> Option<&Sp> {
         self.sps.by_id.get(&id)
     }
 
-    /// All SPs admitted here, by id.
+    /// Returns all SPs admitted in this province, in id order.
     pub fn sps(&self) -> impl Iterator<Item = &Sp> {
         self.sps.by_id.iter().map(|(_, sp)| sp)
     }
 
-    /// A product uploaded here.
+    /// Returns a product uploaded in this province, even if it was deleted.
     #[must_use]
     pub fn product(&self, id: ProductId) -> Option<&Product> {
         self.products.by_id.get(&id)
     }
 
-    /// A product uploaded here that was not deleted.
+    /// Returns a product uploaded in this province, unless it was deleted.
     #[must_use]
     pub fn listed_product(&self, id: ProductId) -> Option<&Product> {
         self.product(id).filter(|product| product.status != ProductStatus::Deleted)
     }
 
-    /// All products uploaded here, by id, deleted ones included.
+    /// Returns all products uploaded in this province, including deleted ones, in id order.
     pub fn products(&self) -> impl Iterator<Item = &Product> {
         self.products.by_id.iter().map(|(_, product)| product)
     }
 
-    /// What is on sale here, with what a subscriber of `home` who is in `location` would be told of
-    /// each product: visible, or why not. Products of suspended SPs are not on sale.
+    /// Returns the products on sale, each with its visibility to a subscriber of `home` who is in `location`. Products
+    /// of suspended SPs are not on sale.
     pub fn catalogue(
         &self,
         home: ProvinceId,
@@ -327,38 +326,39 @@ impl State {
         on_sale.map(move |product| (product, visible(product.terms().scope, self.province, home, location)))
     }
 
-    /// The terms an order bought.
+    /// Returns the product terms under which `order` was placed.
     #[must_use]
     pub fn terms_of(&self, order: &Order) -> Option<&Terms> {
         let product = self.product(order.product.id)?;
         product.versions.get(usize::try_from(order.product.version).ok()?.checked_sub(1)?)
     }
 
-    /// Effects that are not done, from `from` on, ascending.
+    /// Returns the pending effects with ids from `from` on, in id order.
     pub fn effects_from(&self, from: EffectId) -> impl Iterator<Item = &EffectRow> {
         self.outbox.effects.iter_from(from).map(|(_, row)| row)
     }
 
-    /// One effect that is not done.
+    /// Returns the pending effect with this id.
     #[must_use]
     pub fn effect(&self, id: EffectId) -> Option<&EffectRow> {
         self.outbox.effects.get(&id)
     }
 
-    /// True when a request id that names no order is remembered with its answer.
+    /// Returns `true` if a reply is stored in memory under the request's key. Replies kept only with their order are
+    /// ignored.
     #[must_use]
     pub fn knows_request(&self, request: Request) -> bool {
         self.remembered(request.key).is_some()
     }
 
-    /// The answer that was given under a request id, whatever it was asked with; while it is remembered.
+    /// Returns the reply stored in memory under `key`, without comparing the request's content.
     #[must_use]
     pub fn answer_to(&self, key: u128) -> Option<Reply> {
         let first = self.remembered(key)?;
         Some(Reply { outcome: first.outcome.clone(), index: first.index, replayed: true })
     }
 
-    /// The answer that a request would get which was asked before; `None` for a new one.
+    /// Returns the reply that a repeated request would get, or `None` if no reply is in memory under its key.
     #[must_use]
     pub fn first_answer(&self, request: Request) -> Option<Reply> {
         let known = request.compare(self.remembered(request.key)?);
@@ -368,12 +368,12 @@ impl State {
         })
     }
 
-    /// What a request came to that names no order, as long as its answer is remembered.
+    /// Returns the outcome stored in memory under `key`.
     pub(crate) fn outcome_of_request(&self, key: u128) -> Option<&Outcome> {
         self.remembered(key).map(|first| &first.outcome)
     }
 
-    /// The order that a request has made, as long as its answer is remembered; its content is not looked at.
+    /// Returns the order that the request with `key` created, if its reply is in memory. The content is not compared.
     #[must_use]
     pub fn order_of_request(&self, key: u128) -> Option<OrderId> {
         match self.outcome_of_request(key)? {
@@ -382,7 +382,7 @@ impl State {
         }
     }
 
-    /// The books.
+    /// Returns the trial balance.
     #[must_use]
     pub fn trial_balance(&self) -> TrialBalance {
         let all = self.books.all();
@@ -395,7 +395,7 @@ impl State {
         }
     }
 
-    /// Number of rows in the big tables: accounts, orders, payments, effects.
+    /// Returns the row counts of the large tables.
     #[must_use]
     pub fn row_counts(&self) -> RowCounts {
         RowCounts {
@@ -408,24 +408,24 @@ impl State {
     }
 
     #[cfg(feature = "mutants")]
-    /// Plants a fault, or takes it out again. It is no part of what replicas agree on.
+    /// Enables or disables a mutant. The setting is not replicated.
     pub fn set_mutant(&mut self, mutant: Option<Mutant>) {
         self.mutant = mutant;
     }
 
     #[cfg(feature = "mutants")]
-    /// Forgets which requests were answered, as a snapshot without them would.
+    /// Discards the stored replies, to simulate a snapshot that lacks them.
     pub fn forget_requests(&mut self) {
         self.requests = crate::state::requests::Requests::default();
     }
 
     #[cfg(feature = "mutants")]
-    /// True when this state has the fault.
+    /// Returns `true` if `mutant` is enabled in this state.
     pub(crate) fn is_mutant(&self, mutant: Mutant) -> bool {
         self.mutant == Some(mutant)
     }
 
-    /// The version in force.
+    /// Returns the active state version.
     #[must_use]
     pub fn version(&self) -> StateVersion {
         self.version

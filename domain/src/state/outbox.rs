@@ -1,5 +1,4 @@
-//! The outbox: effects as rows of state, added when they are decided and taken out when they are
-//! done.
+//! Adding effects to the outbox and removing them.
 
 use crate::base::ids::EffectId;
 use crate::base::time::LogTime;
@@ -8,18 +7,18 @@ use crate::state::State;
 use crate::state::effect::{Effect, EffectRow};
 
 impl State {
-    /// Goes on in a new group after the end of the old one's log was lost: what is numbered here goes on above any number that was given out
-    /// since, so that nobody outside takes a new message for one they have seen.
+    /// Prepares a state that is restored into a new group after the tail of the old log was lost. Skips 2^32 effect
+    /// ids, so that external systems do not mistake a new message for a duplicate.
     pub fn begin_again(&mut self) {
         self.outbox.last_effect.0 += 1 << 32;
     }
 
-    /// Adds an effect that may be done at once.
+    /// Adds an effect that may be executed immediately.
     pub(crate) fn add_effect(&mut self, effect: Effect) -> EffectId {
         self.add_effect_not_before(self.now, effect)
     }
 
-    /// Adds an effect that must not be done before a time.
+    /// Adds an effect that must not be executed before `not_before`.
     pub(crate) fn add_effect_not_before(&mut self, not_before: LogTime, effect: Effect) -> EffectId {
         let id = EffectId(self.outbox.last_effect.0 + 1);
         self.outbox.last_effect = id;
@@ -30,7 +29,7 @@ impl State {
         id
     }
 
-    /// Takes out an effect that is done; nothing when it was taken out before.
+    /// Removes a completed effect. Does nothing if it was already removed.
     pub(crate) fn end_effect(&mut self, id: EffectId) {
         if self.outbox.effects.remove(&id).is_some() {
             self.entry.digest.feed(&id);

@@ -13,15 +13,15 @@ use crate::fulfilment::pin_cards::card::CardResult;
 use crate::fulfilment::tickets::TicketId;
 use crate::state::journal::JournalRecord;
 
-/// The result of a command. Kept with the request id so that the same request gets the same answer;
-/// whoever renders it reads the named rows as they were at the reply's log position.
+/// The result of a command. It is stored under the request id, so that a retry gets the same response. Rows that it
+/// refers to are rendered as of the reply's log index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// Refused; nothing moved.
+    /// The command was refused; no money has moved.
     Refused(Refusal),
     /// An order that was recorded and then declined.
     OrderDeclined(OrderId, Refusal),
-    /// An account was opened, changed, closed, frozen or thawed: as it is now.
+    /// An account was opened, changed, closed, frozen or unfrozen; holds its new state.
     Account(Box<AccountView>),
     /// A top-up was credited.
     ToppedUp {
@@ -31,121 +31,121 @@ pub enum Outcome {
         account: AccountId,
         /// Amount in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Available balance afterwards, in fen.
         balance: Money,
     },
     /// An SP was admitted, suspended or resumed.
     Sp(SpId),
-    /// A product moved on.
+    /// A product was uploaded or changed its status.
     Product(ProductId),
-    /// An order was taken or moved on; see its row as of the reply's log position.
+    /// An order was created or changed; read it as of the reply's log index.
     Order(OrderId),
-    /// A refund of an order was taken; it is final when the timeline says so.
+    /// A refund was accepted; the order's timeline shows when it is final.
     Refund(OrderId, RefundId),
     /// A payment was captured.
     Paid(AccountId),
-    /// A payment is reversed: money went back, or will never be taken.
+    /// A payment was reversed: the money was returned or will never be debited.
     Reversed,
     /// A payment was refunded.
     Refunded,
-    /// A transfer was taken; see its row.
+    /// A transfer was accepted or changed its status.
     Transfer(TransferId),
-    /// A transfer from elsewhere was credited.
+    /// A transfer from another province was credited.
     Credited(AccountId),
     /// Done; there is no result to return.
     Done,
-    /// A binding was asked for or moved on; see its row.
+    /// A binding was created or changed its status.
     Binding(BindingId),
-    /// A payment is under way at the bank, ISMP or UPP; see its row.
+    /// A payment is in progress at the bank, ISMP or UPP.
     PaymentPending(AccountId),
-    /// The bank, ISMP or UPP holds the money of a payment; it is captured once the order is delivered.
+    /// The amount of a payment is on hold; it is captured once the order is delivered.
     Held(AccountId),
-    /// An award was taken or moved on; see its row.
+    /// An award was accepted or changed its status.
     Award(AwardId),
-    /// A prize pool was funded, or money was taken out of it.
+    /// Money was deposited into or withdrawn from a prize pool.
     Pool {
         /// The SP that owns the pool.
         sp: SpId,
-        /// Balance of the pool after it, in fen.
+        /// Balance of the pool afterwards, in fen.
         balance: Money,
     },
-    /// A batch of cards was loaded: the result of each of its lines.
+    /// A batch of cards was loaded; holds the result for each card.
     CardsLoaded(Vec<CardResult>),
-    /// The cards of an order may be shown to its buyer; see the order and its cards.
+    /// The cards of this order may be revealed to its buyer.
     CardsShown(OrderId),
-    /// A ticket was checked, at that time.
+    /// A ticket was accepted at a gate at the given log time.
     TicketChecked(TicketId, LogTime),
-    /// A top-up by card was taken; see its row.
+    /// A top-up by card was accepted for processing.
     TopUpTaken(TopUpId),
-    /// An order of the UPP moved on, or was asked about again: as it is now.
+    /// A UPP order changed or was requested again; holds its current state.
     Upp(Box<crate::rails::upp::UppView>),
-    /// A binding request moved on; see its row.
+    /// A binding request was created or changed its status.
     BindingRequest(BindingRequestId),
     /// A payment code was issued.
     PaymentCode(Box<crate::fulfilment::payment_codes::CodeView>),
-    /// The subscriber was asked to confirm the purchase.
+    /// A purchase confirmation was sent to the subscriber.
     ConfirmationAsked(PaymentId),
     /// Result of a subscriber's reply to a purchase confirmation.
     ConfirmationReply(Box<crate::orders::confirmation::ConfirmationReply>),
     /// An inbound SMS was recorded.
     Heard {
-        /// Number of the message: whatever is done because of it is done once under this number.
+        /// Number of the message; the idempotency key of any command that the message triggers.
         number: u64,
-        /// True for a repeated message.
+        /// Whether the message is a duplicate.
         again: bool,
     },
     /// A product has a new delivery deadline, which needs no review.
     DeadlineChanged {
         /// The product changed.
         product: ProductId,
-        /// True when it is on sale; else it is approved.
+        /// Whether the product is on sale; otherwise it is only approved.
         on_sale: bool,
     },
-    /// An SP's application moved on; see its row.
+    /// An SP application was created or changed its status.
     SpApplication(SpApplicationId),
-    /// Texts of an SP were accepted.
+    /// SMS submitted by an SP were accepted.
     TextsTaken(Box<crate::sms::TextsTaken>),
-    /// The command waits for a second person; nothing has moved.
+    /// The command awaits a checker's approval and has not been executed.
     ActWaits(crate::ActId),
-    /// A counterparty's file was taken, now or before.
+    /// A counterparty's file was imported, now or earlier.
     FileTaken {
-        /// Its run.
+        /// The reconciliation run.
         run: RunId,
-        /// Its version, from 1 on.
+        /// The file's version, starting at 1.
         version: u32,
-        /// True when these bytes were taken before; the newest version stays in force.
+        /// Whether an identical file was imported before; the newest version then stays active.
         repeated: bool,
     },
-    /// An adjustment was made or moved on; see its row.
+    /// An adjustment was created or changed its status.
     Adjustment(AdjustmentId),
-    /// A settlement was drawn or moved on; see its row.
+    /// A settlement was created or changed its status.
     Settlement(SettlementId),
-    /// An instruction to the bank was made; see its row.
+    /// A payout instruction file for the bank was created.
     PayoutFile(PayoutFileId),
-    /// The CDR file of this number has ended, or has its receipt.
+    /// The CDR file with this number was closed, or its receipt was recorded.
     CdrFile(u64),
-    /// The command names rows that have left memory, and nothing has moved: it is proposed again behind a
-    /// [`crate::cold::Recall`]. Of that one itself: a proof does not hold.
+    /// The command refers to evicted rows and was not executed; propose it again after a [`crate::cold::Recall`]. As
+    /// the outcome of a `Recall`, it means that a proof is invalid.
     NotInMemory,
 }
 
-/// An account as it was when a command had changed it.
+/// An account as of the command that changed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountView {
     /// The account after the command.
     pub account: crate::accounts::Account,
-    /// Amount paid out at its closing, in fen.
+    /// Amount paid out when the account was closed, in fen.
     pub paid_out: Money,
 }
 
-/// The answer to one command.
+/// The reply to one command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reply {
     /// The result of the command.
     pub outcome: Outcome,
-    /// Index of the log entry of its effect; of the first answer when this is a repetition.
+    /// Index of the log entry that executed the command; for a replayed reply, that of the original execution.
     pub index: u64,
-    /// True when the request id was known and this is the first answer again.
+    /// Whether this is the stored reply to an earlier request with the same id.
     pub replayed: bool,
 }
 
@@ -154,15 +154,15 @@ pub struct Reply {
 pub struct Applied {
     /// One reply for each command, in order.
     pub replies: Vec<Reply>,
-    /// Journal records of the entry, for the read side.
+    /// The entry's journal records, for the journal store.
     pub journal: Vec<JournalRecord>,
-    /// True when the outbox has new work.
+    /// Whether the entry added effects to the outbox.
     pub effects_added: bool,
     /// Set when the leader's digest differs from ours: this replica must stop.
     pub diverged: Option<Divergence>,
 }
 
-/// A replica that computed something else than its leader.
+/// A mismatch between this replica's digest and the leader's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Divergence {
     /// Index of the log entry compared.

@@ -1,4 +1,5 @@
-//! Where the first answer to a request is: in its generation, or from the first cold policy on in the queue that leaves memory.
+//! Lookup and storage of replies by request id. Replies go into generations until a cold policy is set, and into the
+//! eviction queue afterwards.
 
 use crate::base::ids::OrderId;
 use crate::state::State;
@@ -6,13 +7,14 @@ use crate::state::outcome::Outcome;
 use crate::state::requests::{FirstAnswer, Known, Place, Request};
 
 impl State {
-    /// The answer under a request id, when it is in memory; those that name an order too, for as long as any other.
+    /// Returns the reply stored under `key` if it is in memory. Does not search the longer-lived copies kept with
+    /// orders.
     pub(crate) fn remembered(&self, key: u128) -> Option<&FirstAnswer> {
         let queued = self.cold.answers.get(key, self.now, self.policy.duplicate_window_ms);
         queued.or_else(|| self.requests.answer_to(key))
     }
 
-    /// What is known of a request, `order` being the order it names.
+    /// Looks up a request. `order` is the order that its command refers to, if any.
     pub(crate) fn look_up(&mut self, request: Request, order: Option<OrderId>) -> Known {
         if self.cold.policy.is_none() {
             return self.requests.look_up(self.now, request, order);
@@ -26,13 +28,13 @@ impl State {
         }
     }
 
-    /// Remembers the answer to a request of which nothing was known.
-    pub(crate) fn remember(&mut self, place: &Place, request: Request, order: Option<OrderId>, outcome: Outcome) {
+    /// Stores the reply to a new request.
+    pub(crate) fn remember(&mut self, target: &Place, request: Request, order: Option<OrderId>, outcome: Outcome) {
         let answer = FirstAnswer { content: request.content, index: self.index, outcome };
         if let Some(order) = order {
             self.requests.by_order.insert((order, request.key), answer.clone());
         }
-        match *place {
+        match *target {
             Place::Generation(number, slot) => self.requests.insert_at((number, slot), request.key, answer),
             Place::Queue => self.cold.answers.remember(request.key, self.now, answer),
         }

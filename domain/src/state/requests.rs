@@ -1,7 +1,7 @@
-//! Idempotency: a repeated request id gets the first answer again (product §4).
+//! Idempotency: a repeated request id gets the stored reply of its first execution (product §4).
 //!
-//! Answers are kept in generations of log time that are forgotten whole, so remembering never
-//! costs a search for what is old. From the first cold policy on, new answers go to `cold/answers.rs`.
+//! Replies are grouped into generations of log time that are pruned as a whole, so expiry needs no search. Once a cold
+//! policy is set, new replies go to `cold/answers.rs` instead.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::state::outcome::Outcome;
 /// Log time that one generation covers, in ms.
 const GENERATION_MS: u64 = 24 * 3_600_000;
 
-/// The first answer to a request.
+/// The stored reply to the first execution of a request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct FirstAnswer {
     pub(super) content: u64,
@@ -23,11 +23,11 @@ pub(crate) struct FirstAnswer {
     pub(crate) outcome: Outcome,
 }
 
-/// Keys are random, so they land all over their table; answers are kept apart in the order in which
-/// they were given, so that what is moved about by an insertion, or copied after a snapshot, is small.
+/// The replies of one generation. Request keys are random, so insertions touch the whole key table. Replies are stored
+/// separately in arrival order, which minimises the data that an insertion shifts or copies after a snapshot.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Generation {
-    /// Request key to the number of its answer.
+    /// Maps a request key to its reply's key in `answers`.
     numbers: Table<u128, u64, 64>,
     answers: Table<u64, FirstAnswer, 64>,
 }
@@ -37,82 +37,82 @@ impl Generation {
         self.answers.get(self.numbers.get(&key)?)
     }
 
-    fn insert_at(&mut self, place: Slot, key: u128, answer: FirstAnswer) {
+    fn insert_at(&mut self, slot: Slot, key: u128, answer: FirstAnswer) {
         let number = self.answers.len() as u64;
-        self.numbers.insert_at(place, key, number);
+        self.numbers.insert_at(slot, key, number);
         self.answers.insert(number, answer);
     }
 
-    /// Lets go of a part and says whether any is left.
+    /// Frees part of the generation and returns `true` if rows remain.
     fn drop_some(&mut self) -> bool {
         self.numbers.drop_some() | self.answers.drop_some()
     }
 }
 
-/// Result of looking a request id up.
+/// The result of looking up a request id.
 pub(crate) enum Known {
-    /// Never seen; its answer goes to this place.
+    /// A new request, with the location for its reply.
     Nothing(Place),
-    /// Seen with the same content: the first answer.
+    /// A duplicate with the same content, with the stored reply.
     Same(FirstAnswer),
-    /// Seen with other content.
+    /// The id was used before with different content.
     OtherContent,
-    /// Its answer may be among those that have left memory.
+    /// The reply may have been evicted.
     Cold,
 }
 
-/// Where the answer to a new request goes; good until the next request is remembered.
+/// The location for the reply to a new request; valid until the next reply is stored.
 pub(crate) enum Place {
     Generation(u64, Slot),
-    /// With those that will leave memory.
+    /// The eviction queue.
     Queue,
 }
 
-/// All remembered answers.
+/// The stored replies.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Requests {
     /// By generation number, oldest first.
     generations: BTreeMap<u64, Generation>,
-    /// Answers that name an order are kept as long as the order.
+    /// Replies to commands that refer to an order; kept as long as the order.
     pub(crate) by_order: Table<(OrderId, u128), FirstAnswer, 32>,
     #[serde(skip)]
-    forgotten: Forgotten,
+    expired: ExpiredGenerations,
 }
 
-/// Generations that are no longer part of the state and are let go piece by piece.
+/// Expired generations, which are no longer part of the state and are freed incrementally.
 #[derive(Debug, Default)]
-struct Forgotten(Vec<Generation>);
+struct ExpiredGenerations(Vec<Generation>);
 
-impl Clone for Forgotten {
+impl Clone for ExpiredGenerations {
     fn clone(&self) -> Self {
         Self::default()
     }
 }
 
 impl Requests {
-    /// Forgets generations that lie wholly before the window. Called once for each log entry.
+    /// Prunes the generations that lie entirely before the window. Called once per log entry.
     pub(crate) fn rotate(&mut self, now: LogTime, window_ms: u64) {
         while let Some(oldest) = self.generations.first_entry() {
             if !is_past_window(LogTime(oldest.key() * GENERATION_MS), now, window_ms) {
                 break;
             }
-            self.forgotten.0.push(oldest.remove());
+            self.expired.0.push(oldest.remove());
         }
-        if let Some(generation) = self.forgotten.0.last_mut()
+        if let Some(generation) = self.expired.0.last_mut()
             && !generation.drop_some()
         {
-            self.forgotten.0.pop();
+            self.expired.0.pop();
         }
     }
 
-    /// What is known of a request, `order` being the order it names.
+    /// Looks up a request. `order` is the order that its command refers to, if any.
     pub(super) fn look_up(&mut self, now: LogTime, request: Request, order: Option<OrderId>) -> Known {
         let newest = now.0 / GENERATION_MS;
         let generation = self.generations.entry(newest).or_default();
         let slot = match generation.numbers.place(&request.key) {
             Ok(slot) => {
                 let answer = generation.answers.get(generation.numbers.at(slot));
-                return request.compare(answer.expect("every number has its answer"));
+                return request.compare(answer.expect("every request key has a stored reply"));
             }
             Err(slot) => slot,
         };
@@ -134,7 +134,7 @@ impl Requests {
         self.generations.get_mut(&generation).expect("made when it was looked up").insert_at(slot, key, answer);
     }
 
-    /// Forgets what was remembered with an order.
+    /// Removes the replies stored with `order`.
     pub(crate) fn forget_order(&mut self, order: OrderId) {
         let keys: Vec<_> =
             self.by_order.iter_from((order, 0)).map(|(key, _)| *key).take_while(|key| key.0 == order).collect();
@@ -143,13 +143,14 @@ impl Requests {
         }
     }
 
-    /// Number of answers remembered.
+    /// Returns the number of replies in all generations.
     pub(crate) fn len(&self) -> usize {
         self.generations.values().map(|generation| generation.answers.len()).sum()
     }
 }
 
-/// True when an answer given `at` is forgotten by `now`: its generation lies wholly before the window.
+/// Returns `true` if a reply stored at `at` has expired by `now`, that is, its generation lies entirely before the
+/// window.
 pub(crate) fn is_past_window(at: LogTime, now: LogTime, window_ms: u64) -> bool {
     (at.0 / GENERATION_MS + 1).saturating_mul(GENERATION_MS).saturating_add(window_ms) <= now.0
 }
@@ -160,12 +161,12 @@ impl Request {
     }
 }
 
-/// The caller's request id (idempotency key), and a digest of what it was sent with.
+/// The caller's request id (idempotency key) and a digest of the request's content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
     /// First 16 bytes of the SHA-256 of the caller's key.
     pub key: u128,
-    /// First 8 bytes of the SHA-256 of the request's content in canonical form, **without** any
-    /// password: a digest of a 6-digit secret could be searched.
+    /// First 8 bytes of the SHA-256 of the request's content in canonical form, **without** any password: the digest of
+    /// a 6-digit secret could be brute-forced.
     pub content: u64,
 }

@@ -1,17 +1,17 @@
-//! Retention: how far back the state remembers. What is older can not be told from a repetition.
+//! Pruning state. Duplicates of ids older than the retention period cannot be detected.
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::time::LogTime;
 
-/// Progress of forgetting.
+/// The progress of pruning.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Retention {
-    /// Payments and transfers issued before this may have been forgotten.
+    /// Payments and transfers issued before this time may have been pruned.
     pub(crate) forgotten_before: LogTime,
-    /// Log time before which the tables are not walked again.
+    /// Earliest log time of the next scan.
     pub(crate) due: LogTime,
-    /// Position of the walk through each table: bits of an id.
+    /// Scan cursor for this table, as the bits of an id; likewise for the following fields.
     pub(crate) orders: u64,
     pub(crate) payments: u64,
     pub(crate) transfers: u64,

@@ -1,5 +1,5 @@
-//! Timers: deadlines and expiry. They are rows of state and fire on
-//! [`crate::Verb::Tick`], so every replica fires the same ones at the same log entry.
+//! Timers for deadlines and expiry. They are part of the state and fire on [`crate::Verb::Tick`], so all replicas fire
+//! the same timers at the same log entry.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::fulfilment::pin_cards::card::CardSerial;
 
-/// One timer; they sort by the time they are due.
+/// A timer. Timers sort by due time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Timer {
     pub(crate) due: LogTime,
@@ -17,39 +17,39 @@ pub(crate) struct Timer {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum TimerKind {
-    /// The SP has not answered the delivery notice: reverse.
+    /// The SP has not responded to the delivery request: reverses the order.
     DeliveryDeadline(OrderId),
-    /// The home province has not answered the payment request: reverse.
+    /// The payment result is still unknown: reverses the order.
     PaymentBound(OrderId),
-    /// A frozen account thaws.
+    /// A frozen account reaches its unfreeze date.
     Thaw(AccountId),
-    /// The serving province has neither captured nor released a hold: it was delivered, so capture it.
+    /// The serving province has neither captured nor released a hold: assumes delivery and captures it.
     HoldBound(PaymentId),
     /// The subscriber has not confirmed a binding.
     BindingLapses(BindingId),
-    /// A waiting prize is tried again.
+    /// Crediting a waiting prize is retried.
     PrizeDue(AwardId),
-    /// The last day of a card is over, or it has been remembered long enough.
+    /// A card expires, or its retention period ends.
     CardEnds(CardSerial),
-    /// The buyer has not confirmed the receipt of goods: they count as received.
+    /// The buyer has not confirmed receipt of a shipment: it counts as received.
     ReceiptDue(OrderId),
-    /// The bank has not answered a binding request.
+    /// The bank has not responded to a binding request.
     BindingRequestLapses(BindingRequestId),
-    /// The subscriber has not answered a purchase confirmation.
+    /// The subscriber has not replied to a purchase confirmation.
     ConfirmationLapses(PaymentId),
     /// The SP has not charged a reservation.
     ReservationLapses(OrderId),
-    /// The bets of a cancelled draw get their money back, some at a time.
+    /// The next batch of bets of a cancelled draw is refunded.
     DrawCancelled(ReversalId),
-    /// An act has waited long enough, or its row has been kept long enough.
+    /// An approval request expires, or its retention period ends.
     ActLapses(ActId),
-    /// A day was cut: files are expected, and old rows of accounting forgotten.
+    /// Follow-up to a day cut: expects counterparty files and prunes old accounting rows.
     DayWasCut(BusinessDay),
-    /// A part of the reserve of the counterparty with this key returns.
+    /// Part of the reserve of the counterparty with this key is released.
     ReserveReturns(u64),
 }
 
-/// All timers, by the time they are due.
+/// All timers, ordered by due time.
 pub(crate) type Timers = Table<Timer, (), 128>;
 
 impl Timer {

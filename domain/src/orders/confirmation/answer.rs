@@ -1,4 +1,4 @@
-//! 二次确认, purchase confirmation: the subscriber's reply, its expiry, its recall.
+//! 二次确认, purchase confirmation: the subscriber's reply, expiry and cancellation.
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::payer;
@@ -17,24 +17,24 @@ use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 
-/// 二次确认, a subscriber's reply to a purchase confirmation. Home province.
+/// 二次确认, a subscriber's reply to a purchase confirmation. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Confirm {
     /// The number that replies.
     pub msisdn: Msisdn,
     /// The confirmation code as the subscriber sent it back: six digits.
     pub code: u32,
-    /// True: the subscriber agrees. False: declines.
+    /// `true` if the subscriber agrees, `false` if the subscriber declines.
     pub agreed: bool,
 }
 
-/// The subscriber's word: yes or no to what the code was sent for.
+/// Applies the subscriber's reply to the confirmation that has this code.
 ///
 /// # Errors
-/// In this order: the number ([`State::check_home_is_here`]); [`Refusal::NothingToConfirm`];
-/// [`Refusal::WrongCode`], counted for everything the subscriber is asked; [`Refusal::ConfirmationExpired`]; for a
-/// yes the list of [`crate::orders::purchase`] from 7 on, with [`Refusal::PasswordLocked`] alone in the place of 8, which
-/// declines the order.
+/// In this order: those of [`home_check::check_home_is_here`]; [`Refusal::NothingToConfirm`]; [`Refusal::WrongCode`],
+/// counted against all open confirmations of the subscriber; [`Refusal::ConfirmationExpired`]. If the subscriber
+/// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 8; a
+/// refusal there declines the order.
 pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Confirm) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
     if state.confirmations_of(msisdn).next().is_none() {
@@ -48,7 +48,7 @@ pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Con
         end_confirmation(state, &row, Refusal::ConfirmationExpired);
         return Err(Refusal::ConfirmationExpired);
     }
-    let word = ConfirmationReply {
+    let reply = ConfirmationReply {
         order: row.order,
         payment: row.payment,
         title: row.title.clone(),
@@ -57,7 +57,7 @@ pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Con
     };
     if !agreed {
         end_confirmation(state, &row, Refusal::ConfirmationRefused);
-        return Ok(Outcome::ConfirmationReply(Box::new(word)));
+        return Ok(Outcome::ConfirmationReply(Box::new(reply)));
     }
     let payer = match payer::check_payer(state, msisdn, row.account, Approval::Consent, row.amount) {
         Ok(payer) => payer,
@@ -67,8 +67,8 @@ pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Con
         }
     };
 
-    // From here it must succeed.
-    take_confirmation(state, &row);
+    // All checks have passed; nothing below may fail.
+    remove_confirmation(state, &row);
     if row.serving == state.province {
         orders::progress::change_order(state, row.order, |state, order| {
             debit::pay_here(state, order, payer, row.reserve)
@@ -91,27 +91,27 @@ pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Con
             },
         );
     }
-    Ok(Outcome::ConfirmationReply(Box::new(word)))
+    Ok(Outcome::ConfirmationReply(Box::new(reply)))
 }
 
-/// The time to reply is over: the confirmation expires.
+/// Expires a confirmation that got no reply in time.
 pub(crate) fn confirmation_lapses(state: &mut State, payment: PaymentId) {
-    let row = state.confirmation(payment).expect("what is asked has a row").clone();
+    let row = state.confirmation(payment).expect("a confirmation timer has a confirmation").clone();
     end_confirmation(state, &row, Refusal::ConfirmationExpired);
 }
 
-/// The order was reversed: closes its confirmation, and the payment can never be made.
+/// Cancels the confirmation of a reversed order and stores the payment as reversed, so that it can never debit.
 pub(crate) fn recall_confirmation(state: &mut State, payment: PaymentId, reversal: ReversalId) {
     let row = state.confirmation(payment).expect("the caller has found it").clone();
-    take_confirmation(state, &row);
-    let decided = never_paid(state, &row, PaymentStatus::Reversed);
+    remove_confirmation(state, &row);
+    let decided = unpaid_payment(state, &row, PaymentStatus::Reversed);
     state.orders.payments.insert(payment, Payment { reversal: Some(reversal), ..decided });
 }
 
-/// Ends a confirmation without a payment.
+/// Closes a confirmation and declines its payment.
 fn end_confirmation(state: &mut State, row: &Confirmation, refusal: Refusal) {
-    take_confirmation(state, row);
-    let decided = never_paid(state, row, PaymentStatus::Declined(refusal));
+    remove_confirmation(state, row);
+    let decided = unpaid_payment(state, row, PaymentStatus::Declined(refusal));
     state.orders.payments.insert(row.payment, decided);
     if row.serving == state.province {
         orders::progress::change_order(state, row.order, |state, order| {
@@ -120,7 +120,7 @@ fn end_confirmation(state: &mut State, row: &Confirmation, refusal: Refusal) {
     }
 }
 
-fn never_paid(state: &State, row: &Confirmation, status: PaymentStatus) -> Payment {
+fn unpaid_payment(state: &State, row: &Confirmation, status: PaymentStatus) -> Payment {
     Payment {
         order: Some(row.order),
         msisdn: Some(row.msisdn),
@@ -130,8 +130,8 @@ fn never_paid(state: &State, row: &Confirmation, status: PaymentStatus) -> Payme
     }
 }
 
-/// Removes the row of a confirmation.
-fn take_confirmation(state: &mut State, row: &Confirmation) {
+/// Removes a confirmation and its timer.
+fn remove_confirmation(state: &mut State, row: &Confirmation) {
     let rows = &mut state.orders.confirmations;
     rows.rows.remove(&row.payment);
     rows.of.remove(&(row.msisdn, row.payment));
@@ -139,7 +139,7 @@ fn take_confirmation(state: &mut State, row: &Confirmation) {
     state.entry.digest.feed(&row.payment);
 }
 
-/// A code that the subscriber was not sent: whoever guesses is not let try again and again.
+/// Counts a wrong code against all open confirmations of the subscriber, to limit guessing.
 fn count_wrong_code(state: &mut State, msisdn: Msisdn) {
     let open: Vec<PaymentId> = state.confirmations_of(msisdn).map(|row| row.payment).collect();
     for payment in open {

@@ -14,10 +14,10 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Checks that the subscriber may be asked. What would be refused anyhow is refused now, before a text is sent.
+/// Checks that a confirmation may be requested, so that no SMS is sent for a payment that would be refused anyway.
 ///
 /// # Errors
-/// The list of [`crate::orders::purchase`] from 7 on, with [`Refusal::PasswordLocked`] alone in the place of 8; then
+/// Steps 7 to 11 of [`crate::orders::purchase`], with only [`Refusal::PasswordLocked`] in step 8; then
 /// [`Refusal::ConfirmationsOpen`].
 pub(crate) fn check_askable(
     state: &mut State,
@@ -29,15 +29,15 @@ pub(crate) fn check_askable(
     if state.confirmations_of(msisdn).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
 }
 
-/// Asks a subscriber of this province for an order of another one.
+/// Requests a local subscriber's confirmation of an order served by another province.
 ///
 /// # Errors
-/// As [`State::check_askable`].
+/// Those of [`check_askable`].
 pub(crate) fn ask_for_province(
     state: &mut State,
     request: &PayRequest,
     merchant: &str,
-    ask: ConfirmationRequest,
+    terms: ConfirmationRequest,
 ) -> Result<Outcome, Refusal> {
     check_askable(state, request.msisdn, request.account, request.amount)?;
     let row = Confirmation {
@@ -49,18 +49,18 @@ pub(crate) fn ask_for_province(
         amount: request.amount,
         epoch: request.epoch,
         title: request.title.clone(),
-        code: ask.code,
+        code: terms.code,
         wrong_codes: 0,
         until: state.now.plus_ms(CONFIRM_WITHIN_MS),
-        reserve: ask.reserve,
+        reserve: terms.reserve,
     };
     let payment = row.payment;
     ask_subscriber(state, row, merchant);
     Ok(Outcome::ConfirmationAsked(payment))
 }
 
-/// Asks: keeps the row and sends the text. The code is moved on until no other one that the subscriber was sent
-/// is the same, so that a code says what it is about.
+/// Stores a confirmation and sends its SMS. The code is incremented until it is unique among the subscriber's open
+/// confirmations, so that it identifies the purchase.
 pub(crate) fn ask_subscriber(state: &mut State, row: Confirmation, merchant: &str) {
     let open: Vec<u32> = state.confirmations_of(row.msisdn).map(|row| row.code).collect();
     let mut code = row.code % 1_000_000;

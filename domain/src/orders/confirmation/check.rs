@@ -7,8 +7,8 @@ use crate::orders::confirmation::{OPEN_MAX, WRONG_CODES_MAX};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Each is listed by its subscriber, ends by itself, has no payment yet and, when the order was taken here, an order
-/// that waits for it; no subscriber has two with one code.
+/// Checks that each confirmation is indexed by subscriber, has an expiry timer, has no payment yet, has a unique code
+/// and, if this province serves it, has an order that awaits it.
 pub(crate) fn check_confirmations(state: &State) -> Result<(), String> {
     let rows = &state.orders.confirmations;
     let mut codes = BTreeSet::new();

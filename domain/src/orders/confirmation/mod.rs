@@ -1,14 +1,15 @@
-//! 二次确认, purchase confirmation: consent to a purchase that an SP or a web page began (product §5, 6.3.1 step 1).
+//! 二次确认, purchase confirmation: consent to a purchase that an SP or a web page initiated (product §5, 6.3.1 step
+//! 1).
 //!
 //! ```text
-//!  an SP, or a page without the password ─▶ order `awaiting_confirmation` ─▶ home: a text with merchant, amount and code
-//!     the code ─▶ account, limits, funds ─▶ debited, or set aside for a reservation
-//!     "N" and the code, or three wrong codes ─▶ declined          five minutes without a word ─▶ expired
+//!  an SP, or a page without the password ─▶ order `awaiting_confirmation` ─▶ home: SMS with merchant, amount and code
+//!     the code ─▶ account, limits, funds ─▶ debited, or held for a reservation
+//!     "N" and the code, or three wrong codes ─▶ declined          no reply for five minutes ─▶ expired
 //! ```
 //!
-//! The subscriber is asked at home, whoever took the order, and only home knows the code. It is for one order, one
-//! amount and one merchant. While the subscriber is asked there is no payment yet, so nothing can be debited by its id
-//! but by the subscriber's word; what ends the asking keeps the payment id as declined or reversed for ever.
+//! The home province sends the SMS, regardless of the serving province, and only the home province knows the code. A
+//! code is valid for one order, amount and merchant. No payment exists while the confirmation is open, so only the
+//! subscriber's reply can cause a debit. Any other ending stores the payment id as declined or reversed.
 
 pub(crate) mod answer;
 pub(crate) mod ask;
@@ -28,16 +29,16 @@ use crate::base::time::LogTime;
 /// Time the subscriber has to reply before the order expires, in ms.
 pub const CONFIRM_WITHIN_MS: u64 = 5 * 60_000;
 
-/// Most open confirmations of one subscriber.
+/// Maximum number of open confirmations per subscriber.
 pub const OPEN_MAX: usize = 5;
 
-/// Wrong codes after which a confirmation is declined.
+/// Number of wrong codes after which a confirmation is declined.
 pub const WRONG_CODES_MAX: u8 = 3;
 
 /// An open purchase confirmation, in the subscriber's home province.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Confirmation {
-    /// The payment that a yes makes; issued by the serving province.
+    /// The payment to make if the subscriber agrees; issued by the serving province.
     pub payment: PaymentId,
     /// The order to be paid.
     pub order: OrderId,
@@ -49,22 +50,22 @@ pub struct Confirmation {
     pub account: AccountSelector,
     /// Amount in fen.
     pub amount: Money,
-    /// Epoch of the number plan that it was routed by.
+    /// Epoch of the number plan used for routing.
     pub epoch: u64,
-    /// The product's title, for the text message.
+    /// The product's title, for the SMS.
     pub title: String,
-    /// The code to repeat: six digits.
+    /// The six-digit code that the subscriber must send back.
     pub code: u32,
-    /// Wrong codes so far.
+    /// Number of wrong codes so far.
     pub wrong_codes: u8,
     /// Log time at which it expires.
     pub until: LogTime,
-    /// True for a pre-authorisation hold only: see `reservation.rs`.
+    /// Whether to place only a pre-authorisation hold (`reservation.rs`).
     pub reserve: bool,
 }
 
 impl fmt::Debug for Confirmation {
-    /// Without the code: debug output ends in logs.
+    /// Omits the code, because debug output is written to logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Confirmation")
             .field("payment", &self.payment)
@@ -78,7 +79,7 @@ impl fmt::Debug for Confirmation {
 pub struct ConfirmationRequest {
     /// The six digits that the subscriber must send back, drawn by the proposer. Used only in the home province.
     pub code: u32,
-    /// True when the confirmation reserves the amount instead of paying it.
+    /// Whether the confirmation reserves the amount instead of paying it.
     pub reserve: bool,
 }
 
@@ -94,13 +95,13 @@ impl fmt::Debug for ConfirmationRequest {
 pub struct ConfirmationReply {
     /// The order that was confirmed or declined.
     pub order: OrderId,
-    /// Its payment.
+    /// The order's payment.
     pub payment: PaymentId,
     /// The product's title.
     pub title: String,
     /// Amount in fen.
     pub amount: Money,
-    /// True: agreed, and debited, held, or being debited at the bank, ISMP or UPP. False: declined.
+    /// Whether the subscriber agreed. If so, the amount is debited, held, or pending at the bank, ISMP or UPP.
     pub agreed: bool,
 }
 
@@ -108,6 +109,6 @@ pub struct ConfirmationReply {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Confirmations {
     pub(crate) rows: Table<PaymentId, Confirmation, 32>,
-    /// By the subscriber's number.
+    /// Index by subscriber number.
     pub(crate) of: Table<(Msisdn, PaymentId), (), 64>,
 }
