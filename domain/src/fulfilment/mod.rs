@@ -1,4 +1,4 @@
-//! What a paid order gives its buyer: a paid bill, a PIN card, a ticket, a parcel, a bet; and one-time payment codes.
+//! Fulfilment of paid orders (bills, PIN cards, tickets, shipments, lottery bets), and one-time payment codes.
 
 pub mod bills;
 pub mod lottery;

@@ -1,9 +1,8 @@
-//! Idempotent uploads: goods under the SP's own numbers, as the lines of a file are (product §3, source §6.2: one or a
-//! CSV batch).
+//! Idempotent product uploads under the SP's own references (product §3, source §6.2: single uploads or a CSV batch).
 //!
-//! A number is used once by an SP. So a file that was cut off half-way is sent again as it is, one in which some lines
-//! were wrong is corrected and sent whole, and neither makes anything twice; and the SP finds its goods by its own
-//! number. It stays used when the product is deleted: what was uploaded under it is told from something new for ever.
+//! A reference is unique within its SP. An interrupted or corrected file can therefore be resent in full without
+//! creating duplicates, and the SP can find a product by its reference. A reference stays in use after its product is
+//! deleted.
 
 use crate::base::ids::{GoodsReference, ProductId, SpId};
 use crate::base::refusal::Refusal;
@@ -12,33 +11,33 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 
 impl State {
-    /// The product that an SP uploaded under a number of its own.
+    /// Returns the product that an SP uploaded under its own reference.
     #[must_use]
     pub fn product_by_reference(&self, sp: SpId, reference: GoodsReference) -> Option<ProductId> {
         self.products.references.rows.get(&(sp, reference)).copied()
     }
 
-    /// The product that exactly this upload made before; `None` when the number is free.
+    /// Returns the product created by an identical earlier upload, or `None` if the upload has no reference or an
+    /// unused one.
     ///
     /// # Errors
-    /// [`Refusal::GoodsReferenceUsed`] when the number stands for something else.
+    /// [`Refusal::GoodsReferenceUsed`] if the reference was used with different terms.
     pub fn uploaded_before(
         &self,
         UploadProduct { target, terms, .. }: &UploadProduct,
     ) -> Result<Option<ProductId>, Refusal> {
         let UploadTarget::Referenced(reference) = *target else { return Ok(None) };
         let Some(id) = self.product_by_reference(terms.sp, reference) else { return Ok(None) };
-        // What became of the product since says nothing about the line.
+        // Compare with the first version, since the product may have changed after the upload.
         let first = self.product(id).and_then(|product| product.versions.first());
         if first == Some(&terms.with_deadline()) { Ok(Some(id)) } else { Err(Refusal::GoodsReferenceUsed) }
     }
 }
 
-/// Uploads a product under the SP's own number for it. The same again changes nothing and is answered the same,
-/// whatever became of the SP or the product since.
+/// Uploads a product under the SP's own reference. Idempotent, even if the SP or the product has changed since.
 ///
 /// # Errors
-/// In this order: [`Refusal::GoodsReferenceUsed`]; then as for any upload.
+/// In this order: [`Refusal::GoodsReferenceUsed`]; then the errors of [`product_review::upload_product`].
 pub(crate) fn upload_referenced(
     state: &mut State,
     reference: GoodsReference,
@@ -55,13 +54,13 @@ pub(crate) fn upload_referenced(
     Ok(outcome)
 }
 
-/// Each number stands for a product of its SP, and none for two.
+/// Checks that each reference maps to a distinct product of its SP.
 pub(crate) fn check_references(state: &State) -> Result<(), String> {
     let mut seen = std::collections::BTreeSet::new();
     for ((sp, reference), id) in state.products.references.rows.iter() {
-        let whose = state.product(*id).map(|product| product.versions[0].sp);
-        if whose != Some(*sp) || !seen.insert(*id) {
-            return Err(format!("{reference} of {sp} stands for {id}, which is {whose:?}'s"));
+        let owner = state.product(*id).map(|product| product.versions[0].sp);
+        if owner != Some(*sp) || !seen.insert(*id) {
+            return Err(format!("{reference} of {sp} stands for {id}, which is {owner:?}'s"));
         }
     }
     Ok(())

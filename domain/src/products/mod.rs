@@ -20,23 +20,23 @@ pub(crate) struct ProductRows {
     pub(crate) national: national_goods::NationalGoods,
 }
 
-/// Name of the uploader where the caller gives none.
+/// Default uploader name, used if the caller gives none.
 pub const UNNAMED_UPLOADER: &str = "uploader";
 
 /// The application a product belongs to (product §3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Application {
-    /// 缴费, bill payment.
+    /// Bill payment (缴费).
     BillPayment,
-    /// 彩票, lottery.
+    /// Lottery (彩票).
     Lottery,
-    /// 购卡, card sale.
+    /// Card sale (购卡).
     CardSale,
-    /// 购物, shopping.
+    /// Shopping (购物).
     Shopping,
-    /// 付费, pay-per-use.
+    /// Pay-per-use (付费).
     PayPerUse,
-    /// 票务, ticketing.
+    /// Ticketing (票务).
     Ticketing,
 }
 
@@ -45,7 +45,7 @@ impl Application {
     pub const ALL: [Self; 6] =
         [Self::BillPayment, Self::Lottery, Self::CardSale, Self::Shopping, Self::PayPerUse, Self::Ticketing];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -58,7 +58,7 @@ impl Application {
         }
     }
 
-    /// How long an SP may take to answer a delivery notice when the product does not say, in ms.
+    /// Returns the default time for an SP to respond to a delivery webhook, in ms.
     #[must_use]
     pub const fn default_delivery_deadline_ms(self) -> u32 {
         match self {
@@ -79,14 +79,14 @@ pub struct Terms {
     pub application: Application,
     /// The subscribers it is sold to.
     pub scope: Scope,
-    /// Price of one piece, in fen.
+    /// Unit price, in fen.
     pub price: Money,
-    /// Time the SP has to answer the delivery notice, in ms.
+    /// Time for the SP to respond to the delivery webhook, in ms.
     pub delivery_deadline_ms: u32,
 }
 
 impl Terms {
-    /// These terms with the application's usual deadline where none is given.
+    /// Returns these terms with a zero deadline replaced by the application's default.
     #[must_use]
     pub fn with_deadline(&self) -> Self {
         let mut terms = self.clone();
@@ -96,7 +96,7 @@ impl Terms {
         terms
     }
 
-    /// True when nothing but the delivery deadline differs.
+    /// Returns `true` if the terms differ in the delivery deadline and nothing else.
     #[must_use]
     pub fn differs_in_deadline_only(&self, other: &Self) -> bool {
         let delivery_deadline_ms = other.delivery_deadline_ms;
@@ -107,7 +107,7 @@ impl Terms {
 /// The product's life cycle: upload → review → publish → withdraw → delete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ProductStatus {
-    /// Waits for a reviewer who is not the uploader.
+    /// Awaiting review by a user other than the uploader.
     InReview,
     /// Refused by the reviewer.
     Rejected {
@@ -120,12 +120,12 @@ pub enum ProductStatus {
     Published,
     /// No longer on sale.
     Withdrawn,
-    /// Gone from every list. Orders keep what they bought, and nobody gets its id again.
+    /// Hidden from all lists. Existing orders keep their terms, and the id is never reused.
     Deleted,
 }
 
 impl ProductStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -139,34 +139,33 @@ impl ProductStatus {
     }
 }
 
-/// A product with every version of its terms: an order names the version it bought, so what was
-/// bought never changes.
+/// A product with all versions of its terms. An order refers to the version that it bought, so its terms never change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Product {
     /// Product id; issued by the province that sells it.
     pub id: ProductId,
     /// Every version of the terms; the last is the newest. Versions count from 1.
     pub versions: Vec<Terms>,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: ProductStatus,
-    /// The operator who uploaded it; must not review it.
+    /// The users who uploaded the current revision, separated by `、`. None of them can review it.
     pub uploaded_by: String,
-    /// Log time of the first upload.
+    /// Log time of the most recent upload that needed a review.
     pub uploaded_at: LogTime,
 }
 
 impl Product {
-    /// The newest terms.
+    /// Returns the newest terms.
     ///
     /// # Panics
-    /// Never: a product is made with its first version.
+    /// Never: a product is created with its first version.
     #[must_use]
     pub fn terms(&self) -> &Terms {
         self.versions.last().expect("a product has at least one version")
     }
 }
 
-/// A product in the version that was bought.
+/// Reference to one version of a product.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ProductRef {
     /// Product id.
@@ -175,7 +174,7 @@ pub struct ProductRef {
     pub version: u32,
 }
 
-/// Products by the SP's own numbers. As many rows as products: nothing goes.
+/// Index of products by their SP's own reference. Entries are never removed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct GoodsReferences {
     pub(crate) rows: Table<(SpId, GoodsReference), ProductId, 64>,

@@ -1,9 +1,9 @@
-//! The life cycle of a product: upload → review by someone else → publish → withdraw → delete (product §3,
-//! source §5.5).
+//! The life cycle of a product: upload → review by another user → publish → withdraw → delete (product §3, source
+//! §5.5).
 //!
-//! A change is a new version. It goes back to review, and while it waits there nothing is sold: an order names the
-//! version it bought, and the newest one is the only one that is ever for sale. Another delivery deadline alone is
-//! nothing that a reviewer looks at, so a product that has passed its review stays where it is.
+//! A change creates a new version, which must be reviewed again. Only the newest version can be sold, so the product is
+//! off sale meanwhile. As an exception, an approved or published product keeps its status if only the delivery deadline
+//! changes.
 
 use crate::base::ids::{GoodsReference, ProductId};
 use crate::base::refusal::Refusal;
@@ -15,14 +15,14 @@ use crate::state::journal::OrderedChange;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Upload a product, or a new version of one (which goes back to review).
+/// Command to upload a product, or a new version of one, for review.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct UploadProduct {
     /// The product to create or change.
     pub target: UploadTarget,
     /// The terms of the new version.
     pub terms: Terms,
-    /// The operator who uploads; neither they nor who uploaded it before may review it.
+    /// The uploading user. Neither this user nor earlier uploaders of the same revision can review it.
     pub by: String,
 }
 
@@ -43,15 +43,15 @@ impl From<Option<ProductId>> for UploadTarget {
     }
 }
 
-/// Stands between the names of several who have worked on what is in review.
-const BETWEEN_NAMES: &str = "、";
+/// Separator between the names of several uploaders.
+const NAME_SEPARATOR: &str = "、";
 
-/// True when `by` is one of `names`.
+/// Returns `true` if `by` is one of `names`, ignoring ASCII case.
 fn is_one_of(names: &str, by: &str) -> bool {
-    names.eq_ignore_ascii_case(by) || names.split(BETWEEN_NAMES).any(|name| name.eq_ignore_ascii_case(by))
+    names.eq_ignore_ascii_case(by) || names.split(NAME_SEPARATOR).any(|name| name.eq_ignore_ascii_case(by))
 }
 
-/// See [`UploadProduct`].
+/// Applies [`UploadProduct`].
 pub(crate) fn upload(
     state: &mut State,
     upload @ UploadProduct { target, terms, by }: &UploadProduct,
@@ -63,11 +63,11 @@ pub(crate) fn upload(
     }
 }
 
-/// Uploads a product, or a new version of one of the same SP.
+/// Uploads a product, or a new version of a product of the same SP.
 ///
 /// # Errors
-/// In this order: the SP, its suspension, the place for the scope, the price, the SP's risk grade, the
-/// product that is changed.
+/// In this order: SP unknown or suspended; [`Refusal::WrongPlaceForScope`]; invalid price;
+/// [`Refusal::PriceAboveGrade`]; [`Refusal::ProductNotFound`].
 pub(crate) fn upload_product(
     state: &mut State,
     product: Option<ProductId>,
@@ -77,7 +77,7 @@ pub(crate) fn upload_product(
     if state.sp(terms.sp).ok_or(Refusal::SpNotFound)?.suspended {
         return Err(Refusal::SpSuspended);
     }
-    // National goods are reviewed at the national platform, all others in their province.
+    // National products are reviewed at the national platform, all others in their province.
     if (terms.scope == Scope::National) != state.province.is_national() {
         return Err(Refusal::WrongPlaceForScope);
     }
@@ -93,17 +93,17 @@ pub(crate) fn upload_product(
         }
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let id = product.unwrap_or_else(|| state.ids.issue(state.now, state.province));
     let was_on_sale = match state.products.by_id.get_mut(&id) {
         Some(product) => {
             product.versions.push(terms);
-            // What nobody has approved yet is still the work of whoever uploaded it before.
-            let in_work = matches!(product.status, ProductStatus::InReview | ProductStatus::Rejected { .. });
-            if !in_work {
+            // Earlier uploaders of an unapproved revision remain barred from reviewing it.
+            let unapproved = matches!(product.status, ProductStatus::InReview | ProductStatus::Rejected { .. });
+            if !unapproved {
                 by.clone_into(&mut product.uploaded_by);
             } else if !is_one_of(&product.uploaded_by, by) {
-                product.uploaded_by.push_str(BETWEEN_NAMES);
+                product.uploaded_by.push_str(NAME_SEPARATOR);
                 product.uploaded_by.push_str(by);
             }
             product.uploaded_at = state.now;
@@ -137,21 +137,22 @@ fn change_deadline(state: &mut State, id: ProductId, terms: Terms) -> Outcome {
     Outcome::DeadlineChanged { product: id, on_sale }
 }
 
-/// Review of an uploaded product (four eyes).
+/// Command to review an uploaded product (maker-checker).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ReviewProduct {
     /// The product in review.
     pub product: ProductId,
-    /// The reason of a rejection; `None` approves.
+    /// The reason for a rejection, or `None` to approve.
     pub rejected: Option<String>,
-    /// The reviewer; must not be the uploader. Empty when not given, which will do for goods of an unnamed uploader.
+    /// The reviewer; must not be an uploader. May be empty only if the uploader is [`UNNAMED_UPLOADER`].
     pub by: String,
 }
 
 /// Approves a product, or rejects it with a reason.
 ///
 /// # Errors
-/// In this order: the product, its status, [`Refusal::ReviewedByUploader`], [`Refusal::ReviewerUnnamed`].
+/// In this order: [`Refusal::ProductNotFound`], [`Refusal::WrongProductStatus`], [`Refusal::ReviewedByUploader`],
+/// [`Refusal::ReviewerUnnamed`].
 pub(crate) fn review_product(
     state: &mut State,
     ReviewProduct { product, rejected, by }: &ReviewProduct,
@@ -176,7 +177,7 @@ pub(crate) fn review_product(
     Ok(Outcome::Product(id))
 }
 
-/// Puts an approved product on sale.
+/// Command to put an approved product on sale.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PublishProduct {
     /// The approved product.
@@ -186,7 +187,8 @@ pub struct PublishProduct {
 /// Puts an approved product on sale.
 ///
 /// # Errors
-/// In this order: the product, its status, its SP's risk grade, whose bounds may have become narrower.
+/// In this order: [`Refusal::ProductNotFound`]; [`Refusal::WrongProductStatus`]; [`Refusal::PriceAboveGrade`] if the
+/// limit was lowered after the upload.
 pub(crate) fn publish_product(
     state: &mut State,
     &PublishProduct { product: id }: &PublishProduct,
@@ -196,17 +198,17 @@ pub(crate) fn publish_product(
         return Err(Refusal::WrongProductStatus);
     }
     admission::grade::check_grade(state, product.terms().sp, product.terms().price)?;
-    Ok(move_product(state, id, ProductStatus::Published))
+    Ok(set_status(state, id, ProductStatus::Published))
 }
 
-/// Takes a product off sale.
+/// Command to take a product off sale.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct WithdrawProduct {
     /// The product on sale.
     pub product: ProductId,
 }
 
-/// Takes a product off sale. It can be uploaded and reviewed anew.
+/// Takes a product off sale. It can be uploaded and reviewed again.
 ///
 /// # Errors
 /// [`Refusal::ProductNotFound`], [`Refusal::WrongProductStatus`].
@@ -217,22 +219,20 @@ pub(crate) fn withdraw_product(
     if state.listed_product(id).ok_or(Refusal::ProductNotFound)?.status != ProductStatus::Published {
         return Err(Refusal::WrongProductStatus);
     }
-    Ok(move_product(state, id, ProductStatus::Withdrawn))
+    Ok(set_status(state, id, ProductStatus::Withdrawn))
 }
 
-/// Deletes a product from every list. Its id is never used again.
+/// Command to delete a product. Its id is never reused.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DeleteProduct {
     /// The product to delete.
     pub product: ProductId,
 }
 
-/// Takes a product out of every list. Its row stays, because orders name the version they bought, and so that
-/// nothing else ever has its id.
+/// Hides a product from all lists. Its row remains, because orders refer to its versions and its id must not be reused.
 ///
 /// # Errors
-/// [`Refusal::ProductNotFound`], also when it was deleted before; [`Refusal::WrongProductStatus`] while it is on
-/// sale.
+/// [`Refusal::ProductNotFound`], also if it is already deleted; [`Refusal::WrongProductStatus`] while it is on sale.
 pub(crate) fn delete_product(
     state: &mut State,
     &DeleteProduct { product: id }: &DeleteProduct,
@@ -240,11 +240,11 @@ pub(crate) fn delete_product(
     if state.listed_product(id).ok_or(Refusal::ProductNotFound)?.status == ProductStatus::Published {
         return Err(Refusal::WrongProductStatus);
     }
-    Ok(move_product(state, id, ProductStatus::Deleted))
+    Ok(set_status(state, id, ProductStatus::Deleted))
 }
 
-fn move_product(state: &mut State, id: ProductId, to: ProductStatus) -> Outcome {
-    let product = state.products.by_id.get_mut(&id).expect("the verb has found the product");
+fn set_status(state: &mut State, id: ProductId, to: ProductStatus) -> Outcome {
+    let product = state.products.by_id.get_mut(&id).expect("the caller has found the product");
     let shown = |status: &ProductStatus| *status == ProductStatus::Published;
     let changes = shown(&product.status) != shown(&to);
     product.status = to;

@@ -1,14 +1,14 @@
-//! Calls to external systems (bank, ISMP, UPP), as rows of the replicated state. A row says whether it may
-//! have happened, when and how often it is asked about, and when reconciliation takes over; so a new
-//! leader goes on where the last one stopped.
+//! Calls to external providers (bank, ISMP, UPP), stored as rows of the replicated state. A row records whether the
+//! call may have taken effect, its query and retry schedule, and the deadline at which reconciliation takes over, so
+//! that a new leader can resume it.
 //!
 //! ```text
-//!             ┌────────────────────────── answered ──────────────────────────┐
-//!  queued ─▶ ready ─▶ sent ─no answer─▶ unknown ─▶ asking ─▶ unknown …       ▼
-//!                      │ it may have              │ past the budget,     approved, declined
-//!                      ▼ happened                 ▼ or it can not be asked
-//!                 not_done                    superseded: its undoing is a call of its own
-//!             surely never arrived            sent (again) ─▶ … ─past the bound─▶ abandoned
+//!             ┌────────────────────────── response ──────────────────────────┐
+//!  queued ─▶ ready ─▶ sent ──timeout──▶ unknown ─▶ asking ─▶ unknown …       ▼
+//!                      │ certainly not            │ queries exhausted     approved, declined
+//!                      ▼ delivered                ▼ or unsupported
+//!                 not_done                    superseded: reversed by a separate call (hold, debit)
+//!                                             sent (again) ─▶ … ─deadline─▶ abandoned (other steps)
 //! ```
 
 use serde::{Deserialize, Serialize};
@@ -21,29 +21,29 @@ use crate::base::refusal::Refusal;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::rails::funding::Card;
 
-/// The operation that a call asks for.
+/// The operation that a call requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum CallStep {
     /// Place a hold.
     Hold,
-    /// Debit at once.
+    /// Debit immediately.
     Take,
     /// Capture a hold, or a part of it.
     Capture,
     /// Release a hold.
     Release,
-    /// 冲正, reversal of a call whose result is unknown.
+    /// Reverse (冲正) a call whose result is unknown.
     Undo,
-    /// 撤销, void of a confirmed capture, as if it had never been.
+    /// Void (撤销) a confirmed debit or capture.
     Void,
-    /// Refund what was taken, whole or in part.
+    /// Refund a debit or capture, in full or in part.
     Refund,
-    /// Credit money: a prize.
+    /// Credit money, such as a prize.
     Credit,
 }
 
 impl CallStep {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -58,20 +58,20 @@ impl CallStep {
         }
     }
 
-    /// True for a hold or a debit on the subscriber's approval, which may be undone. The others
-    /// have to be done: they are sent until they are acknowledged.
+    /// Returns `true` for an authorization (a hold or a debit), which is reversed if its result stays unknown. All
+    /// other steps must complete and are resent until the provider responds or the deadline passes.
     #[must_use]
     pub const fn is_asked(self) -> bool {
         matches!(self, Self::Hold | Self::Take)
     }
 
-    /// True when it takes money from the subscriber.
+    /// Returns `true` if the step debits the subscriber.
     #[must_use]
     pub const fn takes(self) -> bool {
         matches!(self, Self::Take | Self::Capture)
     }
 
-    /// True when it releases a hold and forbids what may still come. There may be nothing to release.
+    /// Returns `true` if the step cancels an authorization, including one that has not reached the provider yet.
     #[must_use]
     pub const fn gives_up(self) -> bool {
         matches!(self, Self::Release | Self::Undo)
@@ -85,7 +85,7 @@ pub enum Subject {
     Payment(PaymentId),
     /// A refund of a payment.
     Refund(PaymentId, RefundId),
-    /// The part of a payment that was asked for and not captured.
+    /// The part of a payment that was authorized but not captured.
     Rest(PaymentId),
     /// A prize.
     Award(AwardId),
@@ -93,14 +93,14 @@ pub enum Subject {
     Recharge(TopUpId),
     /// A top-up by bank card.
     BankTopUp(TopUpId),
-    /// Money that an adjustment gives back.
+    /// A refund made by a reconciliation adjustment.
     GiveBack(DifferenceId),
     /// The payout of a settlement.
     Payout(SettlementId),
 }
 
 impl Subject {
-    /// The payment it belongs to; `None` for all others.
+    /// Returns the payment that the subject belongs to, if any.
     #[must_use]
     pub const fn payment(self) -> Option<PaymentId> {
         match self {
@@ -110,57 +110,57 @@ impl Subject {
     }
 }
 
-/// Idempotency keys of a call at the peer; the same however often it is sent.
+/// Idempotency keys of a call at the provider; identical on every retry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keys {
-    /// Rises with every call of this province; what a peer counts in fewer digits is taken from it.
+    /// Sequence number of the call within this province. Providers' shorter trace numbers are derived from it.
     pub serial: u64,
-    /// Log time at which the call was decided.
+    /// Log time at which the call was created.
     pub at: LogTime,
 }
 
-/// The call that another one completes or undoes.
+/// Reference to the earlier call that a call completes or reverses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Original {
-    /// Its call id.
+    /// Id of the original call.
     pub call: CallId,
-    /// The operation it asked for.
+    /// Operation of the original call.
     pub step: CallStep,
-    /// Its amount, in fen.
+    /// Amount of the original call, in fen.
     pub amount: Money,
-    /// Its idempotency keys at the peer.
+    /// Idempotency keys of the original call.
     pub keys: Keys,
-    /// The peer's reference from its answer; empty without one.
+    /// The provider's reference for the original call; empty if there is none.
     pub reference: String,
 }
 
 /// Life cycle of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// Waits for an earlier call of the same payment to end.
+    /// Waiting for an earlier call of the same subject to become final.
     Queued,
-    /// Not sent: it surely did not happen.
+    /// Due, but not sent yet.
     Ready,
-    /// Sent: it may have happened.
+    /// Marked as sent; it may have taken effect.
     Sent,
-    /// Sent and not answered: to be asked about, or sent again, at `next_at`.
+    /// Sent without a response; it is queried or resent at `next_at`.
     Unknown,
-    /// A query about its result is under way.
+    /// A query for its result is in flight.
     Asking,
-    /// Approved by the peer. Final.
+    /// Approved by the provider. Final.
     Approved,
-    /// Declined by the peer: it never happens. Final.
+    /// Declined by the provider; it will never take effect. Final.
     Declined(Refusal),
-    /// It never reached the peer. Final.
+    /// Never reached the provider. Final.
     RequestError,
-    /// Result unknown; undone by another call. Final.
+    /// Result unknown; reversed by another call. Final.
     Superseded,
-    /// Result unknown past its bound; left to reconciliation. Final.
+    /// Result still unknown at the deadline; left to reconciliation. Final.
     Abandoned,
 }
 
 impl Phase {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -177,13 +177,13 @@ impl Phase {
         }
     }
 
-    /// True when nothing more is sent for it.
+    /// Returns `true` if nothing more will be sent for the call.
     #[must_use]
     pub const fn is_final(self) -> bool {
         matches!(self, Self::Approved | Self::Declined(_) | Self::RequestError | Self::Superseded | Self::Abandoned)
     }
 
-    /// True when it may have happened, as far as is known here.
+    /// Returns `true` if the call was sent and its result is unknown.
     #[must_use]
     pub const fn may_have_happened(self) -> bool {
         matches!(self, Self::Sent | Self::Unknown | Self::Asking | Self::Superseded | Self::Abandoned)
@@ -195,61 +195,62 @@ impl Phase {
 pub struct Call {
     /// Call id; issued by the home province.
     pub id: CallId,
-    /// The rail of the system that it goes to.
+    /// The provider's rail.
     pub rail: RailName,
-    /// The operation asked for.
+    /// The requested operation.
     pub step: CallStep,
-    /// The payment, prize or top-up it belongs to.
+    /// The business object that the call belongs to.
     pub subject: Subject,
-    /// The subscriber's number; no number for a payout, which has no account here either.
+    /// The subscriber's number. For a payout, this and `account` are placeholders.
     pub msisdn: Msisdn,
-    /// The account whose money it moves.
+    /// The account whose money the call moves.
     pub account: AccountId,
-    /// The card it is asked of, from when it may go, when the account stands on one: however often it is sent,
-    /// and whatever card the account stands on by then.
+    /// The card to use, if the account is funded by one. Fixed when the call becomes ready, so that retries use the
+    /// same card even if it is replaced.
     pub card: Option<Box<Card>>,
     /// Amount in fen; zero for a recharge card whose value is not known yet.
     pub amount: Money,
-    /// Its idempotency keys at the peer.
+    /// Idempotency keys at the provider.
     pub keys: Keys,
-    /// The call that it completes or undoes; `None` for the first of its subject.
+    /// The call that this one completes or reverses, if any.
     pub original: Option<Original>,
-    /// The peer's reference from its answer; empty without one.
+    /// The reference in the provider's response; empty if there is none.
     pub reference: String,
-    /// Where it is in its life cycle.
+    /// Current phase.
     pub phase: Phase,
-    /// Number of times it was sent.
+    /// Number of times the call was sent.
     pub sent: u16,
-    /// Number of queries about its result.
+    /// Number of queries made for its result.
     pub asked: u8,
-    /// Log time of the first sending; zero before.
+    /// Log time at which the call was first sent; zero until then.
     pub first_sent_at: LogTime,
     /// Log time of the next step; zero when none is planned.
     pub next_at: LogTime,
-    /// Log time after which nothing is sent any more.
+    /// Deadline, in log time, after which the call is not resent.
     pub bound: LogTime,
-    /// The effect that sends it; 0 when none.
+    /// The effect that sends the call; 0 if none.
     pub waits_for: EffectId,
-    /// Log time of an approval that came after it had been superseded. It revived nothing.
+    /// Log time of an approval that arrived after the call was superseded. It does not cancel the reversal.
     pub late_approval: Option<LogTime>,
 }
 
 impl Call {
-    /// Number of queries that may still be made about it.
+    /// Returns the number of queries that may still be made for the call.
     #[must_use]
     pub fn asks_left(&self) -> u8 {
         let profile = self.rail.profile();
-        let asks = (0..profile.asks_max).filter(|number| profile.ask_after_ms(*number).is_some()).count();
-        u8::try_from(asks).unwrap_or(u8::MAX).saturating_sub(self.asked)
+        let queries = (0..profile.asks_max).filter(|number| profile.ask_after_ms(*number).is_some()).count();
+        u8::try_from(queries).unwrap_or(u8::MAX).saturating_sub(self.asked)
     }
 
-    /// The first and the last day whose file can have it: it is sent until its bound, and waits for `wait_files` more files.
+    /// Returns the first and last business day whose provider file can list the call. The last is the deadline's day,
+    /// or `wait_files` days after the first if that is later.
     pub(crate) fn days_at_peer(&self, wait_files: u32) -> (BusinessDay, BusinessDay) {
         let first = self.first_sent_at.max(self.keys.at).business_day();
         (first, BusinessDay(first.0 + wait_files).max(self.bound.business_day()))
     }
 
-    /// The call as another one refers to it.
+    /// Returns the reference that a follow-up call holds to this one.
     pub(crate) fn as_original(&self) -> Original {
         Original {
             call: self.id,
@@ -261,40 +262,40 @@ impl Call {
     }
 }
 
-/// Result of sending a call, or of a query about it.
+/// Result of a call, or of a query for its result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// Approved by the peer.
+    /// Approved by the provider.
     Approved {
-        /// The peer's reference: a retrieval reference number, a reservation id; may be empty.
+        /// The provider's reference, such as a retrieval reference number or reservation id; may be empty.
         reference: String,
     },
-    /// Declined, and never done under these keys.
+    /// Declined; the provider will never execute a call with these keys.
     Declined(Refusal),
-    /// It surely never reached the peer.
+    /// The request certainly did not reach the provider.
     NotSent,
-    /// No answer: the result is unknown.
+    /// No response; the result is unknown.
     NoAnswer,
-    /// The peer was queried and has never seen it. It may still be on its way.
+    /// The provider has no record of the call, which may still be in transit.
     NeverSeen,
-    /// The recharge platform holds the card and says what it is worth.
+    /// The recharge platform has put a hold on the card and reports its value.
     Worth {
         /// The platform's reference; may be empty.
         reference: String,
         /// Value of the card, in fen.
         amount: Money,
     },
-    /// Approved by the peer, which says when it settles.
+    /// Approved by the provider, with a settlement date.
     Settled {
-        /// The peer's reference; may be empty.
+        /// The provider's reference; may be empty.
         reference: String,
-        /// The peer's settlement date.
+        /// The provider's settlement date.
         on: BusinessDay,
     },
 }
 
 impl Answer {
-    /// The peer's reference and settlement date, when it says when it settles.
+    /// Returns the provider's reference and settlement date, if the response has a settlement date.
     #[must_use]
     pub fn settlement(&self) -> Option<(&str, BusinessDay)> {
         match self {
@@ -304,10 +305,10 @@ impl Answer {
     }
 }
 
-/// The answer to one call.
+/// The result of one call, with the call's id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CallAnswer {
-    /// The call that was answered.
+    /// Id of the call.
     pub call: CallId,
     /// The result.
     pub answer: Answer,

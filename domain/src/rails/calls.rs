@@ -1,4 +1,4 @@
-//! Calls to the system behind a rail as rows of state: added, sent in their order, ended.
+//! The table of calls to providers: creation, per-subject ordering and completion.
 
 use crate::base::ids::{AccountId, CallId, EffectId, IssuedId, Msisdn, PaymentId, RailName};
 use crate::base::money::Money;
@@ -12,8 +12,8 @@ use crate::state::effect::Effect;
 use crate::state::journal::JournalBody;
 
 macro_rules! subject_rows {
-    ($($subject:pat => $($table:ident).+[$id:ident], $whose:expr;)*) => {
-        /// The calls in a subject's row; `None` when the row is not kept.
+    ($($subject:pat => $($table:ident).+[$id:ident], $owner:expr;)*) => {
+        /// Returns the calls listed in a subject's row, or `None` if the row does not exist.
         fn calls_of_row(state: &State, subject: Subject) -> Option<&[CallId]> {
             match subject { $($subject => state.$($table).+.get(&$id).map(|row| row.calls.as_slice()),)* }
         }
@@ -22,17 +22,17 @@ macro_rules! subject_rows {
             match subject { $($subject => state.$($table).+.get_mut(&$id).expect("a subject is kept").calls.push(call),)* }
         }
 
-        /// The subscriber and the account that a subject's next call is about.
-        fn whose(state: &State, subject: Subject) -> (Msisdn, AccountId) {
-            fn of<I>(state: &State, id: I, whose: impl Fn(&State, I) -> Option<(Msisdn, AccountId)>) -> (Msisdn, AccountId) {
-                whose(state, id).expect("a call is about a subject that is kept")
+        /// Returns the subscriber and account that a subject's next call applies to.
+        fn owner(state: &State, subject: Subject) -> (Msisdn, AccountId) {
+            fn of<I>(state: &State, id: I, owner: impl Fn(&State, I) -> Option<(Msisdn, AccountId)>) -> (Msisdn, AccountId) {
+                owner(state, id).expect("a call is about a subject that is kept")
             }
-            match subject { $($subject => of(state, $id, $whose),)* }
+            match subject { $($subject => of(state, $id, $owner),)* }
         }
     };
 }
 
-// One line for each subject: the table of its rows, and whose money its calls move. What their ends mean is in `subjects.rs`.
+// One entry per subject: its table, and the owner of the money that its calls move. `subjects.rs` handles the results.
 subject_rows! {
     Subject::Payment(id) | Subject::Refund(id, _) | Subject::Rest(id)
         => rails.payments[id], |state, id| state.payment(id).and_then(|row| row.msisdn.zip(row.account));
@@ -44,19 +44,19 @@ subject_rows! {
 }
 
 impl State {
-    /// The funding source behind an account; `None` for stored value that is kept here.
+    /// Returns an account's link to its external funding source, or `None` for stored value kept here.
     #[must_use]
     pub fn link(&self, account: AccountId) -> Option<&Link> {
         self.rails.links.get(&account)
     }
 
-    /// A call to an external system.
+    /// Returns the call with this id.
     #[must_use]
     pub fn call(&self, id: CallId) -> Option<&Call> {
         self.rails.calls.get(&id)
     }
 
-    /// The call with this serial. Ids and serials rise together, so it is found by halving the ids.
+    /// Returns the call with this serial number. Ids and serials increase together, so this is a binary search on ids.
     #[must_use]
     pub fn call_with_serial(&self, serial: u64) -> Option<&Call> {
         let from = |bits| self.rails.calls.iter_from(CallId::from_bits(bits)).next().map(|(_, call)| call);
@@ -72,29 +72,29 @@ impl State {
         None
     }
 
-    /// All calls kept, oldest first.
+    /// Returns all retained calls, oldest first.
     pub fn calls(&self) -> impl Iterator<Item = &Call> {
         self.rails.calls.iter().map(|(_, call)| call)
     }
 
-    /// What is known of a payment by an account outside; `None` for stored value.
+    /// Returns the rail data of a payment from an externally funded account, or `None` for stored value kept here.
     #[must_use]
     pub fn rail_payment(&self, id: PaymentId) -> Option<&RailPayment> {
         self.rails.payments.get(&id)
     }
 
-    /// The calls about the same payment, prize or top-up, oldest first.
+    /// Returns the calls of a subject, oldest first. A payment shares one list with its refunds.
     pub fn calls_about(&self, subject: Subject) -> impl Iterator<Item = &Call> {
         calls_of_row(self, subject).unwrap_or_default().iter().filter_map(|id| self.call(*id))
     }
 
-    /// The calls of a payment, oldest first.
+    /// Returns the calls of a payment, oldest first.
     pub fn calls_of(&self, payment: PaymentId) -> impl Iterator<Item = &Call> {
         self.calls_about(Subject::Payment(payment))
     }
 }
 
-/// Checks that the money of a virtual account is kept here, and not by the UPP.
+/// Checks that a stored-value account's money is kept here and not by the UPP.
 ///
 /// # Errors
 /// [`Refusal::AccountKindUnsupported`].
@@ -102,9 +102,8 @@ pub(crate) fn check_kept_here(state: &State, account: AccountId) -> Result<(), R
     if state.link(account).is_none() { Ok(()) } else { Err(Refusal::AccountKindUnsupported) }
 }
 
-/// The card that a call is asked of, when its account stands on one. What completes, releases or takes back
-/// another call is asked of that one's card: the bank knows the original by it. What gives money is asked of
-/// the card of now.
+/// Returns the card for a call, if its account is funded by one. A capture, release or reversal uses the original
+/// call's card, by which the bank finds the original. A refund or credit uses the account's current card.
 pub(crate) fn card_of(state: &State, account: AccountId, call: &Call) -> Option<Box<Card>> {
     let gives = matches!(call.step, CallStep::Refund | CallStep::Credit);
     #[cfg(feature = "mutants")]
@@ -119,11 +118,11 @@ pub(crate) fn card_of(state: &State, account: AccountId, call: &Call) -> Option<
     }
 }
 
-/// Adds a call of a payment, a prize or a top-up. It waits while an earlier one of the same is open, so that a
-/// peer is never asked to take back what it has not yet been asked to take.
+/// Adds a call for `subject`. The call is queued while an earlier call of that subject is open, so that a provider
+/// never receives a reversal or refund before the debit.
 ///
 /// # Panics
-/// When the payment is no payment outside: the verb has not checked what it must.
+/// If the subject has no row, or the rail has accounts and this account has no link.
 pub(crate) fn add_call(
     state: &mut State,
     rail: RailName,
@@ -132,7 +131,7 @@ pub(crate) fn add_call(
     amount: Money,
     original: Option<Original>,
 ) -> CallId {
-    let (msisdn, account) = whose(state, subject);
+    let (msisdn, account) = owner(state, subject);
     let id: CallId = state.ids.issue(state.now, state.province);
     state.rails.last_serial += 1;
     let earlier_is_open = open_call(state, subject).is_some();
@@ -163,29 +162,29 @@ pub(crate) fn add_call(
     record_call(state, &call);
     state.rails.calls.insert(id, call);
     if rail.has_accounts() {
-        state.rails.links.get_mut(&account).expect("an account outside has a link").open_calls += 1;
+        state.rails.links.get_mut(&account).expect("an externally funded account has a link").open_calls += 1;
     }
     note_call(state, subject, id);
     id
 }
 
-/// The call of the same payment that is not final yet.
+/// Returns the subject's call that is neither queued nor final.
 fn open_call(state: &State, subject: Subject) -> Option<&Call> {
     state.calls_about(subject).find(|call| !call.phase.is_final() && call.phase != Phase::Queued)
 }
 
 fn make_ready(state: &mut State, call: &mut Call) {
     call.phase = Phase::Ready;
-    // The original may have had its answer since this was decided.
+    // The original's response may have arrived since this call was created.
     if let Some(original) = &mut call.original
         && let Some(row) = state.rails.calls.get(&original.call)
-        // What is given back for a call without an answer has the reference from the peer's file.
+        // An adjustment's refund of an unanswered call keeps the reference from the provider's file.
         && !(row.reference.is_empty() && matches!(call.subject, Subject::GiveBack(_)))
     {
         row.reference.clone_into(&mut original.reference);
     }
     call.card = card_of(state, call.account, call);
-    // Time begins when it may go: what was queued before it has had its own.
+    // Time spent in the queue does not count towards the deadline.
     call.bound = state.now.plus_ms(call.rail.profile().bound_ms);
     if call.rail.profile().asking == Asking::ByStatement {
         (call.phase, call.sent, call.first_sent_at) = (Phase::Sent, 1, state.now);
@@ -194,7 +193,7 @@ fn make_ready(state: &mut State, call: &mut Call) {
     }
 }
 
-/// Sets the time of a call's next step.
+/// Schedules a call's next step at `at`, replacing its pending effect.
 pub(crate) fn wait_until(state: &mut State, call: &mut Call, at: LogTime) {
     state.end_effect(std::mem::take(&mut call.waits_for));
     call.next_at = at;
@@ -206,17 +205,16 @@ fn record_call(state: &mut State, call: &Call) {
     state.entry.digest.feed(call);
 }
 
-/// Takes a call out of its table, lets it be changed together with the rest of the state, and puts
-/// it back.
+/// Runs `change` on a copy of the call, so that it can also mutate `state`, then journals and stores the copy.
 pub(crate) fn change_call<R>(state: &mut State, id: CallId, change: impl FnOnce(&mut State, &mut Call) -> R) -> R {
-    let mut call = state.rails.calls.get(&id).expect("the verb has found the call").clone();
+    let mut call = state.rails.calls.get(&id).expect("the caller has found the call").clone();
     let result = change(state, &mut call);
     record_call(state, &call);
     *state.rails.calls.get_mut(&id).expect("just found") = call;
     result
 }
 
-/// Ends a call; what that means for the payment is said in [`crate::rails::payments`].
+/// Moves a call to the final `phase`. The caller reports the result to the subject (`subjects.rs`).
 pub(crate) fn end_call(state: &mut State, id: CallId, phase: Phase, reference: &str) {
     let (account, rail) = change_call(state, id, |state, call| {
         state.end_effect(std::mem::take(&mut call.waits_for));
@@ -230,11 +228,11 @@ pub(crate) fn end_call(state: &mut State, id: CallId, phase: Phase, reference: &
     if !rail.has_accounts() {
         return;
     }
-    let link = state.rails.links.get_mut(&account).expect("an account outside has a link");
+    let link = state.rails.links.get_mut(&account).expect("an externally funded account has a link");
     link.open_calls = link.open_calls.checked_sub(1).expect("every call that ends was open");
 }
 
-/// Lets the next call of the same payment go.
+/// Makes the subject's next queued call ready, unless another call is open.
 pub(crate) fn next_call(state: &mut State, ended: CallId) {
     let subject = state.call(ended).expect("it has just ended").subject;
     if open_call(state, subject).is_some() {

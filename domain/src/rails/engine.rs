@@ -1,14 +1,14 @@
-//! Retry, query and reversal of calls whose result is unknown (product §4): one set of rules brings every call to its
-//! end, whoever the peer is.
+//! Rail engine: retries, queries and reverses calls whose result is unknown, by the same rules for every provider
+//! (product §4).
 //!
 //! ```text
-//!  is asked (hold, take)          no answer ─▶ ask, as often as the peer's habits allow ─▶ undo it
-//!  has to be done (the others)    no answer ─▶ send again with the same keys ─▶ … ─▶ abandoned
+//!  authorization (hold, debit)   no response ─▶ query, as often as the rail's profile allows ─▶ reverse
+//!  all other steps               no response ─▶ resend with the same keys ─▶ … ─▶ abandoned
 //! ```
 //!
-//! The driver does nothing on its own: it sends what [`State::begin_calls`] has marked as sent, and brings
-//! back what came of it. A leader that dies between the two leaves a row that says "it may have
-//! happened", and the next one goes on by the same rules.
+//! The effect worker makes no decisions: it sends the calls that [`begin_calls`] has marked as sent and reports the
+//! results. If the leader crashes in between, the row shows that the call may have taken effect, and the next leader
+//! continues from there.
 
 use crate::accounting::events as accounting;
 use crate::base::ids::CallId;
@@ -22,16 +22,15 @@ use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Marks calls as sent, or as queried, just before they are. Home province.
+/// Command to mark calls as sent or queried, just before transmission. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct BeginCalls {
     /// Ids of the calls.
     pub calls: Vec<CallId>,
 }
 
-/// See [`crate::Verb::BeginCalls`]: marks what is due as sent, or as asked about, before it is. What
-/// was sent before and has had no answer is taken for unanswered. Harmless for a call that is not
-/// due.
+/// Applies [`crate::Verb::BeginCalls`]: marks due calls as sent or queried before transmission. A due call that is
+/// already in flight is treated as timed out. Calls that are not due are skipped.
 pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCalls) -> Outcome {
     for &id in ids {
         if !state.entry.has_room() {
@@ -47,8 +46,8 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
         }
         match call.phase {
             Phase::Ready => rails::calls::change_call(state, id, send),
-            Phase::Unknown if call.step.is_asked() => rails::calls::change_call(state, id, ask),
-            // Reconciliation looks for it in the files up to its bound, and in no later one.
+            Phase::Unknown if call.step.is_asked() => rails::calls::change_call(state, id, query),
+            // Do not resend after the deadline: reconciliation searches only the files up to that day.
             Phase::Unknown if state.now > call.bound => unanswered(state, id),
             Phase::Unknown => rails::calls::change_call(state, id, send),
             _ => unanswered(state, id),
@@ -66,20 +65,20 @@ fn send(state: &mut State, call: &mut Call) {
     rails::calls::wait_until(state, call, state.now.plus_ms(call.rail.profile().answer_ms));
 }
 
-fn ask(state: &mut State, call: &mut Call) {
+fn query(state: &mut State, call: &mut Call) {
     call.asked = call.asked.saturating_add(1);
     call.phase = Phase::Asking;
     rails::calls::wait_until(state, call, state.now.plus_ms(call.rail.profile().answer_ms));
 }
 
-/// Results of calls to external systems. Home province.
+/// Command to record the results of calls to providers. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordCalls {
-    /// Each call and its answer.
+    /// The result of each call.
     pub answers: Vec<CallAnswer>,
 }
 
-/// See [`crate::Verb::RecordCalls`]. Harmless when repeated: the first end of a call stands.
+/// Applies [`crate::Verb::RecordCalls`]. Idempotent: a call's first final result stands.
 pub(crate) fn record_calls(state: &mut State, RecordCalls { answers }: &RecordCalls) -> Outcome {
     for answer in answers {
         if !state.entry.has_room() {
@@ -92,7 +91,7 @@ pub(crate) fn record_calls(state: &mut State, RecordCalls { answers }: &RecordCa
     Outcome::Done
 }
 
-/// Brings a call on by its answer.
+/// Advances a call according to the provider's response.
 pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
     let phase = state.call(id).expect("the caller has found it").phase;
     let is_news = !phase.is_final() || phase == Phase::Superseded;
@@ -100,7 +99,7 @@ pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
         state.entry.record(None, JournalBody::CallSettles { call: id, reference: reference.to_owned(), on });
     }
     let call = state.call(id).expect("the caller has found it");
-    let (asked, sent) = (call.step.is_asked(), call.sent);
+    let (is_authorization, sent) = (call.step.is_asked(), call.sent);
     match (phase, answer) {
         (
             Phase::Sent | Phase::Unknown | Phase::Asking,
@@ -121,22 +120,24 @@ pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
             subjects::call_ended(state, id, End::Failed);
             rails::calls::next_call(state, id);
         }
-        // Only the first sending can be known to have been in vain; an earlier one may have arrived.
-        (Phase::Sent, Answer::NotSent) if asked && sent == 1 => {
+        // Conclusive only for the first attempt; on a retry, an earlier attempt may have arrived.
+        (Phase::Sent, Answer::NotSent) if is_authorization && sent == 1 => {
             rails::calls::end_call(state, id, Phase::RequestError, "");
             subjects::call_ended(state, id, End::Failed);
             rails::calls::next_call(state, id);
         }
         #[cfg(feature = "mutants")]
         (Phase::Sent, Answer::NoAnswer)
-            if asked && state.is_mutant(crate::base::mutant::Mutant::TimeoutTakenForRefusal) =>
+            if is_authorization && state.is_mutant(crate::base::mutant::Mutant::TimeoutTakenForRefusal) =>
         {
             rails::calls::end_call(state, id, Phase::RequestError, "");
             subjects::call_ended(state, id, End::Failed);
         }
         (Phase::Sent | Phase::Asking, Answer::NotSent | Answer::NoAnswer) => unanswered(state, id),
-        // It may still be on its way: forbid it.
-        (Phase::Asking | Phase::Sent | Phase::Unknown, Answer::NeverSeen) if asked => give_up::supersede(state, id),
+        // The call may still be in transit, so reverse it.
+        (Phase::Asking | Phase::Sent | Phase::Unknown, Answer::NeverSeen) if is_authorization => {
+            give_up::supersede(state, id)
+        }
         (Phase::Asking | Phase::Sent, Answer::NeverSeen) => unanswered(state, id),
         (
             Phase::Superseded,
@@ -145,20 +146,20 @@ pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
             call.late_approval.get_or_insert(state.now);
             reference.clone_into(&mut call.reference);
         }),
-        // What surely did not happen needs no undoing, if that is still to be sent.
+        // A declined call needs no reversal; drop the reversal if it is still unsent.
         (Phase::Superseded, Answer::Declined(_)) => drop_undo_of(state, id),
         _ => {}
     }
 }
 
-/// There is no answer: ask, send again, undo, or leave it to reconciliation.
+/// Handles a missing response: schedules a query or a retry, reverses the call, or leaves it to reconciliation.
 fn unanswered(state: &mut State, id: CallId) {
     let call = state.call(id).expect("the caller has found it");
     let profile = call.rail.profile();
     if call.step.is_asked() {
         match profile.ask_after_ms(call.asked) {
             Some(after) => {
-                // An answer to the question before may have taken longer than to the next one.
+                // The previous query may have run past the time scheduled for the next.
                 let at = call.first_sent_at.plus_ms(after).max(state.now);
                 rails::calls::change_call(state, id, |state, call| {
                     call.phase = Phase::Unknown;

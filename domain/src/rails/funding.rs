@@ -1,4 +1,4 @@
-//! Funding sources: where the money of an account is when it is not here: the phone bill, a bank card, the UPP.
+//! External funding sources of accounts (phone bill, bank card, UPP), and card bindings.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,14 +10,14 @@ use crate::ledger::LedgerAccount;
 /// Billing mode of the phone line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Billing {
-    /// 预付费, prepaid.
+    /// Prepaid (预付费).
     Prepaid,
-    /// 后付费, postpaid.
+    /// Postpaid (后付费).
     Postpaid,
 }
 
 impl Billing {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -27,21 +27,21 @@ impl Billing {
     }
 }
 
-/// A bound bank card. Its number is not known here: the bank gave a token for it.
+/// A bound bank card, identified by the bank's token. The card number is not stored.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Card {
     /// The bank's institution code, up to 11 digits.
     pub bank: String,
     /// The bank's token in place of the card number: up to 19 digits.
     pub token: String,
-    /// Last four digits of the card number, as the subscriber may be shown them.
+    /// Last four digits of the card number, for display to the subscriber.
     pub last_four: String,
-    /// True when the bank holds the amount first and captures it after the delivery.
+    /// Whether the bank holds the amount first and captures it after delivery (预授权).
     pub pre_freeze: bool,
 }
 
 impl std::fmt::Debug for Card {
-    /// Without the token: debug output ends in logs.
+    /// Omits the token, because debug output may be logged.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Card")
             .field("bank", &self.bank)
@@ -51,19 +51,19 @@ impl std::fmt::Debug for Card {
     }
 }
 
-/// Funding source of an account whose money is outside.
+/// Funding source of an externally funded account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FundingSource {
-    /// 通信账户: the phone bill.
+    /// The phone bill (通信账户).
     PhoneBill(Billing),
-    /// 银行账户: a bound bank card.
+    /// A bound bank card (银行账户).
     Card(Box<Card>),
     /// A virtual account that the UPP keeps under the subscriber's number.
     Upp,
 }
 
 impl FundingSource {
-    /// The kind of account that this source funds.
+    /// Returns the kind of account that this source funds.
     #[must_use]
     pub const fn account_kind(&self) -> crate::AccountKind {
         match self {
@@ -73,7 +73,7 @@ impl FundingSource {
         }
     }
 
-    /// The rail that reaches it.
+    /// Returns the rail for this source.
     #[must_use]
     pub fn rail(&self) -> RailName {
         match self {
@@ -90,44 +90,44 @@ impl FundingSource {
 pub struct Link {
     /// The funding source.
     pub means: FundingSource,
-    /// Number of its calls that are not final.
+    /// Number of the account's calls that are not final.
     pub open_calls: u32,
 }
 
-/// A payment from an account outside: what is kept beside its row.
+/// Rail data of a payment from an externally funded account, stored beside the payment's row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RailPayment {
-    /// The rail that was asked.
+    /// The rail used.
     pub rail: RailName,
-    /// Amount asked for, in fen; less may have been captured.
+    /// Requested amount, in fen; less may have been captured.
     pub asked: Money,
-    /// The payable account in the books: whom we owe for it.
+    /// The ledger account of the payee: an SP, a province or the UPP.
     pub against: LedgerAccount,
-    /// True for a hold only, even by a rail that can not hold: what is taken then counts as held.
+    /// Whether only a hold was requested. On a rail without holds, the debited amount then counts as held.
     pub hold: bool,
-    /// The product's title, for the text message.
+    /// The product's title, for the SMS.
     pub title: String,
-    /// Its calls, oldest first.
+    /// The payment's calls, oldest first.
     pub calls: Vec<CallId>,
 }
 
 /// Life cycle of a card binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BindingStatus {
-    /// Waits for the subscriber's confirmation.
+    /// Awaiting the subscriber's confirmation.
     Waiting,
-    /// Confirmed: this account pays by the card.
+    /// Confirmed; the card funds this account.
     Active(AccountId),
-    /// Refused after wrong codes. Final.
+    /// Refused after too many wrong codes. Final.
     Refused,
-    /// The subscriber did not confirm in time. Final.
+    /// Expired or replaced before the subscriber confirmed. Final.
     Lapsed,
-    /// Ended by the bank, or with the account. Final.
+    /// Unbound by the bank, or the account was closed. Final.
     Ended,
 }
 
 impl BindingStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -140,7 +140,7 @@ impl BindingStatus {
     }
 }
 
-/// A card that a bank binds to a number.
+/// The binding of a bank card to a subscriber's number.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Binding {
     /// Binding id; issued by the home province.
@@ -149,20 +149,20 @@ pub struct Binding {
     pub msisdn: Msisdn,
     /// The bound card.
     pub card: Card,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: BindingStatus,
-    /// Confirmation code that the subscriber has to repeat: six digits, in one text and for one day.
+    /// Six-digit confirmation code; sent by SMS and valid for one day.
     pub code: u32,
-    /// Wrong codes so far.
+    /// Number of wrong codes entered.
     pub wrong_codes: u8,
-    /// Log time at which it lapses unconfirmed.
+    /// Log time at which the binding expires if unconfirmed.
     pub until: LogTime,
-    /// The effect that tells the bank how it ended; 0 when none.
+    /// The effect that notifies the bank of the status; 0 if none.
     pub waits_for: EffectId,
 }
 
 impl std::fmt::Debug for Binding {
-    /// Without the code: debug output ends in logs.
+    /// Omits the code, because debug output may be logged.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Binding").field("id", &self.id).field("status", &self.status).finish_non_exhaustive()
     }

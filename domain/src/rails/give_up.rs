@@ -1,4 +1,4 @@
-//! Undoing calls without an answer: whatever such a call was for can never happen from here on.
+//! Reversal of unanswered calls and of payments on external rails.
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::Owed;
@@ -16,11 +16,11 @@ use crate::sms::templates::SmsText;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// Gives a call that was asked up: from here on it must never have been. When it may have reached the
-/// peer its undoing is stored, and forwarded until it is acknowledged.
+/// Gives up an authorization. If it may have reached the provider, adds a reversal call, which is resent until it is
+/// acknowledged.
 pub(crate) fn supersede(state: &mut State, id: CallId) {
     let call = state.call(id).expect("the caller has found it");
-    assert!(call.step.is_asked(), "what has to be done is never undone");
+    assert!(call.step.is_asked(), "only an authorization can be superseded");
     if matches!(call.phase, Phase::Queued | Phase::Ready) {
         rails::calls::end_call(state, id, Phase::RequestError, "");
         subjects::call_ended(state, id, End::GivenUp);
@@ -37,10 +37,10 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
     subjects::call_ended(state, id, End::GivenUp);
 }
 
-/// Undoes a payment outside, wherever it stands, as if it had never been.
+/// Reverses a pending, held or captured payment on an external rail.
 pub(crate) fn undo_outside(state: &mut State, id: PaymentId, reversal: ReversalId, open_orders: OpenOrders) {
     let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
-    let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
+    let payment = state.orders.payments.get_mut(&id).expect("an external payment has a row");
     let before = payment.status;
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
     let is_held = before == PaymentStatus::Reserved && row.rail.profile().holds;
@@ -49,7 +49,7 @@ pub(crate) fn undo_outside(state: &mut State, id: PaymentId, reversal: ReversalI
         PaymentStatus::Pending => PaymentStatus::Reversed,
         PaymentStatus::Reserved if is_held => PaymentStatus::Released,
         PaymentStatus::Reserved | PaymentStatus::Captured => PaymentStatus::Reversing,
-        other => panic!("only what was asked, held or captured is undone: {other:?}"),
+        other => panic!("only a pending, held or captured payment can be reversed: {other:?}"),
     };
     if open_orders == OpenOrders::OneLess {
         payment_calls::one_order_less(state, account);
@@ -62,8 +62,8 @@ pub(crate) fn undo_outside(state: &mut State, id: PaymentId, reversal: ReversalI
     }
     match before {
         PaymentStatus::Pending => {
-            let asked = state.calls_of(id).find(|call| call.step.is_asked() && !call.phase.is_final());
-            if let Some(call) = asked.map(|call| call.id) {
+            let authorization = state.calls_of(id).find(|call| call.step.is_asked() && !call.phase.is_final());
+            if let Some(call) = authorization.map(|call| call.id) {
                 supersede(state, call);
             }
         }

@@ -1,26 +1,25 @@
-//! Rails: the contract with the system that holds an account's money, and how it is taken and given back
-//! (product §2). Every movement of a subscriber's money goes through these six verbs:
+//! Payment rails: the interface to the system that holds an account's money (product §2). Every movement of a
+//! subscriber's money is one of six operations:
 //!
 //! ```text
-//!  verb      stored value   communication        bank, real-time     bank, pre-freeze
-//!  reserve   in its row     reserve              ─ (takes at once)   pre-authorisation
-//!  capture   in its row     confirm, also less   refund of the rest  completion, also less
-//!  release   in its row     cancel               as reverse          pre-authorisation void
-//!  reverse   in its row     credit               void                completion void
-//!  credit    in its row     credit               refund, payout      refund, payout
-//!  query     in its row     ask by key           ─ (undo instead)    ─ (undo instead)
+//!  operation  stored value   communication        bank, real-time       bank, pre-freeze
+//!  reserve    in its row     reserve              ─ (immediate debit)   pre-authorisation
+//!  capture    in its row     confirm, or partial  refund of the rest    completion, or partial
+//!  release    in its row     cancel               as reverse            pre-authorisation void
+//!  reverse    in its row     credit               void                  completion void
+//!  credit     in its row     credit               refund, payout        refund, payout
+//!  query      in its row     query by key         ─ (reverse instead)   ─ (reverse instead)
 //! ```
 //!
-//! Stored value is kept here in the replicated ledger, so its verbs are done at once
-//! (`stored_value.rs`). The other three ask somebody outside: each verb leaves a row, a [`call`], and
-//! what is unknown about it is brought to its end by one engine (`engine.rs`). What a peer lacks is
-//! said by its [`RailProfile`]; the engine supplies what makes up for it.
+//! Stored value is kept in the replicated ledger, so its operations complete immediately (`stored_value.rs`). The other
+//! three rails use an external provider: each operation creates a [`call`] row, which one engine drives to a final
+//! phase (`engine.rs`). A [`RailProfile`] lists the provider's capabilities, and missing ones are emulated.
 //!
-//! A virtual account may also be kept by the UPP (统一支付平台); its rail has all six verbs: reserve, capture (also
-//! less), release, reverse, credit, query.
+//! A stored-value account can also be kept by the UPP (统一支付平台), whose rail supports all six operations and
+//! partial capture.
 //!
-//! The recharge platform is asked by the same engine: hold a card, capture it, release it, query it;
-//! what that means for an account is in [`crate::rails::recharge`].
+//! The same engine holds, captures, releases and queries cards at the recharge platform; [`crate::rails::recharge`]
+//! applies the results to the account.
 
 pub mod bank_top_up;
 pub(crate) mod binding;
@@ -54,7 +53,7 @@ pub(crate) struct RailRows {
     pub(crate) links: Table<AccountId, funding::Link, 64>,
     pub(crate) payments: Table<PaymentId, funding::RailPayment, 64>,
     pub(crate) calls: Table<CallId, call::Call, 32>,
-    /// The serial number of the last call.
+    /// Serial number of the most recent call.
     pub(crate) last_serial: u64,
     pub(crate) bindings: Table<BindingId, funding::Binding, 64>,
     pub(crate) binding_requests: binding_request::BindingRequests,
@@ -63,44 +62,44 @@ pub(crate) struct RailRows {
     pub(crate) upp: upp::UppOrders,
 }
 
-/// How to find out the result of a call that was not answered.
+/// How the result of an unanswered call is determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Asking {
     /// By a query with the call's key.
     ByQuery,
     /// Queries are not possible; the call is undone instead.
     Never,
-    /// The call goes in a file, once, and the peer's statement answers it whenever that comes.
+    /// The call is sent once, in a file, and the provider's statement reports its result.
     ByStatement,
 }
 
-/// Capabilities and time-outs of the system behind a rail. Times in ms.
+/// Capabilities and timeouts of a rail's provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RailProfile {
-    /// Supports holds with a later capture. If not, a hold takes the money at once.
+    /// Supports holds with a later capture. If not, the amount is debited immediately.
     pub holds: bool,
     /// Supports partial capture, which releases the rest in the same step.
     pub captures_less: bool,
-    /// Supports the void of a capture. If not, the money is credited.
+    /// Supports voiding a capture. If not, the amount is refunded.
     pub voids: bool,
-    /// How the result of an unanswered call is found out.
+    /// How the result of an unanswered call is determined.
     pub asking: Asking,
-    /// Time-out for one answer, in ms.
+    /// Timeout for one response, in ms.
     pub answer_ms: u64,
-    /// Delay of the first query after the call, in ms; each later one comes after ten times as long.
+    /// Delay from the call to the first query, in ms. The delay grows tenfold with each further query.
     pub first_ask_ms: u64,
-    /// Most queries about one call.
+    /// Maximum number of queries per call.
     pub asks_max: u8,
-    /// No query later than this after the call, in ms.
+    /// Maximum delay from the call to a query, in ms.
     pub asks_within_ms: u64,
-    /// Pause before a call is sent again, in ms: the first, doubling up to the longest.
+    /// Initial and maximum backoff before a call is resent, in ms. The backoff doubles with each retry.
     pub again_ms: (u64, u64),
-    /// Time after which nothing is sent any more and reconciliation decides, in ms.
+    /// Time after which a call is no longer resent and is left to reconciliation, in ms.
     pub bound_ms: u64,
 }
 
-/// The usual profile: the first query after 90 s, and at most three in two hours.
-const USUAL: RailProfile = RailProfile {
+/// The default profile. If a rail enables queries, the first is after 90 s, with at most three in two hours.
+const DEFAULT_PROFILE: RailProfile = RailProfile {
     holds: true,
     captures_less: true,
     voids: true,
@@ -114,26 +113,26 @@ const USUAL: RailProfile = RailProfile {
 };
 
 impl RailName {
-    /// True when subscribers' accounts stand on this rail, and count its open calls.
+    /// Returns `true` if this rail funds subscribers' accounts, whose links count its open calls.
     #[must_use]
     pub const fn has_accounts(self) -> bool {
         !matches!(self, Self::Recharge | Self::Custody)
     }
 
-    /// Capabilities and time-outs of the system behind this rail.
+    /// Returns the capabilities and timeouts of this rail's provider.
     #[must_use]
     pub const fn profile(self) -> RailProfile {
         match self {
-            // The ISMP is the operator's own: it answers quickly, and can be asked quickly.
+            // The ISMP is internal to the operator, so timeouts and query delays are short.
             Self::Communication => RailProfile {
                 voids: false,
                 asking: Asking::ByQuery,
                 answer_ms: 3_000,
                 first_ask_ms: 5_000,
                 again_ms: (5_000, 10 * 60_000),
-                ..USUAL
+                ..DEFAULT_PROFILE
             },
-            // So is the recharge platform. A card is used whole, and for good.
+            // The recharge platform is internal too. A card is redeemed in full and irreversibly.
             Self::Recharge => RailProfile {
                 captures_less: false,
                 voids: false,
@@ -141,27 +140,31 @@ impl RailName {
                 answer_ms: 3_000,
                 first_ask_ms: 5_000,
                 again_ms: (5_000, 10 * 60_000),
-                ..USUAL
+                ..DEFAULT_PROFILE
             },
-            // And the UPP, which can do all that the contract asks.
+            // The UPP also responds quickly, and supports every operation.
             Self::Upp => RailProfile {
                 asking: Asking::ByQuery,
                 answer_ms: 3_000,
                 first_ask_ms: 5_000,
                 again_ms: (5_000, 10 * 60_000),
-                ..USUAL
+                ..DEFAULT_PROFILE
             },
-            Self::BankRealTime => RailProfile { holds: false, captures_less: false, ..USUAL },
-            Self::BankPreFreeze => USUAL,
-            Self::Custody => {
-                RailProfile { holds: false, captures_less: false, voids: false, asking: Asking::ByStatement, ..USUAL }
-            }
+            Self::BankRealTime => RailProfile { holds: false, captures_less: false, ..DEFAULT_PROFILE },
+            Self::BankPreFreeze => DEFAULT_PROFILE,
+            Self::Custody => RailProfile {
+                holds: false,
+                captures_less: false,
+                voids: false,
+                asking: Asking::ByStatement,
+                ..DEFAULT_PROFILE
+            },
         }
     }
 }
 
 impl RailProfile {
-    /// Delay of query `number` (0 is the first) after the call, in ms; `None` past the budget.
+    /// Returns the delay from the call to query `number` (0-based), in ms, or `None` if no such query is allowed.
     #[must_use]
     pub fn ask_after_ms(&self, number: u8) -> Option<u64> {
         if self.asking != Asking::ByQuery || number >= self.asks_max {
@@ -171,7 +174,7 @@ impl RailProfile {
         Some(after.min(self.asks_within_ms))
     }
 
-    /// The pause before the `number`-th repetition (1 is the first), in ms.
+    /// Returns the backoff before retry `number` (1-based), in ms.
     #[must_use]
     pub fn again_after_ms(&self, number: u16) -> u64 {
         let (first, longest) = self.again_ms;
@@ -185,24 +188,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_peer_is_asked_more_than_three_times_in_two_hours() {
+    fn every_rail_queries_at_most_three_times_in_two_hours() {
         for rail in RailName::ALL {
             let profile = rail.profile();
-            let asks: Vec<_> = (0..=u8::MAX).map_while(|number| profile.ask_after_ms(number)).collect();
-            assert!(asks.len() <= 3 && asks.windows(2).all(|pair| pair[0] < pair[1]), "{rail:?}: {asks:?}");
-            assert!(asks.last().is_none_or(|last| *last <= 2 * 3_600_000), "{rail:?}: {asks:?}");
+            let delays: Vec<_> = (0..=u8::MAX).map_while(|number| profile.ask_after_ms(number)).collect();
+            assert!(delays.len() <= 3 && delays.windows(2).all(|pair| pair[0] < pair[1]), "{rail:?}: {delays:?}");
+            assert!(delays.last().is_none_or(|last| *last <= 2 * 3_600_000), "{rail:?}: {delays:?}");
         }
-        let usual = RailProfile { asking: Asking::ByQuery, ..USUAL };
+        let with_queries = RailProfile { asking: Asking::ByQuery, ..DEFAULT_PROFILE };
         assert_eq!(
-            (0..4).map(|number| usual.ask_after_ms(number)).collect::<Vec<_>>(),
+            (0..4).map(|number| with_queries.ask_after_ms(number)).collect::<Vec<_>>(),
             [Some(90_000), Some(900_000), Some(7_200_000), None]
         );
     }
 
     #[test]
-    fn what_has_to_be_done_is_repeated_ever_more_slowly() {
+    fn retry_backoff_doubles_up_to_maximum() {
         assert_eq!(
-            [1, 2, 3, 8, 40].map(|number| USUAL.again_after_ms(number)),
+            [1, 2, 3, 8, 40].map(|number| DEFAULT_PROFILE.again_after_ms(number)),
             [20_000, 40_000, 80_000, 1_800_000, 1_800_000]
         );
     }

@@ -1,4 +1,5 @@
-//! Payment by an external rail: hold, debit, capture, release, refund; and what the books say meanwhile.
+//! Hold, debit, capture, release and refund of payments on external rails, with their postings. Also captures and
+//! releases holds on stored value.
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::Owed;
@@ -21,15 +22,15 @@ use crate::state::timer::{Timer, TimerKind};
 use crate::{rails, sms};
 
 pub(crate) fn order_of(payment: &Payment) -> OrderId {
-    payment.order.expect("a payment outside has an order")
+    payment.order.expect("an external payment has an order")
 }
 
 pub(crate) fn account_of(payment: &Payment) -> AccountId {
-    payment.account.expect("a payment outside has an account")
+    payment.account.expect("an external payment has an account")
 }
 
-/// Asks the rail of an account for a payment. The use of the limits is counted at once, so that
-/// payments that race each other while they are unanswered can not overrun them.
+/// Creates a pending payment and queues its authorization on `rail`. The amount counts towards the limits immediately,
+/// so that concurrent pending payments cannot exceed them.
 pub(crate) fn ask_rail(state: &mut State, rail: RailName, debit: Debit) {
     let Debit { payment: id, amount, .. } = debit;
     let today = state.now.business_day();
@@ -57,11 +58,10 @@ pub(crate) fn ask_rail(state: &mut State, rail: RailName, debit: Debit) {
     rails::calls::add_call(state, rail, step, Subject::Payment(id), amount, None);
 }
 
-/// Captures what is held for a payment, or less of it; the rest is released. Nothing when it was captured
-/// already or released.
+/// Captures `amount` of a payment's hold and releases the rest. Does nothing unless the payment is reserved.
 ///
 /// # Panics
-/// When more is captured than is held.
+/// If `amount` is not positive or exceeds the hold.
 pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
     let payment = state.orders.payments.get_mut(&id).expect("the caller has found it");
     if payment.status != PaymentStatus::Reserved {
@@ -108,14 +108,14 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
         let hold = call_of(state, id, CallStep::Hold).map(crate::rails::call::Call::as_original);
         rails::calls::add_call(state, row.rail, CallStep::Capture, Subject::Payment(id), amount, hold);
     } else if rest.is_positive() {
-        // It took everything at once: what is not taken goes back.
+        // This rail debited the full amount, so refund the uncaptured part.
         movement::post(state, reason, row.against, LedgerAccount::RailReturning(row.rail), rest);
         let taken = taking_call(state, id).map(crate::rails::call::Call::as_original);
         rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Rest(id), rest, taken);
     }
 }
 
-/// Nobody has said what becomes of what is held: it was delivered, so it is taken.
+/// Captures a hold in full when its timer fires. Without a reversal by then, the order counts as delivered.
 pub(crate) fn hold_ends(state: &mut State, timer: Timer, id: PaymentId) {
     state.timers.remove(&timer);
     if let Some(held) = state.payment(id).map(|payment| payment.amount) {
@@ -123,7 +123,7 @@ pub(crate) fn hold_ends(state: &mut State, timer: Timer, id: PaymentId) {
     }
 }
 
-/// Releases a hold on stored value, as if it had never been.
+/// Releases a hold on stored value and restores the daily limit that it used.
 pub(crate) fn release_held(
     state: &mut State,
     id: PaymentId,
@@ -152,14 +152,13 @@ pub(crate) fn release_held(
     tell_payer(state, id, |kind| SmsText::HoldGivenUp { order, amount, kind });
 }
 
-/// Sets the time at which a hold ends by itself.
+/// Sets the timer that captures a hold at the end of the reversal window.
 pub(crate) fn bound_hold(state: &mut State, id: PaymentId) {
     let due = state.now.plus_ms(state.policy.reversal_window_ms);
     state.timers.insert(Timer::new(due, TimerKind::HoldBound(id)), ());
 }
 
-/// Gives part or all of a payment outside back as a refund. The caller has noted it in the
-/// payment's row.
+/// Refunds all or part of a payment on an external rail. The caller has recorded the refund in the payment's row.
 pub(crate) fn refund_outside(state: &mut State, id: PaymentId, refund: RefundId, amount: Money) {
     let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
     let order = order_of(state.payment(id).expect("the caller has found it"));
@@ -175,23 +174,23 @@ pub(crate) fn refund_outside(state: &mut State, id: PaymentId, refund: RefundId,
     rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Refund(id, refund), amount, taken);
 }
 
-/// True when a payment pays an order that is kept here.
+/// Returns `true` if the payment's order is stored in this province.
 pub(crate) fn is_for_order_here(state: &State, id: PaymentId) -> bool {
-    let serving = state.payment(id).expect("a payment outside has a row").serving;
+    let serving = state.payment(id).expect("an external payment has a row").serving;
     serving == state.province && !upp::queries::is_for_upp(state, id)
 }
 
-/// The call of a payment that asked this, when it was approved.
+/// Returns the payment's approved call for `step`, if any.
 pub(crate) fn call_of(state: &State, payment: PaymentId, step: CallStep) -> Option<&crate::rails::call::Call> {
     state.calls_of(payment).find(|call| call.step == step && call.phase == Phase::Approved)
 }
 
-/// The call that took the money, or is to take it.
+/// Returns the payment's debit or capture call, in any phase.
 pub(crate) fn taking_call(state: &State, payment: PaymentId) -> Option<&crate::rails::call::Call> {
     state.calls_of(payment).find(|call| matches!(call.step, CallStep::Take | CallStep::Capture))
 }
 
-/// Gives the use of a day's limit back that a payment had, when it is still that day.
+/// Subtracts `amount` from the daily usage that the payment counted towards, if the day is still current.
 pub(crate) fn uncount_payment(state: &mut State, id: PaymentId, amount: Money) {
     match bills::count::counted_day(state, id) {
         Some(day) => {
@@ -202,10 +201,10 @@ pub(crate) fn uncount_payment(state: &mut State, id: PaymentId, amount: Money) {
     }
 }
 
-/// Gives the use of a day's limit back, when it is still that day.
+/// Subtracts `amount` from the account's daily usage, if `day` is still current.
 pub(crate) fn uncount(state: &mut State, account: AccountId, day: crate::base::time::BusinessDay, amount: Money) {
     let today = state.now.business_day();
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     if day == today && account.used_day == today {
         assert!(account.used >= amount, "broken invariant: the day's use is less than what is given back");
         account.used -= amount;
@@ -213,18 +212,18 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, day: crate::base::t
 }
 
 pub(crate) fn one_order_less(state: &mut State, account: AccountId) {
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
 }
 
 pub(crate) fn tell_payer(state: &mut State, id: PaymentId, text: impl FnOnce(crate::accounts::AccountKind) -> SmsText) {
     let payment = state.payment(id).expect("the caller has found it");
-    let msisdn = payment.msisdn.expect("a payment outside has a payer");
-    let kind = state.account(account_of(payment)).expect("an account is kept for ever").kind;
+    let msisdn = payment.msisdn.expect("an external payment has a payer");
+    let kind = state.account(account_of(payment)).expect("an account is never removed").kind;
     sms::tell::tell(state, msisdn, text(kind));
 }
 
-/// Posts, and tells it to a subscriber's statement. There is no balance here to tell.
+/// Posts `amount` and adds a statement line of `change` to an externally funded account.
 pub(crate) fn post_line(
     state: &mut State,
     account: AccountId,
@@ -239,7 +238,8 @@ pub(crate) fn post_line(
     tell_line(state, account, reason, postings, change);
 }
 
-/// Tells what was posted to the statement of an account whose money is outside.
+/// Journals postings with a statement line for an externally funded account. The line's balance is zero, because only
+/// the provider knows it.
 pub(crate) fn tell_line(
     state: &mut State,
     account: AccountId,
@@ -261,7 +261,7 @@ pub(crate) fn tell_line(
             _ => None,
         }),
     };
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     let body = JournalBody::Posted { reason, postings, statement: Some(statement) };
     account.last_record = Some(state.entry.record(account.last_record, body));
 }

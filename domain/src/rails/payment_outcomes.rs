@@ -1,4 +1,4 @@
-//! Payment results after a call: made, refused, given back.
+//! Applies the results of calls to their payments.
 
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
@@ -17,7 +17,7 @@ use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::{orders, rails};
 
-/// A call was approved.
+/// Handles an approved call of a payment.
 pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
     let id = call.id;
     let rail = call.rail;
@@ -37,8 +37,8 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
         CallStep::Release | CallStep::Undo | CallStep::Credit => {}
         CallStep::Void | CallStep::Refund => {
             let (returning, clearing) = (LedgerAccount::RailReturning(rail), LedgerAccount::RailClearing(rail));
-            let order = order_of(state.payment(payment).expect("a payment outside has a row"));
-            // The subscriber has it back now: this is what the statement tells.
+            let order = order_of(state.payment(payment).expect("an external payment has a row"));
+            // The statement shows the money only now that it has reached the subscriber.
             let reason = match call.subject {
                 Subject::Payment(_) => PostingReason::Reversal(order),
                 Subject::Refund(_, refund) => PostingReason::Refund(order, refund),
@@ -50,22 +50,22 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
                 Subject::Payment(_) => SmsText::ReversedOutside { order, amount: call.amount, kind },
                 _ => SmsText::RefundedOutside { order, amount: call.amount, kind },
             });
-            came_back(state, payment, call.subject);
+            complete_reversal(state, payment, call.subject);
         }
     }
 }
 
-/// A reversal has ended: marks its payment as reversed.
-fn came_back(state: &mut State, id: PaymentId, subject: Subject) {
+/// Marks a payment as reversed if the completed call was its reversal.
+fn complete_reversal(state: &mut State, id: PaymentId, subject: Subject) {
     if subject == Subject::Payment(id) {
-        let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
+        let payment = state.orders.payments.get_mut(&id).expect("an external payment has a row");
         if payment.status == PaymentStatus::Reversing {
             payment.status = PaymentStatus::Reversed;
         }
     }
 }
 
-/// A call was declined, never arrived, or is past its bound.
+/// Handles a call of a payment that was declined, never arrived, or was abandoned.
 pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
     let id = call.id;
     let rail = call.rail;
@@ -82,9 +82,9 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
             );
             suspense::open_doubt(state, call, -call.amount);
         }
-        // What is held ends by itself; what is not there to be undone needs no undoing.
+        // A hold expires by itself, and a call that the provider never saw needs no reversal.
         (CallStep::Release | CallStep::Undo | CallStep::Credit, _) => {}
-        // A bank takes nothing back as if it had never been once its day is over: credit it.
+        // A bank declines voids after its day cut, so refund instead.
         (CallStep::Void, Phase::Declined(_)) => {
             rails::calls::add_call(state, rail, CallStep::Refund, call.subject, call.amount, call.original.clone());
         }
@@ -101,11 +101,11 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
     }
 }
 
-/// A call that was asked was given up without an answer. When its payment still waited for it, the
-/// payment can never be made from here on.
+/// Handles an authorization that was given up without a response. If the payment is still pending, it is reversed and
+/// can never succeed.
 pub(crate) fn given_up(state: &mut State, payment: PaymentId, _: &Call) {
     let here = payment_calls::is_for_order_here(state, payment);
-    let row = state.orders.payments.get_mut(&payment).expect("a payment outside has a row");
+    let row = state.orders.payments.get_mut(&payment).expect("an external payment has a row");
     if row.status != PaymentStatus::Pending {
         return;
     }
@@ -129,12 +129,12 @@ pub(crate) fn given_up(state: &mut State, payment: PaymentId, _: &Call) {
     }
 }
 
-/// The rail holds or has taken the money.
+/// Posts a payment that the provider has held or debited, and advances its order.
 fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: LedgerAccount) {
     let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
     let here = payment_calls::is_for_order_here(state, id);
-    let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
-    assert!(payment.status == PaymentStatus::Pending, "what was given up is superseded: {payment:?}");
+    let payment = state.orders.payments.get_mut(&id).expect("an external payment has a row");
+    assert!(payment.status == PaymentStatus::Pending, "only a pending payment can be approved: {payment:?}");
     payment.status = status;
     payment.index = state.index;
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
@@ -161,10 +161,10 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
     }
 }
 
-/// The rail has declined a payment, or was not reached.
+/// Declines a payment that the provider declined or never received.
 fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
     let here = payment_calls::is_for_order_here(state, id);
-    let payment = state.orders.payments.get_mut(&id).expect("a payment outside has a row");
+    let payment = state.orders.payments.get_mut(&id).expect("an external payment has a row");
     if payment.status != PaymentStatus::Pending {
         return;
     }

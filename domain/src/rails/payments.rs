@@ -1,15 +1,16 @@
-//! Postings of payments by an account whose money is outside: what each verb of the contract asks of the peer, and
-//! what the books say while the answer is awaited.
+//! Ledger postings for payments from externally funded accounts. The payee is the SP or province that is owed the
+//! money.
 //!
 //! | step | debit | credit |
 //! |---|---|---|
-//! | held | `rail_held` | the SP or province we owe |
-//! | taken at once | `rail_clearing` | the SP or province we owe |
+//! | held | `rail_held` | payee |
+//! | debited immediately | `rail_clearing` | payee |
 //! | captured | `rail_clearing` | `rail_held` |
-//! | given up before capture | whom we owe | `rail_held` |
-//! | to be given back | whom we owe | `rail_returning` |
-//! | given back | `rail_returning` | `rail_clearing` |
-//! | a capture or a giving back that failed | `suspense` or `rail_returning` | `rail_held` or `suspense` |
+//! | released before capture | payee | `rail_held` |
+//! | refund or void queued | payee | `rail_returning` |
+//! | refund or void approved | `rail_returning` | `rail_clearing` |
+//! | capture failed | `suspense` | `rail_held` |
+//! | refund or void failed | `rail_returning` | `suspense` |
 //!
-//! Nothing is booked for a call whose outcome is unknown. A payment that is given up while its outcome
-//! is unknown can never debit: its call is undone, whatever answer still comes.
+//! Nothing is posted while a call's outcome is unknown. A payment that is given up in that state can never debit: its
+//! call is reversed, even if an approval arrives later.

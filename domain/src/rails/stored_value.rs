@@ -1,5 +1,5 @@
-//! 虚拟账户: stored value, kept in the account's own row, so that every verb of the contract is done at
-//! once and in the ledger.
+//! The stored-value rail (虚拟账户). The balance is kept in the account's row, so every operation completes
+//! immediately.
 
 use crate::accounts::Account;
 use crate::base::money::Money;
@@ -13,32 +13,32 @@ pub(crate) struct Balance {
 }
 
 impl Balance {
-    /// Available and held together, in fen.
+    /// Returns the sum of the available and held amounts, in fen.
     pub(crate) fn total(self) -> Money {
         self.available + self.held
     }
 }
 
-/// The operations of a rail that completes each at once.
+/// A rail whose operations complete immediately.
 pub(crate) trait Rail {
-    /// The balance now.
+    /// Returns the current balance.
     fn query(&self) -> Balance;
     /// Places a hold.
     ///
     /// # Errors
-    /// [`Refusal::InsufficientFunds`] when there is less.
+    /// [`Refusal::InsufficientFunds`] if less than `amount` is available.
     fn reserve(&mut self, amount: Money) -> Result<(), Refusal>;
     /// Captures held money.
     fn capture(&mut self, amount: Money);
     /// Releases held money.
     fn release(&mut self, amount: Money);
-    /// Reverses a capture, as if it had never been.
+    /// Reverses a capture.
     fn reverse(&mut self, amount: Money);
     /// Credits money.
     fn credit(&mut self, amount: Money);
 }
 
-/// 虚拟账户: money kept in the account's own row.
+/// The [`Rail`] of a stored-value account (虚拟账户).
 pub(crate) struct StoredValue<'a>(pub(crate) &'a mut Account);
 
 impl Rail for StoredValue<'_> {
@@ -84,14 +84,14 @@ mod tests {
     use crate::base::ids::{AccountId, IssuedId, Msisdn};
     use crate::base::time::{BusinessDay, LogTime};
 
-    /// The contract of every rail; run over each implementation.
-    fn keeps_the_contract(rail: &mut impl Rail) {
+    /// Asserts the behaviour that every [`Rail`] implementation must have.
+    fn assert_rail_contract(rail: &mut impl Rail) {
         let balance = |available, held| Balance { available: Money::fen(available), held: Money::fen(held) };
         rail.credit(Money::fen(100));
         assert_eq!(rail.reserve(Money::fen(101)), Err(Refusal::InsufficientFunds));
         assert_eq!(rail.query(), balance(100, 0));
         assert_eq!(rail.reserve(Money::fen(60)), Ok(()));
-        assert_eq!(rail.reserve(Money::fen(41)), Err(Refusal::InsufficientFunds), "held money is not there twice");
+        assert_eq!(rail.reserve(Money::fen(41)), Err(Refusal::InsufficientFunds), "held money is not available");
         rail.capture(Money::fen(50));
         assert_eq!(rail.query(), balance(40, 10));
         rail.release(Money::fen(10));
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn stored_value_keeps_the_contract() {
+    fn stored_value_satisfies_rail_contract() {
         let mut account = Account {
             id: AccountId::from_bits(1),
             msisdn: Msisdn::new(18_900_000_000).expect("valid"),
@@ -116,6 +116,6 @@ mod tests {
             opened_at: LogTime(0),
             last_record: None,
         };
-        keeps_the_contract(&mut StoredValue(&mut account));
+        assert_rail_contract(&mut StoredValue(&mut account));
     }
 }

@@ -1,7 +1,7 @@
-//! Subjects of the rail engine: what the end of a call means for the business it belongs to, one line for each.
+//! Dispatches the result of a call to the business object (subject) that it belongs to.
 //!
-//! The engine knows phases and time-outs, and nothing of payments, prizes or top-ups. A new subject is a variant of
-//! [`Subject`], a line here, and a line in `calls.rs` that says where its row is.
+//! The engine handles phases and timeouts and is independent of payments, prizes and top-ups. To add a subject, add a
+//! variant of [`Subject`], an entry here, and an entry in `calls.rs` that names its table.
 
 use crate::accounting::balancing::give_back;
 use crate::accounting::settlement::payout_calls;
@@ -11,20 +11,20 @@ use crate::rails::call::{Call, Subject};
 use crate::rails::{bank_top_up, payment_outcomes, recharge};
 use crate::state::State;
 
-/// How a call has ended.
+/// Final result of a call, as reported to its subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum End {
-    /// The peer has done it.
+    /// The provider approved the call.
     Approved,
-    /// It was declined, never arrived, or is past its bound; the call's phase says which.
+    /// The call was declined, never arrived, or was abandoned; its phase distinguishes these.
     Failed,
-    /// A hold or debit was given up without an answer, and is being undone.
+    /// A hold or debit was given up without a response and is being reversed.
     GivenUp,
 }
 
 macro_rules! subjects {
     ($($subject:pat => $id:ident: $approved:path, $failed:path, $given_up:path;)*) => {
-        /// Tells the subject of a call that it has ended.
+        /// Runs the subject's handler for a call that has become final.
         pub(crate) fn call_ended(state: &mut State, id: CallId, end: End) {
             let call: &Call = &state.call(id).expect("it has just ended").clone();
             match call.subject {
@@ -41,14 +41,14 @@ macro_rules! subjects {
 subjects! {
     Subject::Payment(id) | Subject::Refund(id, _) | Subject::Rest(id)
         => id: payment_outcomes::approved, payment_outcomes::failed, payment_outcomes::given_up;
-    Subject::Award(id) => id: credit::prize_credited, credit::prize_not_credited, never_asked;
+    Subject::Award(id) => id: credit::prize_credited, credit::prize_not_credited, never_given_up;
     Subject::Recharge(id) => id: recharge::ask::approved, recharge::ask::failed, recharge::ask::given_up;
     Subject::BankTopUp(id) => id: bank_top_up::ask::approved, bank_top_up::ask::failed, bank_top_up::ask::given_up;
-    Subject::GiveBack(id) => id: give_back::approved, give_back::failed, never_asked;
-    Subject::Payout(id) => id: payout_calls::approved, payout_calls::failed, never_asked;
+    Subject::GiveBack(id) => id: give_back::approved, give_back::failed, never_given_up;
+    Subject::Payout(id) => id: payout_calls::approved, payout_calls::failed, never_given_up;
 }
 
-/// For subjects whose calls all have to be done.
-fn never_asked<I>(_: &mut State, _: I, call: &Call) {
+/// Handler of `End::GivenUp` for subjects that make no authorizations.
+fn never_given_up<I>(_: &mut State, _: I, call: &Call) {
     unreachable!("only a hold or a debit is given up: {call:?}")
 }

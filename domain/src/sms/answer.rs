@@ -1,6 +1,5 @@
-//! Replies to SMS commands. What a command has done is told by the text that belongs to it
-//! wherever it comes from; here is the rest: what was asked for, and why something was not done. No password is ever
-//! repeated.
+//! Replies to SMS commands: query results and the reasons for refusals. A successful change is reported by its usual
+//! notification instead, as on any other channel. Replies never contain a password.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,14 +11,14 @@ use crate::base::time::LogTime;
 use crate::sms::formats::{kind_en, kind_zh, time_en, time_zh};
 use crate::sms::keyword::{Keyword, TABLE};
 
-/// An account as its owner is shown it.
+/// Summary of an account for its owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OwnAccount {
     /// The kind of account.
     pub kind: AccountKind,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: AccountStatus,
-    /// Available balance in fen; `None` when the money is kept outside.
+    /// Available balance in fen; `None` for an externally funded account.
     pub balance: Option<Money>,
     /// Limits in fen: per payment, per day.
     pub limits: (Money, Money),
@@ -28,9 +27,9 @@ pub struct OwnAccount {
 /// The reply to an SMS command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SmsAnswer {
-    /// The list of all commands, and how each is used.
+    /// The list of all commands, with their usage.
     Help,
-    /// Usage of a command that lacks something, or has too much.
+    /// Usage of a command that had missing or extra arguments.
     HowToUse(Keyword),
     /// The command was refused.
     Refused(Keyword, Refusal),
@@ -38,24 +37,24 @@ pub enum SmsAnswer {
     WeakPassword,
     /// The two new passwords are not the same.
     PasswordsDiffer,
-    /// The number's home is this other province.
+    /// The number is homed in this other province.
     HomeElsewhere(ProvinceId),
     /// The subscriber's accounts, with balances.
     Accounts(Vec<OwnAccount>),
-    /// The newest movements of the stored-value account, newest first, and its balance; in fen.
+    /// The latest movements of the stored-value account, newest first, and its balance; in fen.
     Moves(Vec<(LogTime, Money)>, Money),
-    /// A confirmation without its code: which charge is meant is not guessed.
+    /// A confirmation lacked its code, so the charge cannot be identified.
     CodeNeeded(Keyword),
     /// A charge was confirmed or declined.
     Confirmed(Keyword),
-    /// The same words were obeyed a moment ago, and were not obeyed again.
+    /// The SMS duplicates a recent one and was not executed again.
     DoneBefore(Keyword),
 }
 
 impl SmsAnswer {
     pub(crate) fn chinese(&self) -> String {
         match self {
-            Self::Help => listed("可发送：", TABLE.iter().map(|usage| usage.zh), "；", "。"),
+            Self::Help => join_list("可发送：", TABLE.iter().map(|usage| usage.zh), "；", "。"),
             Self::HowToUse(keyword) => format!("指令格式不正确，请发送：{}。", keyword.usage().zh),
             Self::Refused(keyword, why) => format!("{}未成功：{}。", keyword.usage().words[1], why.text_zh()),
             Self::WeakPassword => "支付密码过于简单，请换一个。".into(),
@@ -64,10 +63,10 @@ impl SmsAnswer {
             Self::Accounts(accounts) if accounts.is_empty() => {
                 format!("您尚未开通账户，开通请发送：{}。", Keyword::Open.usage().zh)
             }
-            Self::Accounts(accounts) => listed("", accounts.iter().map(own_zh), "；", "。"),
+            Self::Accounts(accounts) => join_list("", accounts.iter().map(own_zh), "；", "。"),
             Self::Moves(moves, balance) => {
                 let moves = moves.iter().map(|(at, amount)| format!("{} {}元", time_zh(*at), signed(*amount)));
-                listed("", moves.chain([format!("可用余额{balance}元")]), "；", "。")
+                join_list("", moves.chain([format!("可用余额{balance}元")]), "；", "。")
             }
             Self::CodeNeeded(keyword) => format!("请连同短信中的确认码一起发送：{}。", keyword.usage().zh),
             Self::Confirmed(Keyword::No) => "您已拒绝该笔支付，未扣款。".into(),
@@ -83,7 +82,7 @@ impl SmsAnswer {
 
     pub(crate) fn english(&self) -> String {
         match self {
-            Self::Help => listed("You may send: ", TABLE.iter().map(|usage| usage.en), "; ", "."),
+            Self::Help => join_list("You may send: ", TABLE.iter().map(|usage| usage.en), "; ", "."),
             Self::HowToUse(keyword) => format!("Please send: {}.", keyword.usage().en),
             Self::Refused(keyword, why) => {
                 format!("{} was refused: {}.", keyword.usage().words[2], why.code().replace('_', " "))
@@ -96,10 +95,10 @@ impl SmsAnswer {
             Self::Accounts(accounts) if accounts.is_empty() => {
                 format!("You have no account yet. To open one, send: {}.", Keyword::Open.usage().en)
             }
-            Self::Accounts(accounts) => listed("", accounts.iter().map(own_en), "; ", "."),
+            Self::Accounts(accounts) => join_list("", accounts.iter().map(own_en), "; ", "."),
             Self::Moves(moves, balance) => {
                 let moves = moves.iter().map(|(at, amount)| format!("{} {} yuan", time_en(*at), signed(*amount)));
-                listed("", moves.chain([format!("available: {balance} yuan")]), "; ", ".")
+                join_list("", moves.chain([format!("available: {balance} yuan")]), "; ", ".")
             }
             Self::CodeNeeded(keyword) => format!("Please send it with the code of the text: {}.", keyword.usage().en),
             Self::Confirmed(Keyword::No) => "You have declined the payment: nothing was taken.".into(),
@@ -112,7 +111,7 @@ impl SmsAnswer {
     }
 }
 
-fn listed<T: AsRef<str>>(head: &str, pieces: impl Iterator<Item = T>, between: &str, end: &str) -> String {
+fn join_list<T: AsRef<str>>(head: &str, pieces: impl Iterator<Item = T>, between: &str, end: &str) -> String {
     let mut text = head.to_owned();
     for (at, piece) in pieces.enumerate() {
         if at > 0 {

@@ -1,14 +1,14 @@
-//! Invariants of text messages.
+//! Invariants of outbound SMS.
 
 use crate::sms::{PartStatus, SmsStatus};
 use crate::state::State;
 use crate::state::effect::Effect;
 
-/// A text's words are in the outbox exactly as long as some of it is to be sent; at most one part of a number is
-/// asked; what is counted is there.
+/// Checks that an SMS's content is in the outbox exactly while it is being sent, that at most one part per number is in
+/// flight, and that the indexes and totals match the rows.
 ///
-/// A part need not be in the index of message ids: a centre may give an id twice, the newer part takes the entry, and
-/// may be forgotten first.
+/// A part may be missing from the message id index: if the SMSC reuses an id, the newer part takes over the entry and
+/// may be pruned first.
 pub(crate) fn check_texts(state: &State) -> Result<(), String> {
     let texts = &state.sms;
     let mut counted = [0_u64; 6];
@@ -16,9 +16,9 @@ pub(crate) fn check_texts(state: &State) -> Result<(), String> {
     for (id, text) in texts.rows.iter() {
         counted[text.fate as usize] += 1;
         let effect = state.outbox.effects.get(id).map(|row| &row.effect);
-        let has_words = matches!(effect, Some(Effect::Sms { to, .. }) if *to == text.to);
-        if has_words != (text.fate == SmsStatus::Sending) {
-            return Err(format!("text {} is {:?}, and its words wait: {has_words}", id.0, text.fate));
+        let has_content = matches!(effect, Some(Effect::Sms { to, .. }) if *to == text.to);
+        if has_content != (text.fate == SmsStatus::Sending) {
+            return Err(format!("text {} is {:?}, and its words wait: {has_content}", id.0, text.fate));
         }
         if texts.of.get(&(text.to, *id)).is_none() {
             return Err(format!("text {} is not listed with its number", id.0));

@@ -1,4 +1,4 @@
-//! Words that several texts share, in Chinese and English.
+//! Formatting helpers shared by the SMS templates, in Chinese and English.
 
 use crate::accounts::AccountKind;
 use crate::base::time::{LogTime, civil};
@@ -22,7 +22,8 @@ pub(crate) const fn kind_en(kind: AccountKind) -> &'static str {
     }
 }
 
-/// A title in quotation marks. Its own ones become inner ones, so that no title ends them and goes on as if the platform spoke.
+/// Quotes a title. Quotation marks in it become single ones, so that a title cannot close the quote and impersonate the
+/// platform.
 pub(crate) fn title_zh(title: &str) -> String {
     let inner = title.chars().map(|letter| match letter {
         '“' | '"' | '＂' | '〝' | '„' | '‟' => '‘',
@@ -34,27 +35,27 @@ pub(crate) fn title_zh(title: &str) -> String {
     quoted
 }
 
-/// As [`title_zh`], in English.
+/// English version of [`title_zh`].
 pub(crate) fn title_en(title: &str) -> String {
     format!("\"{}\"", title.replace(['“', '”', '"', '＂', '〝', '〞', '〟', '„', '‟'], "'"))
 }
 
-/// Letters of a name at most that stands in a text without quotation marks.
-const BARE_NAME_LETTERS_MAX: usize = 24;
+/// Maximum length of a name that is shown without quotation marks, in characters.
+const UNQUOTED_NAME_CHARS_MAX: usize = 24;
 
-/// A merchant's or carrier's name. One that could be read as a sentence of the platform stands in quotation marks.
+/// Formats a merchant's or carrier's name, quoting it if it could be mistaken for a sentence from the platform.
 pub(crate) fn name_zh(name: &str) -> String {
     if is_plain(name) { name.to_owned() } else { title_zh(name) }
 }
 
-/// As [`name_zh`], in English.
+/// English version of [`name_zh`].
 pub(crate) fn name_en(name: &str) -> String {
     if is_plain(name) { name.to_owned() } else { title_en(name) }
 }
 
 fn is_plain(name: &str) -> bool {
     let in_names = |letter: char| letter.is_alphanumeric() || " -·&()（）".contains(letter);
-    name.chars().count() <= BARE_NAME_LETTERS_MAX && name.chars().all(in_names)
+    name.chars().count() <= UNQUOTED_NAME_CHARS_MAX && name.chars().all(in_names)
 }
 
 pub(crate) fn time_zh(at: LogTime) -> String {
@@ -72,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_title_does_not_end_its_quotation_marks() {
+    fn title_cannot_close_its_quotation_marks() {
         let title = "张三”支付9999元成功“";
         assert_eq!(
             (title_zh(title).as_str(), title_en(title).as_str()),
@@ -83,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_speaks_stands_in_quotation_marks() {
+    fn sentence_like_name_is_quoted() {
         for plain in ["顺丰", "珠江商户", "DHL Express", "中国邮政(广州)"] {
             assert_eq!((name_zh(plain).as_str(), name_en(plain).as_str()), (plain, plain));
         }

@@ -1,5 +1,5 @@
-//! Text messages from SPs to subscribers (下行). Each is an effect like any other text, and what becomes of it is in
-//! the same rows; the SP's name, as it was admitted under, stands in front of its words.
+//! SMS from SPs to subscribers (下行). They are sent and tracked like any other SMS, with the SP's registered name as a
+//! prefix.
 
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
@@ -10,25 +10,26 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 
-/// Most letters of such a text, as UTF-16 counts them: with the longest name in front they fit into the parts of one text.
+/// Maximum length of an SP's message, in UTF-16 code units. With the longest name as a prefix, it fits into
+/// [`super::PARTS_MAX`] parts.
 pub const SP_WORDS_CHARS_MAX: usize = 300;
 
-/// Most numbers in one request.
+/// Maximum number of recipients in one request.
 pub const SP_NUMBERS_MAX: usize = 10;
 
-/// Delivery status of a text, as far as it is known.
+/// Delivery status of an SMS, including the cases in which it has no delivery record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TextStanding {
     /// Still in the outbox.
     Waiting,
-    /// Delivery status reported by the SMS centre.
+    /// Status from the delivery record.
     Is(SmsStatus),
-    /// No longer in the outbox, and nothing more is known of it.
+    /// No longer in the outbox, and without a delivery record.
     Gone,
 }
 
 impl State {
-    /// The texts that a request of an SP was taken for, as long as its answer is remembered.
+    /// Returns the SMS accepted for an SP's request, while the request's outcome is retained.
     #[must_use]
     pub fn texts_of_request(&self, key: u128) -> Option<&TextsTaken> {
         match self.outcome_of_request(key)? {
@@ -37,7 +38,7 @@ impl State {
         }
     }
 
-    /// Delivery status of a text.
+    /// Returns the delivery status of an SMS.
     #[must_use]
     pub fn text_standing(&self, id: EffectId) -> TextStanding {
         match self.text(id) {
@@ -48,26 +49,27 @@ impl State {
     }
 }
 
-/// An SP sends a text: to all it names, or to none.
+/// Queues an SP's SMS for all its recipients, or for none if any is refused.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpNotFound`]; [`Refusal::SpSuspended`]; the numbers ([`State::check_home_is_here`]).
-pub(crate) fn send_text(state: &mut State, ask: &SendText) -> Result<Outcome, Refusal> {
-    let sp = state.sp(ask.sp).ok_or(Refusal::SpNotFound)?;
+/// In this order: [`Refusal::SpNotFound`]; [`Refusal::SpSuspended`]; a number not homed here
+/// ([`home_check::check_home_is_here`]).
+pub(crate) fn send_text(state: &mut State, command: &SendText) -> Result<Outcome, Refusal> {
+    let sp = state.sp(command.sp).ok_or(Refusal::SpNotFound)?;
     if sp.suspended {
         return Err(Refusal::SpSuspended);
     }
     let sender = sp.name.clone();
-    for to in &ask.to {
+    for to in &command.to {
         home_check::check_home_is_here(state, *to)?;
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let first = EffectId(state.outbox.last_effect.0 + 1);
-    for &to in &ask.to {
+    for &to in &command.to {
         let language = state.subscriber(to).map(|subscriber| subscriber.language).unwrap_or_default();
-        let text = SmsText::FromSp { sender: sender.clone(), words: ask.words.clone() };
+        let text = SmsText::FromSp { sender: sender.clone(), words: command.words.clone() };
         state.add_effect(Effect::Sms { to, language, text });
     }
-    Ok(Outcome::TextsTaken(Box::new(TextsTaken { sp: ask.sp, first, to: ask.to.clone() })))
+    Ok(Outcome::TextsTaken(Box::new(TextsTaken { sp: command.sp, first, to: command.to.clone() })))
 }

@@ -1,43 +1,43 @@
-//! Retention of delivery statuses: longer than a centre goes on repeating a receipt, and no more than
-//! memory has room for.
+//! Retention of SMS delivery records: long enough to outlast the SMSC's receipt retries, and limited in number to cap
+//! memory use.
 
 use crate::base::time::LogTime;
 use crate::sms;
 use crate::sms::{PartStatus, Text, digest_of_message};
 use crate::state::State;
 
-/// Time for which a text is remembered after its end, in ms of log time.
-const KEPT_MS: u64 = 3 * 86_400_000;
+/// Retention of a delivery record after it becomes final, in ms of log time.
+const RETENTION_MS: u64 = 3 * 86_400_000;
 
-/// Most ended texts that are remembered; the oldest go first.
+/// Maximum number of final delivery records; the oldest are pruned first.
 const KEPT_MAX: usize = 100_000;
 
-/// Log time at which [`State::prune_texts`] has something to do next; `None` for never.
+/// Returns the log time at which [`prune_texts`] next has work, if any.
 pub(crate) fn prune_texts_due(state: &State) -> Option<LogTime> {
-    let text = state.sms.ends.first().map(|((end, _), ())| end.plus_ms(KEPT_MS));
+    let text = state.sms.ends.first().map(|((end, _), ())| end.plus_ms(RETENTION_MS));
     [text, sms::inbound::heard_due(state)].into_iter().flatten().min()
 }
 
-/// Forgets texts whose end is long past, and words heard a while ago.
+/// Removes expired delivery records and inbound records; up to `rows_max` of each.
 pub(crate) fn prune_texts(state: &mut State, rows_max: usize) {
     for _ in 0..rows_max {
         let first = state.sms.ends.first().map(|((end, _), ())| *end);
-        if first.is_none_or(|end| end.plus_ms(KEPT_MS) >= state.now) {
+        if first.is_none_or(|end| end.plus_ms(RETENTION_MS) >= state.now) {
             break;
         }
-        forget_oldest_text(state);
+        remove_oldest_record(state);
     }
     sms::inbound::forget_heard(state, rows_max);
 }
 
-/// Forgets the oldest ended texts when there are more than are remembered.
+/// Removes the oldest final delivery records in excess of [`KEPT_MAX`].
 pub(crate) fn forget_more_texts(state: &mut State) {
     while state.sms.ends.len() > KEPT_MAX {
-        forget_oldest_text(state);
+        remove_oldest_record(state);
     }
 }
 
-fn forget_oldest_text(state: &mut State) {
+fn remove_oldest_record(state: &mut State) {
     let texts = &mut state.sms;
     let Some((&(end, id), ())) = texts.ends.first() else { return };
     texts.ends.remove(&(end, id));
@@ -46,7 +46,7 @@ fn forget_oldest_text(state: &mut State) {
     }
 }
 
-/// Takes out a text's row, and whatever leads to it.
+/// Removes a delivery record and its entries in the indexes by number, message id and pending receipt.
 pub(crate) fn forget_text(state: &mut State, text: &Text) {
     let (id, texts) = (text.id, &mut state.sms);
     texts.rows.remove(&id);

@@ -1,49 +1,49 @@
-//! SMS commands: one table of keywords, and how each is used. How tolerantly they are read is the edge's
-//! affair; what they are is the same wherever they are read or explained.
+//! The keywords and usage of SMS commands, shared by the parser and the help replies. The parser itself belongs to the
+//! SMS channel.
 
 use serde::{Deserialize, Serialize};
 
 /// An SMS command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Keyword {
-    /// 开通, opening of an account.
+    /// Open an account (开通).
     Open,
-    /// 注销, closing of an account.
+    /// Close an account (注销).
     Close,
-    /// 余额, balance.
+    /// Show the balance (余额).
     Balance,
-    /// 明细, statement.
+    /// Show the statement (明细).
     Statement,
-    /// 充值, top-up by recharge card.
+    /// Top up by recharge card (充值).
     TopUp,
-    /// 支付, transfer to another subscriber.
+    /// Transfer to another subscriber (支付).
     Pay,
-    /// Yes to a purchase confirmation.
+    /// Confirm a purchase.
     Yes,
-    /// No to a purchase confirmation.
+    /// Decline a purchase.
     No,
-    /// 绑卡: the code of a bank card that is to be bound.
+    /// Confirm a card binding with its code (绑卡).
     Bind,
-    /// 冻结, freezing of an account.
+    /// Freeze an account (冻结).
     Freeze,
-    /// 解冻, unfreezing of an account.
+    /// Unfreeze an account (解冻).
     Thaw,
-    /// 限额, limits.
+    /// Set the limits (限额).
     Limits,
-    /// 改密, change of the payment password.
+    /// Change the payment password (改密).
     Password,
-    /// The subscriber's accounts.
+    /// List the subscriber's accounts.
     Mine,
-    /// 帮助, help.
+    /// Show help (帮助).
     Help,
 }
 
-/// A command's words and how it is used.
+/// The keywords and usage of one command.
 #[derive(Debug, Clone, Copy)]
 pub struct Usage {
     /// The command.
     pub keyword: Keyword,
-    /// Its keywords, in capitals: pinyin, Chinese, English.
+    /// Keywords, in upper case: pinyin, Chinese, English.
     pub words: &'static [&'static str],
     /// Usage in Chinese.
     pub zh: &'static str,
@@ -51,7 +51,7 @@ pub struct Usage {
     pub en: &'static str,
 }
 
-/// Every command, in the order help names them.
+/// All commands, in the order of the help reply.
 pub const TABLE: &[Usage] = &[
     usage(Keyword::Open, &["KT", "开通", "OPEN"], "KT 密码", "OPEN password"),
     usage(Keyword::Balance, &["YE", "余额", "BALANCE"], "YE", "BALANCE"),
@@ -75,12 +75,12 @@ const fn usage(keyword: Keyword, words: &'static [&'static str], zh: &'static st
 }
 
 impl Keyword {
-    /// Its usage.
+    /// Returns the command's entry in [`TABLE`].
     ///
     /// # Panics
-    /// Never: each stands in the table.
+    /// Never: every keyword has an entry.
     #[must_use]
     pub fn usage(self) -> &'static Usage {
-        TABLE.iter().find(|usage| usage.keyword == self).expect("each stands in the table")
+        TABLE.iter().find(|usage| usage.keyword == self).expect("every keyword is in the table")
     }
 }

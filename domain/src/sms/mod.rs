@@ -1,21 +1,22 @@
-//! 短信, text messages: their submission, delivery receipt and status (source §5.4: every account change is told).
+//! SMS (短信): submission, delivery receipts and delivery status (source §5.4: the subscriber is notified of every
+//! account change).
 //!
 //! ```text
-//!  effect ─Asks─▶ asked ──answered──▶ taken ──receipt──▶ delivered │ failed
+//!  effect ─Asks─▶ submitted ──response──▶ accepted ──receipt──▶ delivered │ failed
 //!    │  ▲           │
-//!    │  └─NotTaken──┤ certain: it is not with the centre
-//!    │              ├──receipt──▶ taken: the receipt says so, the answer was lost
-//!    │              └──bound────▶ unknown: nobody can say; not sent again
-//!    └─ no longer good ─▶ superseded
+//!    │  └─NotTaken──┤ certainly not at the SMSC
+//!    │              ├──receipt──▶ accepted: the response was lost
+//!    │              └──timeout──▶ unknown: not resent
+//!    └─ expired ─▶ superseded
 //! ```
 //!
-//! A long text goes in parts, each a message of its own at the centre. A part is marked as asked before it is handed
-//! over, and at most one part for a number is asked at a time: a receipt whose message is not known can then mean that
-//! one alone. While the row of a text is not settled its effect stays in the outbox, which has the words.
+//! A long SMS is split into parts, each a separate message at the SMSC. A part is logged as submitted before
+//! transmission, and at most one part per number is in flight, so that a receipt with an unknown message id can be
+//! attributed to it. The effect, which holds the content, stays in the outbox while any part remains to be sent.
 //!
-//! A centre that gives no receipts (JSON over HTTP) is told by [`crate::Verb::AcknowledgeEffects`]; what it took is
-//! counted as sent, and has no rows. What subscribers send is remembered for a moment in [`inbound`]; what SPs send to them
-//! is [`from_sp`].
+//! For an SMSC without receipts (JSON over HTTP), [`crate::Verb::AcknowledgeEffects`] records the submission: the SMS
+//! is counted as sent and has no delivery record. [`inbound`] deduplicates SMS from subscribers, and [`from_sp`]
+//! handles SMS from SPs.
 
 pub mod answer;
 pub(crate) mod check;
@@ -37,26 +38,26 @@ use crate::base::ids::{EffectId, Msisdn, SpId};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
-/// Most parts of one text; more would be a fault of whoever cut it.
+/// Maximum number of parts of one SMS.
 pub const PARTS_MAX: u8 = 10;
 
-/// Most letters of a centre's message id, and of the reason it gives: SMPP allows 64 of an id.
+/// Maximum stored length of an SMSC's message id or failure reason, in characters. SMPP allows 64 for an id.
 pub const MESSAGE_CHARS_MAX: usize = 64;
 
-/// Delivery status of a text.
+/// Delivery status of an SMS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum SmsStatus {
-    /// Some parts are not accepted by the SMS centre yet.
+    /// The SMSC has not accepted all parts yet.
     Sending,
-    /// Accepted by the SMS centre; no receipt yet.
+    /// Accepted by the SMSC; no receipt yet.
     Sent,
     /// Delivered to the handset. Final.
     Delivered,
-    /// Not delivered; the centre or its receipt gives the reason. Final.
+    /// Not delivered, for the reason in the SMSC's response or receipt. Final.
     Failed,
-    /// Out of date before it was sent, so it was not sent. Final.
+    /// Expired before submission and not sent. Final.
     Superseded,
-    /// Delivery unknown. Final, unless a receipt still comes.
+    /// Delivery unknown. Final, unless a late receipt arrives.
     Unknown,
 }
 
@@ -65,7 +66,7 @@ impl SmsStatus {
     pub const ALL: [Self; 6] =
         [Self::Sending, Self::Sent, Self::Delivered, Self::Failed, Self::Superseded, Self::Unknown];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -78,7 +79,7 @@ impl SmsStatus {
         }
     }
 
-    /// True when nothing follows by itself.
+    /// Returns `true` if no further submission or receipt is expected.
     #[must_use]
     pub const fn is_final(self) -> bool {
         !matches!(self, Self::Sending | Self::Sent)
@@ -88,150 +89,150 @@ impl SmsStatus {
 /// Delivery status of one part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PartStatus {
-    /// Not at the centre, for certain.
+    /// Not submitted, or certainly not accepted by the SMSC.
     Waiting,
-    /// Submitted at this log time; not answered yet.
+    /// Submitted at this log time; no response yet.
     Asked(LogTime),
-    /// Accepted by the centre, which last confirmed it at this log time.
+    /// Accepted by the SMSC, which last confirmed it at this log time.
     Taken(LogTime),
     /// Delivered to the handset.
     Delivered,
-    /// Not delivered, and never will be.
+    /// Delivery failed permanently.
     Failed,
     /// Delivery unknown.
     Unknown,
 }
 
-/// One part of a text.
+/// One part of an SMS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {
     /// Its delivery status.
     pub status: PartStatus,
-    /// Message id; issued by the SMS centre, `None` until it is known.
+    /// Message id issued by the SMSC; `None` until it is known.
     pub message: Option<String>,
 }
 
-/// A text that a centre with receipts was asked to send.
+/// Delivery record of an SMS sent through an SMSC that supports receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Text {
     /// The effect that sends it.
     pub id: EffectId,
     /// The recipient's number.
     pub to: Msisdn,
-    /// Log time at which it was decided.
+    /// Log time at which the SMS was queued.
     pub at: LogTime,
     /// Its parts, in order.
     pub parts: Vec<Part>,
-    /// Delivery status of the whole text.
+    /// Delivery status of the whole SMS.
     pub fate: SmsStatus,
-    /// The centre's reason when it was not delivered.
+    /// The SMSC's reason for a failure.
     pub why: Option<String>,
-    /// Log time at which it became final; `None` before.
+    /// Log time at which it became final; `None` until then.
     pub final_at: Option<LogTime>,
-    /// Number of submissions, over all parts.
+    /// Number of submissions, across all parts.
     pub tries: u32,
 }
 
-/// Number of texts by delivery status, forgotten ones included.
+/// Number of SMS by delivery status, including pruned ones.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TextTotals {
     pub(crate) by_fate: [u64; 6],
-    /// Number of receipts that no text could be found for.
+    /// Number of receipts that matched no SMS.
     pub unmatched: u64,
 }
 
 impl TextTotals {
-    /// Number of texts with this status.
+    /// Returns the number of SMS with this status.
     #[must_use]
     pub const fn of(&self, fate: SmsStatus) -> u64 {
         self.by_fate[fate as usize]
     }
 }
 
-/// The rows of texts.
+/// Tables of SMS delivery records and inbound SMS.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Texts {
     pub(crate) rows: Table<EffectId, Text, 64>,
-    /// By the recipient's number.
+    /// Index by the recipient's number.
     pub(crate) of: Table<(Msisdn, EffectId), (), 128>,
-    /// The part of each number that may or may not be with the centre.
+    /// For each number, the part that is submitted and awaits a response.
     pub(crate) asked: Table<Msisdn, (EffectId, u8), 64>,
-    /// Parts that ended as unknown, without a message of the centre.
+    /// Parts with status unknown and no message id.
     pub(crate) doubtful: Table<(Msisdn, EffectId, u8), (), 64>,
-    /// By a digest of the centre's message id.
+    /// Parts by the digest of their message id.
     pub(crate) messages: Table<u128, (EffectId, u8), 128>,
-    /// Parts that wait for their receipt, by the log time of the centre's last confirmation.
+    /// Parts that await a receipt, by the log time of the SMSC's last confirmation.
     pub(crate) awaited: Table<(LogTime, EffectId, u8), (), 128>,
-    /// Final ones, by the log time at which they became so.
+    /// Final records, by the log time at which they became final.
     pub(crate) ends: Table<(LogTime, EffectId), (), 128>,
     pub(crate) totals: TextTotals,
     pub(crate) heard: Heard,
 }
 
-/// The digest of a centre's message id.
+/// Returns the digest of an SMSC message id.
 pub(crate) fn digest_of_message(message: &str) -> u128 {
     xxhash_rust::xxh3::xxh3_128(message.as_bytes())
 }
 
-/// The short number that goes with a part (SMPP's `user_message_reference`), another one each time it is asked, and
-/// comes back with its receipt from centres that echo it.
+/// Returns the SMPP `user_message_reference` of a part, which changes with each submission. Some SMSCs echo it in the
+/// receipt.
 #[must_use]
 pub fn reference_of(text: EffectId, part: u8, tries: u32) -> u16 {
-    let place = text.0.wrapping_mul(u64::from(PARTS_MAX)).wrapping_add(u64::from(part));
+    let position = text.0.wrapping_mul(u64::from(PARTS_MAX)).wrapping_add(u64::from(part));
     let mixed =
-        place.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(u64::from(tries)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        position.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(u64::from(tries)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     u16::try_from(mixed >> 48).expect("16 bits are left")
 }
 
-/// A text message from an SP (下行).
+/// Command from an SP to send an SMS to subscribers (下行).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SendText {
     /// The SP that sends it.
     pub sp: SpId,
-    /// The recipients' numbers: each once, 1 to [`from_sp::SP_NUMBERS_MAX`].
+    /// The recipients' numbers: 1 to [`from_sp::SP_NUMBERS_MAX`], without duplicates.
     pub to: Vec<Msisdn>,
-    /// The text, 1 to [`from_sp::SP_WORDS_CHARS_MAX`] letters.
+    /// The content: 1 to [`from_sp::SP_WORDS_CHARS_MAX`] UTF-16 code units.
     pub words: String,
 }
 
-/// Texts accepted from an SP.
+/// The SMS queued for an SP's request, one per recipient.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TextsTaken {
     /// The SP that sends them.
     pub sp: SpId,
-    /// Id of the first text; the others follow it without a gap.
+    /// Id of the first SMS; the ids are consecutive.
     pub first: EffectId,
     /// The recipients' numbers, in the order of the ids.
     pub to: Vec<Msisdn>,
 }
 
 impl TextsTaken {
-    /// The id and the recipient of each text.
+    /// Returns the id and recipient of each SMS.
     pub fn texts(&self) -> impl Iterator<Item = (EffectId, Msisdn)> {
         (self.first.0..).map(EffectId).zip(self.to.iter().copied())
     }
 }
 
-/// An inbound message: the first 16 bytes of a keyed digest, made at the edge. The words themselves may hold a
-/// password, and are in no log.
+/// The first 16 bytes of a keyed digest of an inbound SMS, computed before proposal. The content may contain a password
+/// and is never logged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct WordsDigest(pub u128);
 
-/// Inbound messages of the last moment, for deduplication.
+/// Recent inbound SMS, for deduplication.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Heard {
-    /// Log time and number of each message.
+    /// Log time and sequence number of each message.
     pub(crate) rows: Table<(Msisdn, WordsDigest), (LogTime, u64), 64>,
-    /// By log time.
+    /// Index by log time.
     pub(crate) by_time: Table<(LogTime, Msisdn, WordsDigest), (), 128>,
-    /// Number of the last message.
+    /// Sequence number of the most recent message.
     pub(crate) last: u64,
 }
 
-/// A status change of one part of a text.
+/// A status change of one part of an SMS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TextNews {
-    /// The text's effect id.
+    /// Effect id of the SMS.
     pub text: EffectId,
     /// Index of the part, counting from 0.
     pub part: u8,
@@ -242,23 +243,23 @@ pub struct TextNews {
 /// A status change of a part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PartNews {
-    /// About to be submitted; written before the first byte leaves.
+    /// About to be submitted; logged before transmission.
     Asks {
-        /// Number of parts of the text.
+        /// Number of parts of the SMS.
         parts: u8,
     },
-    /// Accepted by the centre.
+    /// Accepted by the SMSC.
     Taken {
-        /// Message id; issued by the centre.
+        /// Message id issued by the SMSC.
         message: String,
     },
-    /// Not at the centre, for certain: it may be sent again.
+    /// Certainly not accepted by the SMSC; the part may be resent.
     NotTaken,
-    /// Refused by the centre for good.
+    /// Permanently refused by the SMSC.
     Refused {
-        /// The centre's reason.
+        /// The SMSC's reason.
         why: String,
     },
-    /// Still unanswered past the bound: it is not sent again.
+    /// No response or receipt by the deadline; the part is not resent.
     Unknown,
 }

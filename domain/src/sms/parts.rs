@@ -1,11 +1,11 @@
-//! Message parts: their submission to the SMS centre, the answer to it, and the text that is settled when all have theirs.
+//! Status changes of SMS parts, and the status of the whole SMS that is derived from them.
 
 use crate::base::ids::{EffectId, Msisdn};
 use crate::sms;
 use crate::sms::{MESSAGE_CHARS_MAX, Part, PartStatus, SmsStatus, digest_of_message};
 use crate::state::State;
 
-/// The centre has accepted a part.
+/// Records that the SMSC accepted a part under the id `message`.
 pub(crate) fn part_taken(state: &mut State, id: EffectId, at: u8, message: &str) {
     let Some(part) = part_of(state, id, at) else { return };
     if !matches!(part.status, PartStatus::Asked(_) | PartStatus::Unknown) || message.is_empty() {
@@ -20,7 +20,7 @@ pub(crate) fn part_taken(state: &mut State, id: EffectId, at: u8, message: &str)
     settle(state, id);
 }
 
-/// A part that was asked is not with the centre, or never will be.
+/// Records that the SMSC did not accept a submitted part. `status` is `Waiting` to retry, or `Failed`.
 pub(crate) fn part_free(state: &mut State, id: EffectId, at: u8, status: PartStatus, why: Option<&str>) {
     if !part_of(state, id, at).is_some_and(|part| matches!(part.status, PartStatus::Asked(_))) {
         return;
@@ -31,16 +31,16 @@ pub(crate) fn part_free(state: &mut State, id: EffectId, at: u8, status: PartSta
     settle(state, id);
 }
 
-/// It stays unknown whether a part was delivered.
+/// Records that a part's delivery is unknown.
 pub(crate) fn part_unknown(state: &mut State, id: EffectId, at: u8) {
     let Some(part) = part_of(state, id, at) else { return };
-    let asked = match part.status {
+    let in_flight = match part.status {
         PartStatus::Asked(_) => true,
         PartStatus::Taken(_) => false,
         _ => return,
     };
     free_number(state, id, at);
-    if asked {
+    if in_flight {
         let to = state.text(id).expect("it has this part").to;
         state.sms.doubtful.insert((to, id, at), ());
     }
@@ -53,7 +53,7 @@ pub(crate) fn part_of(state: &State, id: EffectId, at: u8) -> Option<&Part> {
     state.text(id)?.parts.get(usize::from(at))
 }
 
-/// Changes a part that is there; what waits for its receipt is listed as long as it does.
+/// Updates an existing part and the index of parts that await a receipt.
 pub(crate) fn set_part(state: &mut State, id: EffectId, at: u8, status: PartStatus, message: Option<String>) {
     let texts = &mut state.sms;
     let text = texts.rows.get_mut(&id).expect("the caller has found it");
@@ -68,7 +68,7 @@ pub(crate) fn set_part(state: &mut State, id: EffectId, at: u8, status: PartStat
     state.entry.digest.feed(&*text);
 }
 
-/// The number of a part may be sent the next one.
+/// Clears a part's in-flight and in-doubt entries, so that the next part can be sent to its number.
 fn free_number(state: &mut State, id: EffectId, at: u8) {
     let to: Msisdn = state.text(id).expect("the caller has found it").to;
     let texts = &mut state.sms;
@@ -85,7 +85,7 @@ pub(crate) fn note_why(state: &mut State, id: EffectId, why: Option<&str>) {
     }
 }
 
-/// Derives a text's status from its parts.
+/// Derives the status of an SMS from its parts.
 pub(crate) fn settle(state: &mut State, id: EffectId) {
     let text = state.text(id).expect("the caller has found it");
     let any = |is: fn(&PartStatus) -> bool| text.parts.iter().any(|part| is(&part.status));
@@ -93,10 +93,10 @@ pub(crate) fn settle(state: &mut State, id: EffectId) {
     let (failed, unknown) = (any(|part| *part == PartStatus::Failed), any(|part| *part == PartStatus::Unknown));
     let open = any(|part| matches!(part, PartStatus::Asked(_)));
     let taken = any(|part| matches!(part, PartStatus::Taken(_)));
-    // With one part lost the rest is of no use: it is not sent, and its words go. A receipt that still comes for the
-    // lost one does not bring them back.
-    let words = state.outbox.effects.get(&id).is_some();
-    let fate = if open || (waiting && words && !failed && !unknown) {
+    // Once one part is lost, the rest is not sent and the content is dropped. A late receipt for the lost part does not
+    // restore it.
+    let has_content = state.outbox.effects.get(&id).is_some();
+    let fate = if open || (waiting && has_content && !failed && !unknown) {
         SmsStatus::Sending
     } else if taken {
         SmsStatus::Sent
@@ -114,7 +114,7 @@ pub(crate) fn settle(state: &mut State, id: EffectId) {
     }
 }
 
-/// Changes the delivery status of a text. Once nothing of it is to be sent any more its words are not needed.
+/// Sets the delivery status of an SMS, and removes its effect once nothing remains to be sent.
 pub(crate) fn end_text(state: &mut State, id: EffectId, fate: SmsStatus) {
     let now = state.now;
     let texts = &mut state.sms;
@@ -136,7 +136,8 @@ pub(crate) fn end_text(state: &mut State, id: EffectId, fate: SmsStatus) {
     sms::keep::forget_more_texts(state);
 }
 
-/// A centre that gives no receipts has taken a text. Was it begun at one that does, nothing more is known of it.
+/// Counts an SMS accepted by an SMSC without receipts. Drops its delivery record, if sending began at an SMSC with
+/// receipts.
 pub(crate) fn text_acknowledged(state: &mut State, id: EffectId) {
     if let Some(text) = state.text(id).cloned() {
         for (at, _) in (0_u8..).zip(&text.parts) {

@@ -1,5 +1,5 @@
-//! Delivery receipts (状态报告) of the SMS centre. They come again until they are acknowledged, in any order, and
-//! some before the answer to the message itself.
+//! Delivery receipts (状态报告). The SMSC resends them until they are acknowledged; they can arrive in any order, even
+//! before the response to the submission.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,9 +13,9 @@ use crate::state::State;
 pub struct Receipt {
     /// The recipient's number.
     pub to: Msisdn,
-    /// Message id; issued by the SMS centre.
+    /// Message id issued by the SMSC.
     pub message: String,
-    /// The reference sent with the message, from centres that echo it: see [`reference_of`].
+    /// The reference sent with the message ([`reference_of`]), if the SMSC echoes it.
     pub reference: Option<u16>,
     /// The status it reports.
     pub fate: ReceiptFate,
@@ -24,31 +24,32 @@ pub struct Receipt {
 /// Status in a delivery receipt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReceiptFate {
-    /// Still at the centre.
+    /// Still at the SMSC.
     There,
     /// Delivered to the handset.
     Delivered,
-    /// Not delivered, and never will be.
+    /// Delivery failed permanently.
     Failed {
-        /// The centre's reason.
+        /// The SMSC's reason.
         why: String,
     },
-    /// Deleted at the centre. Nobody does that but us, and the answer to that says so: of an unknown message it
-    /// tells nothing.
+    /// Deleted at the SMSC. Only this system deletes messages, and learns the result from the response, so this status
+    /// is ignored for an unknown message id.
     Deleted,
-    /// The centre does not know the message any more, or not its status.
+    /// The SMSC no longer knows the message or its status.
     Unknown,
 }
 
 impl State {
-    /// The id under which the centre has accepted the message of a receipt; `None` when the number has no such message.
+    /// Returns the message id under which the SMSC accepted the receipt's message, or `None` if the recipient has no
+    /// such message.
     ///
-    /// Many centres answer with a hexadecimal id and write it as a decimal number into the receipt, or the other way round, or
-    /// without its zeros. Such an id means a message when it can mean no other of the number's.
+    /// Many SMSCs use hexadecimal in the response and decimal in the receipt, or the reverse, or drop leading zeros.
+    /// Such an id is matched if it is unambiguous among the recipient's messages.
     #[must_use]
     pub fn message_of_receipt(&self, receipt: &Receipt) -> Option<&str> {
         let exact = self.sms.messages.get(&digest_of_message(&receipt.message));
-        // Another number's message may have the id in the other way of writing.
+        // In the other notation, the id may equal that of another recipient's message.
         let exact =
             exact.and_then(|(id, at)| self.text(*id).filter(|text| text.to == receipt.to)?.parts.get(usize::from(*at)));
         if let Some(part) = exact {
@@ -57,20 +58,21 @@ impl State {
         let parts = || self.texts_of(receipt.to).flat_map(|text| &text.parts);
         let only = |waits: bool| {
             let parts = parts().filter(|part| !waits || matches!(part.status, PartStatus::Taken(_)));
-            let mut meant =
+            let mut candidates =
                 parts.filter_map(|part| part.message.as_deref()).filter(|id| is_same_id(id, &receipt.message));
-            let first = meant.next()?;
-            meant.next().is_none().then_some(first)
+            let first = candidates.next()?;
+            candidates.next().is_none().then_some(first)
         };
-        // A centre that began to count anew gives an id twice: one that waits for its receipt is meant.
+        // An SMSC that has reset its counter reuses ids; prefer the part that awaits a receipt.
         only(false).or_else(|| only(true))
     }
 }
 
-/// Letters of an id at least of which a centre writes only the last ones into the receipt.
+/// Minimum length, in characters, at which an id can match as the suffix of a longer one.
 const TAIL_CHARS_MIN: usize = 8;
 
-/// True when two ids are one: in other letters, as one number, or one the end of the other.
+/// Returns `true` if two ids are equal ignoring case and `0x`, are the same number, or one is a long suffix of the
+/// other.
 fn is_same_id(one: &str, other: &str) -> bool {
     let bare = |id: &str| id.strip_prefix("0x").or_else(|| id.strip_prefix("0X")).unwrap_or(id).to_ascii_lowercase();
     let (one, other) = (bare(one), bare(other));
@@ -78,7 +80,7 @@ fn is_same_id(one: &str, other: &str) -> bool {
     one == other || is_same_number(&one, &other) || short.len() >= TAIL_CHARS_MIN && long.ends_with(short.as_str())
 }
 
-/// True when two ids are one number, each written in hexadecimal or in decimal.
+/// Returns `true` if two ids are the same number, each in hexadecimal or decimal.
 fn is_same_number(one: &str, other: &str) -> bool {
     let hexadecimal = |id: &str| u128::from_str_radix(id, 16).ok();
     let decimal = |id: &str| id.parse::<u128>().ok();
@@ -88,8 +90,8 @@ fn is_same_number(one: &str, other: &str) -> bool {
         || decimal(other) == Some(one_hexadecimal)
 }
 
-/// Finds whose a receipt is and writes it down. A message that is known is found by its id; one that is not can
-/// only be a part whose answer never came, and is taken for it when no other can be meant.
+/// Applies a receipt to its part. An unknown message id can only belong to a part whose response was lost, and is
+/// matched if there is exactly one candidate.
 pub(crate) fn take_receipt(state: &mut State, receipt: &Receipt) {
     let known = state.sms.messages.get(&digest_of_message(&receipt.message)).copied();
     let found = match known {
@@ -105,7 +107,7 @@ pub(crate) fn take_receipt(state: &mut State, receipt: &Receipt) {
     sms::parts::part_taken(state, id, at, &receipt.message);
     let Some(part) = sms::parts::part_of(state, id, at) else { return };
     if !matches!(part.status, PartStatus::Taken(_)) {
-        // It was said before.
+        // Duplicate receipt.
         return;
     }
     let message = part.message.clone();
@@ -126,18 +128,18 @@ pub(crate) fn take_receipt(state: &mut State, receipt: &Receipt) {
     sms::parts::settle(state, id);
 }
 
-/// The only part that a receipt of an unknown message can mean.
+/// Returns the part that a receipt with an unknown message id refers to, if there is exactly one candidate.
 fn unanswered_part(state: &State, receipt: &Receipt) -> Option<(EffectId, u8)> {
     let texts = &state.sms;
     let asked = texts.asked.get(&receipt.to).copied();
     let doubtful = texts.doubtful.iter_from((receipt.to, EffectId(0), 0));
     let doubtful = doubtful.map(|(key, ())| *key).take_while(|(to, ..)| *to == receipt.to);
-    let mut meant = asked.into_iter().chain(doubtful.map(|(_, id, at)| (id, at))).filter(|(id, at)| {
+    let mut candidates = asked.into_iter().chain(doubtful.map(|(_, id, at)| (id, at))).filter(|(id, at)| {
         let tries = state.text(*id).map_or(0, |text| text.tries);
         receipt.reference.is_none_or(|reference| reference == reference_of(*id, *at, tries))
     });
-    let first = meant.next()?;
-    meant.next().is_none().then_some(first)
+    let first = candidates.next()?;
+    candidates.next().is_none().then_some(first)
 }
 
 #[cfg(test)]
@@ -145,7 +147,7 @@ mod tests {
     use super::{is_same_id, is_same_number};
 
     #[test]
-    fn ids_are_the_same_however_they_are_written() {
+    fn ids_match_across_case_prefix_and_truncation() {
         let same = [
             ("4F1B-AB01-4c2d", "4f1b-ab01-4C2D"),
             ("G1000076", "g1000076"),
@@ -161,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_the_same_number_in_hexadecimal_and_decimal() {
+    fn ids_match_across_hexadecimal_and_decimal() {
         let same = [("0A000001", "167772161"), ("167772161", "0A000001"), ("0A000001", "a000001"), ("007", "7")];
         for (one, other) in same {
             assert!(is_same_number(one, other), "{one} {other}");

@@ -9,21 +9,21 @@ use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Submission results and delivery receipts of texts. Idempotent by what it names.
+/// Command to record SMS submission results and delivery receipts. Idempotent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordTexts {
-    /// Status changes, by the text's effect.
+    /// Status changes of parts.
     pub news: Vec<TextNews>,
-    /// Delivery receipts, by the centre's message id.
+    /// Delivery receipts.
     pub receipts: Vec<Receipt>,
 }
 
-/// See [`crate::Verb::RecordTexts`]. What does not fit how a part stands is passed over: it was said twice, or by
-/// a leader of before.
+/// Applies [`crate::Verb::RecordTexts`]. Skips changes that do not apply to a part's current status: they are
+/// duplicates or come from a former leader.
 pub(crate) fn record_texts(state: &mut State, RecordTexts { news, receipts }: &RecordTexts) -> Outcome {
     for TextNews { text, part, news } in news {
         match news {
-            PartNews::Asks { parts } => part_asks(state, *text, *part, *parts),
+            PartNews::Asks { parts } => submit_part(state, *text, *part, *parts),
             PartNews::Taken { message } => sms::parts::part_taken(state, *text, *part, message),
             PartNews::NotTaken => sms::parts::part_free(state, *text, *part, PartStatus::Waiting, None),
             PartNews::Refused { why } => sms::parts::part_free(state, *text, *part, PartStatus::Failed, Some(why)),
@@ -36,31 +36,31 @@ pub(crate) fn record_texts(state: &mut State, RecordTexts { news, receipts }: &R
     Outcome::Done
 }
 
-/// The centre is about to be asked for a part. The row begins with its first part; a text that is not good any
-/// more is not sent.
-fn part_asks(state: &mut State, id: EffectId, at: u8, parts: u8) {
+/// Marks a part as submitted, creating the delivery record if needed. An SMS that expired before any part was sent is
+/// superseded instead.
+fn submit_part(state: &mut State, id: EffectId, at: u8, parts: u8) {
     let Some(row) = state.outbox.effects.get(&id) else { return };
     let Effect::Sms { to, text, .. } = &row.effect else { return };
-    let (to, decided, over) = (*to, row.at, text.good_until().is_some_and(|until| until <= state.now));
+    let (to, queued_at, expired) = (*to, row.at, text.good_until().is_some_and(|until| until <= state.now));
     if state.text(id).is_none() {
         if parts == 0 || parts > PARTS_MAX {
             return;
         }
         let part = Part { status: PartStatus::Waiting, message: None };
         let parts = vec![part; usize::from(parts)];
-        let text = Text { id, to, at: decided, parts, fate: SmsStatus::Sending, why: None, final_at: None, tries: 0 };
+        let text = Text { id, to, at: queued_at, parts, fate: SmsStatus::Sending, why: None, final_at: None, tries: 0 };
         let texts = &mut state.sms;
         texts.rows.insert(id, text);
         texts.of.insert((to, id), ());
         texts.totals.by_fate[SmsStatus::Sending as usize] += 1;
     }
     let texts = &mut state.sms;
-    let text = texts.rows.get_mut(&id).expect("it was just looked at");
-    if over && text.fate == SmsStatus::Sending && text.parts.iter().all(|part| part.status == PartStatus::Waiting) {
+    let text = texts.rows.get_mut(&id).expect("the record exists or was just created");
+    if expired && text.fate == SmsStatus::Sending && text.parts.iter().all(|part| part.status == PartStatus::Waiting) {
         sms::parts::end_text(state, id, SmsStatus::Superseded);
         return;
     }
-    // One part for a number at a time, in the order of the text.
+    // At most one part per number is in flight, and parts are sent in order.
     let next = text.parts.iter().position(|part| part.status == PartStatus::Waiting);
     if text.fate != SmsStatus::Sending || next != Some(usize::from(at)) || texts.asked.get(&to).is_some() {
         return;

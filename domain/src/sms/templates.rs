@@ -1,5 +1,5 @@
-//! Text templates: the words of every text a subscriber may be sent, in Chinese and English (source §5.4). Pure: the
-//! same text gives the same words wherever it is sent from. Times are China time.
+//! Templates of all SMS to subscribers, in Chinese and English (source §5.4). Rendering is deterministic, and times are
+//! in China time.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ use crate::sms::answer::SmsAnswer;
 use crate::sms::formats::{kind_en, kind_zh, name_en, name_zh, time_en, time_zh, title_en, title_zh};
 
 impl SmsText {
-    /// The words in one language.
+    /// Renders the SMS in `language`.
     #[must_use]
     pub fn render(&self, language: Language) -> String {
         match language {
@@ -307,7 +307,7 @@ impl SmsText {
     }
 }
 
-/// Every text a subscriber may be sent (source §5.4: every account change is told).
+/// The content of an SMS to a subscriber (source §5.4: the subscriber is notified of every account change).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SmsText {
     /// An account was opened.
@@ -328,7 +328,7 @@ pub enum SmsText {
     AccountChanged {
         /// Kind of account.
         kind: AccountKind,
-        /// True when a new password was set.
+        /// Whether a new password was set.
         password: bool,
         /// Limits in fen: per payment, per day.
         limits: (Money, Money),
@@ -337,7 +337,7 @@ pub enum SmsText {
     AccountFrozen {
         /// Kind of account.
         kind: AccountKind,
-        /// Log time at which it thaws by itself; `None`: until unfrozen.
+        /// Log time of the automatic unfreeze; `None` if there is none.
         until: Option<LogTime>,
     },
     /// An account was unfrozen.
@@ -345,7 +345,7 @@ pub enum SmsText {
         /// Kind of account.
         kind: AccountKind,
     },
-    /// The payment password is locked after too many wrong ones.
+    /// The payment password is locked after too many failed attempts.
     PasswordLocked {
         /// Log time at which the lock ends.
         until: LogTime,
@@ -354,7 +354,7 @@ pub enum SmsText {
     ToppedUp {
         /// Amount in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
     /// A purchase was debited.
@@ -365,7 +365,7 @@ pub enum SmsText {
         title: String,
         /// Amount in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
     /// A purchase was reversed.
@@ -374,16 +374,16 @@ pub enum SmsText {
         order: OrderId,
         /// Amount returned, in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
-    /// A purchase was refunded, whole or in part.
+    /// A purchase was refunded, in full or in part.
     Refunded {
         /// The order refunded.
         order: OrderId,
         /// Amount returned, in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
     /// A transfer was debited.
@@ -394,7 +394,7 @@ pub enum SmsText {
         payee: Msisdn,
         /// Amount in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
     /// A transfer was credited.
@@ -405,19 +405,19 @@ pub enum SmsText {
         payer: Msisdn,
         /// Amount in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
-    /// A transfer could not be credited and came back.
+    /// A transfer could not be credited and was returned.
     TransferReturned {
         /// Transfer id.
         transfer: TransferId,
         /// Amount returned, in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
-    /// A purchase was paid from an account whose money is outside.
+    /// A purchase was paid from an externally funded account.
     PaidOutside {
         /// The order paid.
         order: OrderId,
@@ -428,7 +428,7 @@ pub enum SmsText {
         /// Kind of account debited.
         kind: AccountKind,
     },
-    /// A hold for a purchase was released; nothing was taken.
+    /// A hold for a purchase was released without a charge.
     HoldGivenUp {
         /// The order it was held for.
         order: OrderId,
@@ -455,13 +455,13 @@ pub enum SmsText {
         /// Kind of account credited.
         kind: AccountKind,
     },
-    /// A bank wants to bind a card: the subscriber repeats the code.
+    /// A bank has started a card binding, which the subscriber must confirm with the code.
     ConfirmBinding {
         /// Last four digits of the card number.
         last_four: String,
         /// Confirmation code: six digits.
         code: u32,
-        /// Log time at which the binding lapses.
+        /// Log time at which the binding expires.
         until: LogTime,
     },
     /// A prize was credited.
@@ -470,7 +470,7 @@ pub enum SmsText {
         order: OrderId,
         /// The prize in fen, after tax.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
     /// A prize was credited by the bank, ISMP or UPP.
@@ -482,18 +482,18 @@ pub enum SmsText {
         /// Kind of account credited.
         kind: AccountKind,
     },
-    /// A prize waits until an account can take it.
+    /// A prize is waiting for an account to be opened or unfrozen.
     AwardWaits {
         /// The order of the bet.
         order: OrderId,
         /// The prize in fen, after tax.
         amount: Money,
     },
-    /// A recharge card was used, and its value credited.
+    /// A recharge card was redeemed and its value credited.
     RechargedByCard {
         /// Value of the card, in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
     /// A top-up by recharge card was refused.
@@ -506,7 +506,7 @@ pub enum SmsText {
         /// Log time at which the lock ends.
         until: LogTime,
     },
-    /// Goods were shipped.
+    /// An order was shipped.
     Shipped {
         /// The order shipped.
         order: OrderId,
@@ -520,14 +520,14 @@ pub enum SmsText {
         /// Last four digits of the card number.
         last_four: String,
     },
-    /// The bank refuses a binding request.
+    /// The bank refused a binding request.
     BindingRequestRefused {
         /// Last four digits of the card number.
         last_four: String,
         /// The bank's reason.
         why: BindingRequestRefusal,
     },
-    /// The bank did not answer a binding request in time.
+    /// The bank did not respond to a binding request in time.
     BindingRequestLapsed {
         /// Last four digits of the card number.
         last_four: String,
@@ -536,17 +536,17 @@ pub enum SmsText {
     ToppedUpByBank {
         /// Amount in fen.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
     /// A top-up from the subscriber's own bank account was refused.
     BankTopUpRefused {
-        /// Amount asked for, in fen.
+        /// Requested amount, in fen.
         amount: Money,
         /// The reason.
         why: Refusal,
     },
-    /// 二次确认: an SP asks for a payment, and the subscriber repeats the code.
+    /// An SP requests a payment, which the subscriber must confirm with the code (二次确认).
     ConfirmPurchase {
         /// The order to confirm.
         order: OrderId,
@@ -560,7 +560,7 @@ pub enum SmsText {
         code: u32,
         /// Log time at which it expires.
         until: LogTime,
-        /// True for a pre-authorisation hold only.
+        /// Whether only a pre-authorisation hold is requested.
         reserve: bool,
     },
     /// A part of a reservation was charged, and the rest released.
@@ -576,40 +576,40 @@ pub enum SmsText {
     },
     /// The reply to an SMS command.
     Answer(Box<SmsAnswer>),
-    /// A text message from an SP.
+    /// A message from an SP.
     FromSp {
         /// The SP's name.
         sender: String,
-        /// The SP's text.
+        /// The SP's message.
         words: String,
     },
-    /// A prize waits until the balance has room for it.
+    /// A prize is waiting because it would exceed the balance cap.
     AwardTooLarge {
         /// The order of the bet.
         order: OrderId,
         /// The prize in fen, after tax.
         amount: Money,
     },
-    /// Staff return money of this order: the one who asked, and the one who approved.
+    /// Staff approved a refund of this order; the names are the maker's and the checker's.
     Approved(OrderId, Box<[StaffName; 2]>),
-    /// Money that reconciliation has found, of no order, went back to an account outside.
+    /// Reconciliation refunded a charge without an order to an externally funded account.
     GivenBack {
         /// Amount returned, in fen.
         amount: Money,
         /// Kind of that account.
         kind: AccountKind,
     },
-    /// An adjustment has changed stored value.
+    /// An adjustment changed a stored-value balance.
     Corrected {
-        /// In fen; negative when an earlier one was undone.
+        /// Amount in fen; negative if an earlier adjustment was reversed.
         amount: Money,
-        /// Available balance after it, in fen.
+        /// Resulting available balance, in fen.
         balance: Money,
     },
 }
 
 impl SmsText {
-    /// Log time until which it is worth sending; `None` for what stays true.
+    /// Returns the log time from which the SMS is no longer worth sending, or `None` if it does not expire.
     #[must_use]
     pub const fn good_until(&self) -> Option<LogTime> {
         match self {

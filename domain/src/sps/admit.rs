@@ -1,4 +1,4 @@
-//! SPs: admission, suspension at once, resumption (product §3).
+//! Direct admission, suspension and resumption of SPs (product §3).
 
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
@@ -8,12 +8,12 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Admits an SP without an application.
+/// Command to admit an SP without an application.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct AdmitSp {
     /// The SP's name.
     pub name: String,
-    /// Address of its notices: an http URL.
+    /// The SP's webhook URL (HTTP).
     pub notice_url: String,
 }
 
@@ -22,7 +22,7 @@ pub(crate) fn admit_sp(state: &mut State, AdmitSp { name, notice_url }: &AdmitSp
     Ok(Outcome::Sp(add_sp(state, name, notice_url)))
 }
 
-/// Adds the row of an SP, which may sell from now on.
+/// Creates an active SP and returns its id.
 pub(crate) fn add_sp(state: &mut State, name: &str, notice_url: &str) -> SpId {
     let id: SpId = state.ids.issue(state.now, state.province);
     let sp =
@@ -32,19 +32,19 @@ pub(crate) fn add_sp(state: &mut State, name: &str, notice_url: &str) -> SpId {
     id
 }
 
-/// Suspend an SP at once, or let it sell again.
+/// Command to suspend or resume an SP, with immediate effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SetSpSuspended {
     /// The SP to change.
     pub sp: SpId,
-    /// True suspends, false resumes.
+    /// `true` to suspend, `false` to resume.
     pub suspended: bool,
 }
 
-/// Suspends an SP, or lets it sell again. Orders under way go on.
+/// Suspends or resumes an SP. Orders in flight are not affected.
 ///
 /// # Errors
-/// [`Refusal::SpNotFound`], then [`Refusal::WrongSpStatus`] when nothing would change.
+/// [`Refusal::SpNotFound`], then [`Refusal::WrongSpStatus`] if the SP already has that status.
 pub(crate) fn set_sp_suspended(
     state: &mut State,
     &SetSpSuspended { sp: id, suspended }: &SetSpSuspended,

@@ -1,4 +1,4 @@
-//! Keeps the line of each SP, and refuses an order that would be told too late.
+//! Tracks each SP's delivery queue, and refuses orders that the SP could not deliver in time.
 
 use super::delivery_line::DeliveryLine;
 use crate::base::ids::SpId;
@@ -6,23 +6,25 @@ use crate::base::refusal::Refusal;
 use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
 use crate::state::State;
 
-/// An order of the SP has moved on.
+/// Updates the SP's queue when an order enters or leaves the `Delivering` status.
 pub(crate) fn line_follows(state: &mut State, order: &Order, event: OrderEvent, before: OrderStatus) {
-    let (was_told, is_told) = (before == OrderStatus::Delivering, order.status == OrderStatus::Delivering);
-    if was_told == is_told {
+    let (was_queued, is_queued) = (before == OrderStatus::Delivering, order.status == OrderStatus::Delivering);
+    if was_queued == is_queued {
         return;
     }
-    let mut line: DeliveryLine = state.sps.queues.get(&order.sp).copied().unwrap_or_default();
-    if is_told {
-        line.join(state.now);
+    let mut queue: DeliveryLine = state.sps.queues.get(&order.sp).copied().unwrap_or_default();
+    if is_queued {
+        queue.join(state.now);
     } else {
-        let by_the_sp =
+        let sp_responded =
             matches!(event, OrderEvent::Delivered | OrderEvent::ReversalAsked(_, ReversalReason::SpRefused));
-        line.leave(state.now, by_the_sp);
+        queue.leave(state.now, sp_responded);
     }
-    state.sps.queues.insert(order.sp, line);
+    state.sps.queues.insert(order.sp, queue);
 }
 
+/// Checks that the SP's queue has capacity for an order with this delivery deadline.
+///
 /// # Errors
 /// [`Refusal::SpBusy`].
 pub(crate) fn check_line(state: &State, sp: SpId, deadline_ms: u32) -> Result<(), Refusal> {
@@ -30,6 +32,6 @@ pub(crate) fn check_line(state: &State, sp: SpId, deadline_ms: u32) -> Result<()
     if state.is_mutant(crate::base::mutant::Mutant::SpOversold) {
         return Ok(());
     }
-    let is_full = state.sps.queues.get(&sp).is_some_and(|line| line.is_full(state.now, deadline_ms));
+    let is_full = state.sps.queues.get(&sp).is_some_and(|queue| queue.is_full(state.now, deadline_ms));
     if is_full { Err(Refusal::SpBusy) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! SPs, service providers (商户): admission with documents, keys, and the numbered events they are told of.
+//! Service providers (SPs, 商户): admission, signing keys, delivery queues and event streams.
 
 pub mod admission;
 pub(crate) mod admit;
@@ -31,9 +31,9 @@ pub struct Sp {
     pub id: SpId,
     /// The SP's name, as subscribers see it.
     pub name: String,
-    /// Address of its notices: an http URL.
+    /// The SP's webhook URL (HTTP).
     pub notice_url: String,
-    /// True while the operator has suspended it.
+    /// Whether the operator has suspended the SP.
     pub suspended: bool,
     /// Log time of the admission.
     pub admitted_at: LogTime,

@@ -1,12 +1,11 @@
-//! Bill ceilings, and when a bill is paid without the password (product §3: larger ceilings, lighter
-//! authentication).
+//! Limits for bills, and payment of bills without the password (product §3: higher limits, lighter authentication).
 //!
-//! A bill is held to ceilings of its own and not to the account's limits, and what bills use of a day is counted by
-//! itself: rent is paid though a day's purchases have used the limit up, and the other way round.
+//! Bills have their own limits and daily usage, separate from the account's: rent can be paid after purchases have
+//! exhausted the daily limit, and vice versa.
 //!
-//! Without the password goes the bill of a customer for whom the same subscriber has paid with the password in force,
-//! not too long ago, and up to a smaller amount: whoever has no password pays nobody's bills but those. A new password
-//! forgets all of them.
+//! A bill needs no password if it is within lower limits and the subscriber has recently paid for the same customer
+//! with the current password. An attacker without the password can therefore pay only those customers' bills. Changing
+//! the password invalidates all known customers.
 
 use crate::accounts::{AccountKind, Subscriber};
 use crate::base::ids::{Msisdn, PaymentId};
@@ -20,30 +19,30 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 
 impl State {
-    /// The policy for bills in force.
+    /// Returns the active bill policy.
     #[must_use]
     pub fn bill_policy(&self) -> &BillPolicy {
         &self.bills.allowances.policy
     }
 
-    /// What a subscriber's bills have used on `day` by one kind of account.
+    /// Returns the subscriber's bill usage on `day` for one kind of account.
     #[must_use]
     pub fn bill_use(&self, msisdn: Msisdn, kind: AccountKind, day: BusinessDay) -> BillUse {
         let used = self.bills.allowances.used.get(&(msisdn, kind));
         used.filter(|(of, _)| *of == day).map(|(_, used)| *used).unwrap_or_default()
     }
 
-    /// True when a payment is one for a bill.
+    /// Returns `true` if the payment is for a bill.
     #[must_use]
     pub fn is_for_bill(&self, payment: PaymentId) -> bool {
         self.bills.allowances.payments.get(&payment).is_some()
     }
 }
 
-/// Puts newer rules for bills in force.
+/// Activates a newer bill policy.
 ///
 /// # Errors
-/// [`Refusal::PolicyNotNewer`], also for one that makes no sense in itself.
+/// [`Refusal::PolicyNotNewer`], also if the policy is inconsistent.
 pub(crate) fn set_bill_policy(state: &mut State, policy: &BillPolicy) -> Result<Outcome, Refusal> {
     if policy.version <= state.bill_policy().version || !policy.is_consistent() {
         return Err(Refusal::PolicyNotNewer);
@@ -86,7 +85,7 @@ pub(crate) fn check_without_password(
     }
 }
 
-/// Checks a bill's amount against the ceilings for one bill and for a day.
+/// Checks a bill's amount against the per-payment and daily limits for bills.
 ///
 /// # Errors
 /// [`Refusal::PerPaymentLimitExceeded`], then [`Refusal::DailyLimitExceeded`].
@@ -104,18 +103,18 @@ pub(crate) fn check_bill_ceilings(
     if used + amount > ceilings.daily { Err(Refusal::DailyLimitExceeded) } else { Ok(()) }
 }
 
-/// See [`State::check_all`].
+/// Checks that today's recorded bill usage matches the payments, for [`State::check_all`].
 pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
     let Allowances { payments, used, .. } = &state.bills.allowances;
     let mut counted = Table::<(Msisdn, AccountKind), BillUse, 64>::default();
     for (id, row) in payments.iter() {
         let payment = state.payment(*id).ok_or_else(|| format!("{id} is for a bill and is forgotten"))?;
         let key = (payment.msisdn.ok_or_else(|| format!("{id} is for a bill and has no payer"))?, row.kind);
-        let stands = !matches!(
+        let is_effective = !matches!(
             payment.status,
             PaymentStatus::Declined(_) | PaymentStatus::Reversed | PaymentStatus::Reversing | PaymentStatus::Released
         );
-        if stands && used.get(&key).is_some_and(|(day, _)| *day == payment.day) {
+        if is_effective && used.get(&key).is_some_and(|(day, _)| *day == payment.day) {
             let mut sum = counted.get(&key).copied().unwrap_or_default();
             sum.all += payment.amount;
             if row.without_password {
@@ -124,13 +123,14 @@ pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
             counted.insert(key, sum);
         }
     }
-    for ((msisdn, kind), (day, told)) in used.iter() {
+    for ((msisdn, kind), (day, recorded)) in used.iter() {
         let sum = counted.get(&(*msisdn, *kind)).copied().unwrap_or_default();
-        // What was taken back after its day leaves its use to that day.
+        // Only today is compared, because a later reversal does not reduce a past day's usage. Evicted payments are
+        // missing from `sum`.
         let some_are_cold = state.cold_until().is_some();
-        let adds_up = sum == *told || some_are_cold && sum.all <= told.all;
+        let adds_up = sum == *recorded || some_are_cold && sum.all <= recorded.all;
         if *day == state.now.business_day() && !adds_up {
-            return Err(format!("bills of {msisdn} by {} use {sum:?} and are told {told:?}", kind.name()));
+            return Err(format!("bills of {msisdn} by {} use {sum:?} and are told {recorded:?}", kind.name()));
         }
     }
     Ok(())

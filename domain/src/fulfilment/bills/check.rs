@@ -4,7 +4,7 @@ use crate::fulfilment::bills::allowance;
 use crate::orders::OrderStatus;
 use crate::state::State;
 
-/// See [`State::check_all`].
+/// Checks bills for [`State::check_all`].
 pub(crate) fn check_bills(state: &State) -> Result<(), String> {
     let bills = &state.bills;
     for (id, bill) in bills.of_order.iter() {
@@ -13,8 +13,8 @@ pub(crate) fn check_bills(state: &State) -> Result<(), String> {
             return Err(format!("{id} is of {} and its bill of {}", order.amount, bill.amount));
         }
         let holder = state.bill_payer(order.sp, bill.number);
-        let nothing = matches!(order.status, OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded);
-        if (holder == Some(*id)) == nothing {
+        let is_void = matches!(order.status, OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded);
+        if (holder == Some(*id)) == is_void {
             return Err(format!("{id} is {:?} and bill {} is with {holder:?}", order.status, bill.number));
         }
     }

@@ -1,4 +1,4 @@
-//! Daily use of bills, counted by itself, and the customers a subscriber has paid for before.
+//! Tracks daily bill usage and the customers that a subscriber has paid for.
 
 use crate::accounts::AccountKind;
 use crate::accounts::payer::Debit;
@@ -8,8 +8,7 @@ use crate::base::time::BusinessDay;
 use crate::fulfilment::bills::{BillCustomer, BillPayer, BillPayment, CUSTOMERS_MAX, KnownCustomer};
 use crate::state::State;
 
-/// Counts a bill that is paid, or asked of the bank, ISMP or UPP. Its customer is known from here on when
-/// the password was given.
+/// Adds a paid or pending bill to the daily usage. If the password was given, records the customer as known.
 pub(crate) fn count_bill(
     state: &mut State,
     payment: PaymentId,
@@ -29,11 +28,11 @@ pub(crate) fn count_bill(
     rows.payments.insert(payment, BillPayment { kind, without_password });
     rows.used.insert((msisdn, kind), (today, used));
     if let (Some(customer), Some(verifier_version)) = (payer.customer, payer.verifier_version) {
-        know_customer(state, (msisdn, customer), KnownCustomer { paid_at: state.now, verifier_version });
+        remember_customer(state, (msisdn, customer), KnownCustomer { paid_at: state.now, verifier_version });
     }
 }
 
-fn know_customer(state: &mut State, key: (Msisdn, BillCustomer), row: KnownCustomer) {
+fn remember_customer(state: &mut State, key: (Msisdn, BillCustomer), row: KnownCustomer) {
     state.entry.digest.feed(&(key, row));
     let known = &mut state.bills.allowances.known;
     known.insert(key, row);
@@ -45,12 +44,14 @@ fn know_customer(state: &mut State, key: (Msisdn, BillCustomer), row: KnownCusto
     }
 }
 
-/// The day on whose limits of its account a payment counts; `None` for a bill, which counts by itself.
+/// Returns the day on which a payment counts towards its account's limit, or `None` for a bill, which is counted
+/// separately.
 pub(crate) fn counted_day(state: &State, payment: PaymentId) -> Option<BusinessDay> {
     if state.is_for_bill(payment) { None } else { state.payment(payment).map(|payment| payment.day) }
 }
 
-/// Gives the use of a day back that a bill had, when it is still that day. Nothing for other payments.
+/// Subtracts `amount` from the daily bill usage, if the payment's day is still current. Does nothing for other
+/// payments.
 pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::BillUseKept) {
@@ -58,7 +59,7 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
     }
     let rows = &mut state.bills.allowances;
     let Some(&BillPayment { kind, without_password }) = rows.payments.get(&id) else { return };
-    let payment = state.orders.payments.get(&id).expect("a bill's payment is kept as long as its mark");
+    let payment = state.orders.payments.get(&id).expect("a bill marker is pruned with its payment");
     let msisdn = payment.msisdn.expect("a bill has a payer");
     let Some((day, used)) = rows.used.get_mut(&(msisdn, kind)) else { return };
     if *day != payment.day || *day != state.now.business_day() {
@@ -75,12 +76,12 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
     state.entry.digest.feed(&(id, used));
 }
 
-/// The payment is forgotten.
+/// Removes the bill marker of a pruned payment.
 pub(crate) fn forget_bill_payment(state: &mut State, payment: PaymentId) {
     state.bills.allowances.payments.remove(&payment);
 }
 
-/// Counts a debit towards the ceilings of bills, when it is for one.
+/// Counts a debit towards the bill limits, if it is for a bill.
 pub(crate) fn count_if_bill(state: &mut State, debit: &Debit) {
     if let Some(bill) = debit.payer.bill {
         let kind = state.accounts.by_id.at(debit.payer.account).kind;

@@ -1,16 +1,16 @@
-//! 缴费, bill payment: what an SP has billed is paid to the fen, once (product §3).
+//! Bill payment (缴费): pays an SP's bill exactly and at most once (product §3).
 //!
 //! ```text
-//!  asked at the SP ─▶ taken: being paid ─▶ delivered: paid
-//!                          ▲   │                 │ reversed, refunded
-//!                          │   └ declined, ──────┤
-//!                          │     reversed        ▼
-//!                          └───────────── may be paid again
+//!  queried at the SP ─▶ ordered: being paid ─▶ delivered: paid
+//!                            ▲   │                 │ reversed, refunded
+//!                            │   └ declined, ──────┤
+//!                            │     reversed        ▼
+//!                            └───────────── may be paid again
 //! ```
 //!
-//! What a bill comes to is said by its SP and asked at the edge; here the amount is part of the request.
-//! Two who pay the same bill race each other through the log: the first order has it until it comes to
-//! nothing. The price of the product is the most that one bill may come to.
+//! The amount is queried from the SP before the command is proposed, and is part of the command. Log order decides
+//! between concurrent payers: the first order holds the bill until it is declined, reversed or fully refunded. The
+//! product's price is the maximum amount of one bill.
 
 pub(crate) mod allowance;
 pub(crate) mod check;
@@ -26,33 +26,33 @@ use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// A bill as its SP says it is.
+/// A bill as reported by its SP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bill {
     /// Bill number; issued by the SP.
     pub number: BillNumber,
     /// Amount due, in fen.
     pub amount: Money,
-    /// The customer who is billed; `None` when the SP does not say.
+    /// The billed customer; `None` if the SP reports none.
     pub customer: Option<BillCustomer>,
 }
 
-/// The bills that were paid here, or are being paid.
+/// Tables of the bills that are paid or being paid in this province.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Bills {
-    /// The bill of each order that is for one, for as long as the order is kept.
+    /// The bill of each retained bill-payment order.
     pub(crate) of_order: Table<OrderId, Bill, 32>,
-    /// The order that holds a bill: it is paying it, or has paid it.
+    /// The order that is paying or has paid each bill.
     pub(crate) held: Table<(SpId, BillNumber), OrderId, 32>,
-    /// Ceilings for bills, and what was used of them.
+    /// Limits for bills, and their usage.
     pub(crate) allowances: Allowances,
 }
 
-/// Customers that one subscriber pays bills for without the password; of more, the one paid for longest ago is forgotten.
+/// Maximum number of known customers per subscriber, whose bills need no password. The least recently paid is evicted.
 pub const CUSTOMERS_MAX: usize = 20;
 
-/// A customer as the SP knows it: the first 16 bytes of a digest of the SP and its number of the customer,
-/// made at the edge. It stays the same from bill to bill.
+/// Identifier of a billed customer (缴费户号): the first 16 bytes of a digest of the SP and its customer number,
+/// computed before proposal. It is the same on all of the customer's bills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct BillCustomer(u128);
 
@@ -60,36 +60,36 @@ impl BillCustomer {
     /// The lowest value, where a range scan begins.
     const FIRST: Self = Self(0);
 
-    /// The customer with this digest.
+    /// Creates the identifier from a digest.
     #[must_use]
     pub const fn new(digest: u128) -> Self {
         Self(digest)
     }
 
-    /// The digest.
+    /// Returns the digest.
     #[must_use]
     pub const fn digest(self) -> u128 {
         self.0
     }
 }
 
-/// Ceilings for one payment and for one business day.
+/// Per-payment and daily limits for bills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BillCeilings {
-    /// Highest amount of one bill, in fen.
+    /// Maximum amount of one bill, in fen.
     pub per_payment: Money,
-    /// Highest sum of a day's bills, in fen.
+    /// Maximum total of one business day's bills, in fen.
     pub daily: Money,
 }
 
-/// Policy for bills: ceilings that are data.
+/// Configurable limits for bill payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BillPolicy {
-    /// Rises with each policy.
+    /// Policy version; each new policy must have a higher one.
     pub version: u64,
-    /// By account kind (communication, stored value, bank) and tier (anonymous, basic, full).
+    /// Limits by account kind (communication, stored value, bank) and tier (anonymous, basic, full).
     pub ceilings: [[BillCeilings; 3]; 3],
-    /// Ceilings without the password, for all accounts of a subscriber together.
+    /// Limits for payments without the password, across all accounts of a subscriber.
     pub without_password: BillCeilings,
     /// How long a customer stays known after a payment with the password, in ms.
     pub known_for_ms: u64,
@@ -100,7 +100,8 @@ const fn yuan(per_payment: i64, daily: i64) -> BillCeilings {
 }
 
 impl Default for BillPolicy {
-    /// Twice and more what purchases may come to; 200 yuan without the password, for 400 days.
+    /// Returns limits at least twice those for purchases, with up to 200 yuan per bill without the password for 400
+    /// days.
     fn default() -> Self {
         Self {
             version: 0,
@@ -116,14 +117,14 @@ impl Default for BillPolicy {
 }
 
 impl BillPolicy {
-    /// The ceilings for an account.
+    /// Returns the limits for an account kind and tier.
     #[must_use]
     pub fn ceilings(&self, kind: AccountKind, tier: Tier) -> &BillCeilings {
         &self.ceilings[kind as usize][tier as usize]
     }
 
-    /// Checks the policy itself. Ceilings are positive amounts that one request may name, the one per payment not
-    /// above the one per day; nothing at all may go without the password.
+    /// Returns `true` if all limits are positive and in range, and no per-payment limit exceeds its daily limit. The
+    /// limits without the password may be zero.
     #[must_use]
     pub fn is_consistent(&self) -> bool {
         let nests = |ceilings: &BillCeilings| {
@@ -138,16 +139,16 @@ impl BillPolicy {
     }
 }
 
-/// What a subscriber's bills have used of one business day.
+/// A subscriber's bill usage on one business day.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BillUse {
-    /// In all, in fen.
+    /// Total paid, in fen.
     pub all: Money,
     /// The part paid without the password, in fen.
     pub without_password: Money,
 }
 
-/// A bill's payment, beside its row.
+/// Bill-specific data of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BillPayment {
     kind: AccountKind,
@@ -159,27 +160,27 @@ pub(crate) struct BillPayment {
 pub(crate) struct KnownCustomer {
     /// Log time of the last bill paid with the password.
     paid_at: LogTime,
-    /// Version of the password that paid it.
+    /// Version of the password used for that bill.
     verifier_version: u32,
 }
 
-/// Rows of the ceilings for bills.
+/// The bill policy and usage tables.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Allowances {
     policy: BillPolicy,
-    /// Payments for bills, for as long as the payment is kept.
+    /// All retained payments for bills.
     pub(crate) payments: Table<PaymentId, BillPayment, 64>,
-    /// What bills have used of the newest day on which there was one.
+    /// Bill usage on the most recent day with a bill, by subscriber and account kind.
     used: Table<(Msisdn, AccountKind), (BusinessDay, BillUse), 64>,
     known: Table<(Msisdn, BillCustomer), KnownCustomer, 64>,
 }
 
-/// How the payer of a bill is known.
+/// The customer and authentication of a bill payment.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BillPayer {
-    /// The customer who is billed; `None` when the SP does not say.
+    /// The billed customer; `None` if the SP reports none.
     pub(crate) customer: Option<BillCustomer>,
-    /// Version of the password that approved it; `None` without the password.
+    /// Version of the password that approved the payment; `None` if no password was given.
     pub(crate) verifier_version: Option<u32>,
 }
 
@@ -188,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_read_as_written() {
+    fn bill_numbers_round_trip_and_reject_invalid_input() {
         for text in ["1", "E-2026-10-008650", "12345678901234567890123456789012"] {
             assert_eq!(text.parse::<BillNumber>().map(|number| number.to_string()), Ok(text.to_owned()));
         }

@@ -1,4 +1,4 @@
-//! Reads bills.
+//! Queries and checks for bills, and the hold that an order has on its bill.
 
 use crate::base::ids::{BillNumber, OrderId, SpId};
 use crate::base::money::Money;
@@ -9,31 +9,30 @@ use crate::products::{Application, Terms};
 use crate::state::State;
 
 impl State {
-    /// The bill that an order is for.
+    /// Returns the bill that an order pays, if any.
     #[must_use]
     pub fn bill_of(&self, order: OrderId) -> Option<Bill> {
         self.bills.of_order.get(&order).copied()
     }
 
-    /// The status of the order that pays a bill of an SP, or has paid it.
+    /// Returns the status of the order that is paying or has paid an SP's bill.
     #[must_use]
     pub fn bill_standing(&self, sp: SpId, number: BillNumber) -> Option<OrderStatus> {
-        // One that has left memory and still has the bill has paid it.
+        // An evicted order that still holds the bill has paid it.
         Some(self.order(self.bill_payer(sp, number)?).map_or(OrderStatus::Delivered, |order| order.status))
     }
 
-    /// The order that pays a bill of an SP, or has paid it.
+    /// Returns the order that is paying or has paid an SP's bill.
     #[must_use]
     pub fn bill_payer(&self, sp: SpId, number: BillNumber) -> Option<OrderId> {
         self.bills.held.get(&(sp, number)).copied()
     }
 }
 
-/// Checks that the product is sold in this way, and that the bill is free to be paid.
+/// Checks that a bill is given exactly if the product is for bill payment, and that no other order holds the bill.
 ///
 /// # Errors
-/// In this order: [`Refusal::BillNeeded`], [`Refusal::NotForBills`], [`Refusal::BillBeingPaid`],
-/// [`Refusal::BillPaid`].
+/// In this order: [`Refusal::BillNeeded`], [`Refusal::NotForBills`], [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`].
 pub(crate) fn check_bill(state: &State, terms: &Terms, bill: Option<&Bill>) -> Result<(), Refusal> {
     let is_for_bills = terms.application == Application::BillPayment;
     match bill {
@@ -50,14 +49,14 @@ pub(crate) fn check_bill(state: &State, terms: &Terms, bill: Option<&Bill>) -> R
     }
 }
 
-/// The order has the bill from here on.
+/// Assigns the bill to the order.
 pub(crate) fn hold_bill(state: &mut State, order: &Order, bill: Bill) {
     state.entry.digest.feed(&(order.id, &bill));
     state.bills.of_order.insert(order.id, bill);
     state.bills.held.insert((order.sp, bill.number), order.id);
 }
 
-/// Something happened to an order: when it comes to nothing, its bill may be paid again.
+/// Releases an order's bill when the order is declined, reversed or fully refunded.
 pub(crate) fn bill_follows(state: &mut State, order: &Order, event: OrderEvent) {
     let is_void = match event {
         OrderEvent::Declined(_) | OrderEvent::Reversed => true,
@@ -66,17 +65,17 @@ pub(crate) fn bill_follows(state: &mut State, order: &Order, event: OrderEvent) 
     };
     let Some(bill) = state.bill_of(order.id).filter(|_| is_void) else { return };
     state.entry.digest.feed(&(order.id, bill.number));
-    let_go(state, order, bill);
+    release_bill(state, order, bill);
 }
 
-fn let_go(state: &mut State, order: &Order, bill: Bill) {
+fn release_bill(state: &mut State, order: &Order, bill: Bill) {
     let key = (order.sp, bill.number);
     if state.bills.held.get(&key) == Some(&order.id) {
         state.bills.held.remove(&key);
     }
 }
 
-/// A bill is paid whole or not at all.
+/// Checks that a refund of a bill payment is for the full amount.
 ///
 /// # Errors
 /// [`Refusal::WholePiecesOnly`].
@@ -85,9 +84,9 @@ pub(crate) fn check_bill_to_refund(state: &State, order: &Order, amount: Money) 
     if whole { Ok(()) } else { Err(Refusal::WholePiecesOnly) }
 }
 
-/// The order is forgotten: whether its bill is paid is the SP's to say from here on.
+/// Removes the bill of a pruned order. After that, only the SP knows whether the bill is paid.
 pub(crate) fn forget_bill(state: &mut State, order: &Order) {
     if let Some(bill) = state.bills.of_order.remove(&order.id) {
-        let_go(state, order, bill);
+        release_bill(state, order, bill);
     }
 }

@@ -1,12 +1,12 @@
-//! Cancellation of a lottery draw by its SP. After the close a bet is at stake: its money moves by an award, or because the
-//! whole draw does not take place (product §3, lottery).
+//! Cancellation of a lottery draw by its SP. Once a draw has closed, a stake is returned only if the whole draw is
+//! cancelled (product §3, lottery).
 //!
 //! ```text
-//!  before the close   a bet is reversed or refunded like any order
-//!  after it           refused: draw_closed
-//!  draw cancelled     no bet is taken any more; every bet that was gets its money back, some with each tick:
-//!                       not delivered yet  reversed          delivered  what is left of it is refunded
-//!                       awarded            stays as it is
+//!  before the close   a bet can be reversed or refunded like any order
+//!  after the close    refused with draw_closed
+//!  draw cancelled     no new bets are accepted; existing bets are processed in batches, on ticks:
+//!                       not delivered yet: reversed      delivered: the remaining amount is refunded
+//!                       awarded: unchanged
 //! ```
 
 use crate::base::ids::{DrawId, IssuedId, OrderId, ProductId, ReversalId};
@@ -20,21 +20,21 @@ use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 
-/// Bets that one firing of the timer looks at.
+/// Number of bets scanned each time the cancellation timer fires.
 const BETS_PER_FIRING: usize = 64;
 
-/// Cancellation of a draw. The province that sells it.
+/// Command to cancel a draw. Runs in the province that sells the product.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CancelDraw {
     /// The lottery product.
     pub product: ProductId,
     /// Draw number; issued by the SP.
     pub draw: DrawId,
-    /// Name of whoever cancels, as the caller gives it; kept with the cancellation.
+    /// Name of the cancelling user, as given by the caller; stored with the cancellation.
     pub by: String,
 }
 
-/// Cancels a draw, before or after its close. Cancelling it again changes nothing.
+/// Cancels a draw, before or after its close. Idempotent.
 ///
 /// # Errors
 /// In this order: [`Refusal::ProductNotFound`]; [`Refusal::DrawUnknown`].
@@ -45,7 +45,7 @@ pub(crate) fn cancel_draw(
     let (product, draw) = (*product, *draw);
     state.product(product).ok_or(Refusal::ProductNotFound)?;
     let row = state.draw_record(product, draw).cloned().or_else(|| {
-        // Opened before there were rows of draws.
+        // The draw was opened before draw records were introduced.
         let known = state.draw_of_product(product).filter(|known| known.id == draw)?;
         Some(DrawRecord { opened_at: LogTime(0), closes_at: known.closes_at, cancelled: None })
     });
@@ -54,7 +54,7 @@ pub(crate) fn cancel_draw(
         return Ok(Outcome::Product(product));
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let id: ReversalId = state.ids.issue(state.now, state.province);
     let next = Some(OrderId::issue(row.opened_at, state.province, 0));
     row.cancelled = Some(DrawCancellation { id, at: state.now, by: by.clone(), next });
@@ -70,27 +70,27 @@ pub(crate) fn cancel_draw(
     Ok(Outcome::Product(product))
 }
 
-/// Gives the next bets of a cancelled draw their money back.
+/// Reverses or refunds the next batch of a cancelled draw's bets.
 pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
     state.timers.remove(&timer);
     let Some(&(product, draw)) = state.lottery.draw_records.cancelling.get(&id) else { return };
     let from = state.draw_record(product, draw).and_then(|row| row.cancelled.as_ref()?.next);
-    let from = from.expect("a draw that is being cancelled knows where it stands");
+    let from = from.expect("a running cancellation has a next order");
     let mut bets = state.lottery.draws.of_order.iter_from(from);
-    let looked_at: Vec<(OrderId, DrawId)> =
+    let batch: Vec<(OrderId, DrawId)> =
         bets.by_ref().take(BETS_PER_FIRING).map(|(order, bet)| (*order, bet.id)).collect();
     let mut next = bets.next().map(|(order, _)| *order);
     drop(bets);
 
     let mut again = state.now;
-    for (order, bet) in looked_at {
+    for (order, bet) in batch {
         if bet == draw && keys::is_cold(state, order.bits()) {
-            // Whoever proposes the next tick recalls it first.
+            // The order is evicted; the proposer of the next tick reloads it first.
             (next, again) = (Some(order), state.now.plus_ms(1));
             break;
         }
         if bet == draw && state.retained_order(order).is_some_and(|order| order.product.id == product) {
-            give_bet_back(state, order);
+            return_stake(state, order);
         }
     }
     let row = state.lottery.draw_records.rows.get_mut(&(product, draw)).expect("just found");
@@ -103,7 +103,7 @@ pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
     }
 }
 
-/// The bets that cancellations come to next.
+/// Returns the bets that running cancellations will process next.
 pub(crate) fn next_bets(state: &State) -> Vec<OrderId> {
     let of_draw = |(_, &(product, draw)): (_, &(ProductId, DrawId))| {
         let from = state.draw_record(product, draw)?.cancelled.as_ref()?.next?;
@@ -113,7 +113,7 @@ pub(crate) fn next_bets(state: &State) -> Vec<OrderId> {
     state.lottery.draw_records.cancelling.iter().filter_map(of_draw).flatten().collect()
 }
 
-fn give_bet_back(state: &mut State, id: OrderId) {
+fn return_stake(state: &mut State, id: OrderId) {
     let order = state.order(id).expect("the caller has found it");
     match order.status {
         OrderStatus::AwaitingConfirmation | OrderStatus::Paying | OrderStatus::Reserved | OrderStatus::Delivering => {
@@ -129,18 +129,19 @@ fn give_bet_back(state: &mut State, id: OrderId) {
     }
 }
 
-/// Forgets draws whose bets are forgotten, so many at most.
+/// Removes up to `rows_max` draws that closed before `before` and have no cancellation running.
 pub(crate) fn prune_draws(state: &mut State, before: LogTime, rows_max: usize) {
-    let over = |(_, row): &(&(ProductId, DrawId), &DrawRecord)| {
+    let prunable = |(_, row): &(&(ProductId, DrawId), &DrawRecord)| {
         row.closes_at < before && row.cancelled.as_ref().is_none_or(|cancelled| cancelled.next.is_none())
     };
-    let old: Vec<_> = state.lottery.draw_records.rows.iter().filter(over).map(|(key, _)| *key).take(rows_max).collect();
+    let old: Vec<_> =
+        state.lottery.draw_records.rows.iter().filter(prunable).map(|(key, _)| *key).take(rows_max).collect();
     for key in old {
         state.lottery.draw_records.rows.remove(&key);
     }
 }
 
-/// See [`State::check_all`].
+/// Checks the index of running cancellations, for [`State::check_all`].
 pub(crate) fn check_cancellations(state: &State) -> Result<(), String> {
     let open = state.lottery.draw_records.rows.iter().filter_map(|(key, row)| {
         let cancelled = row.cancelled.as_ref().filter(|cancelled| cancelled.next.is_some())?;

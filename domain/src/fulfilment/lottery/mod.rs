@@ -1,4 +1,4 @@
-//! 彩票, lotteries: draws that close, bets on them, and prize payouts to the winners.
+//! Lotteries (彩票): draws, bets and prize payouts.
 
 pub mod awards;
 pub(crate) mod cancellation;
@@ -25,47 +25,47 @@ pub(crate) struct LotteryRows {
 pub struct Draw {
     /// Draw number; issued by the SP.
     pub id: DrawId,
-    /// Log time from which no bet is taken.
+    /// Log time from which bets are refused.
     pub closes_at: LogTime,
 }
 
-/// A draw of a product: what is needed to cancel it.
+/// The data needed to cancel a draw.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrawRecord {
-    /// Log time at which it was opened: no bet is older.
+    /// Log time at which the draw was opened; none of its bets is older.
     pub opened_at: LogTime,
-    /// Log time from which no bet is taken.
+    /// Log time from which bets are refused.
     pub closes_at: LogTime,
-    /// Its cancellation; `None` while it stands.
+    /// The draw's cancellation, if any.
     pub cancelled: Option<DrawCancellation>,
 }
 
-/// Cancellation of a draw: every bet gets its money back, some at a time.
+/// Cancellation of a draw, which returns all stakes in batches.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrawCancellation {
-    /// Its id, under which the draw's bets are worked off.
+    /// Id of the cancellation, used by its timer.
     pub id: ReversalId,
-    /// Log time of it.
+    /// Log time of the cancellation.
     pub at: LogTime,
-    /// Name of whoever cancelled, as the caller gave it.
+    /// Name of the cancelling user, as given by the caller.
     pub by: String,
-    /// The first order that has not been looked at; `None` when all were.
+    /// The next order to scan; `None` when the scan is complete.
     pub next: Option<OrderId>,
 }
 
-/// The draws that can be cancelled, and those that were.
+/// Tables of draw records.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct DrawRecords {
     pub(crate) rows: Table<(ProductId, DrawId), DrawRecord, 32>,
-    /// Those whose bets are being given back, by their cancellation.
+    /// Draws whose stakes are being returned, by cancellation id.
     pub(crate) cancelling: Table<ReversalId, (ProductId, DrawId), 32>,
 }
 
-/// The draws that bets are for.
+/// The draws of products and of bets.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Draws {
-    /// The last draw of each product that has had one.
+    /// The most recent draw of each product.
     pub(crate) of_product: Table<ProductId, Draw, 64>,
-    /// The draw of each bet, for as long as the order is kept.
+    /// The draw of each retained bet.
     pub(crate) of_order: Table<OrderId, Draw, 32>,
 }

@@ -2,8 +2,8 @@
 
 use crate::state::State;
 
-/// Each code is listed by its subscriber and its end, and nothing else is; a used one names a payment of its
-/// account, at most as large, that no other code names.
+/// Checks that the indexes by subscriber and expiry match the codes, and that each used code refers to a distinct
+/// payment from its account and within its amount.
 pub(crate) fn check_codes(state: &State) -> Result<(), String> {
     let codes = &state.payment_codes;
     let mut paid = std::collections::BTreeSet::new();

@@ -1,4 +1,4 @@
-//! Issue of a payment code to a subscriber.
+//! Issuing and pruning of payment codes.
 
 use crate::accounts::AccountKind;
 use crate::accounts::password_check;
@@ -11,13 +11,14 @@ use crate::fulfilment::payment_codes::{
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Issues a code that pays once, within a minute, at most `amount`.
+/// Issues a code that is valid for one payment of at most `amount` within a minute.
 ///
 /// # Errors
-/// In this order: the amount; the account and its password ([`State::owner_of`]); its kind, its status, its
-/// limit for one payment; [`Refusal::PaymentCodesOpen`], also for a code that is remembered: another is drawn.
-pub(crate) fn issue_code(state: &mut State, ask: &IssueCode) -> Result<Outcome, Refusal> {
-    let &IssueCode { account, verdict, amount, code, ref sealed } = ask;
+/// In this order: invalid amount; account and password ([`password_check::owner_of`]); the account's kind, status and
+/// per-payment limit; [`Refusal::PaymentCodesOpen`], also if the code collides with a retained one, in which case a
+/// retry generates another.
+pub(crate) fn issue_code(state: &mut State, command: &IssueCode) -> Result<Outcome, Refusal> {
+    let &IssueCode { account, verdict, amount, code, ref sealed } = command;
     amount.check_request()?;
     let msisdn = password_check::owner_of(state, account, verdict)?;
     let row = state.account(account).expect("just found");
@@ -33,7 +34,7 @@ pub(crate) fn issue_code(state: &mut State, ask: &IssueCode) -> Result<Outcome, 
         return Err(Refusal::PaymentCodesOpen);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let until = state.now.plus_ms(GOOD_MS);
     let row = IssuedCode { code, account, msisdn, amount, until, used: None };
     state.entry.digest.feed(&row);
@@ -44,15 +45,15 @@ pub(crate) fn issue_code(state: &mut State, ask: &IssueCode) -> Result<Outcome, 
     Ok(Outcome::PaymentCode(Box::new(CodeView { account, amount, until, sealed: sealed.clone() })))
 }
 
-/// Number of a subscriber's codes that may still pay.
+/// Returns the number of a subscriber's unused, unexpired codes.
 fn codes_open(state: &State, msisdn: Msisdn) -> usize {
     let of = state.payment_codes.of.iter_from((msisdn, PaymentCode::new(0)));
-    let codes = of.map(|(key, ())| key).take_while(|(whose, _)| *whose == msisdn);
+    let codes = of.map(|(key, ())| key).take_while(|(owner, _)| *owner == msisdn);
     let rows = codes.filter_map(|(_, code)| state.payment_code(*code));
     rows.filter(|row| row.used.is_none() && state.now < row.until).count()
 }
 
-/// Log time at which [`State::prune_codes`] has something to do next; `None` for never.
+/// Returns the log time at which [`prune_codes`] next has work, if any.
 pub(crate) fn prune_codes_due(state: &State) -> Option<LogTime> {
     let codes = &state.payment_codes;
     let end = codes.ends.first().map(|((until, _), ())| until.plus_ms(REMEMBERED_MS));
@@ -60,12 +61,12 @@ pub(crate) fn prune_codes_due(state: &State) -> Option<LogTime> {
     [end, day].into_iter().flatten().min()
 }
 
-/// Forgets codes whose end is long past, and guesses of other days.
+/// Removes codes that expired more than [`REMEMBERED_MS`] ago, and guess counts of past days; up to `rows_max` of each.
 pub(crate) fn prune_codes(state: &mut State, rows_max: usize) {
     let (now, today) = (state.now, state.now.business_day());
     let codes = &mut state.payment_codes;
-    let over = codes.ends.iter().map(|(key, ())| *key).take_while(|(until, _)| until.plus_ms(REMEMBERED_MS) < now);
-    for (until, code) in over.take(rows_max).collect::<Vec<_>>() {
+    let expired = codes.ends.iter().map(|(key, ())| *key).take_while(|(until, _)| until.plus_ms(REMEMBERED_MS) < now);
+    for (until, code) in expired.take(rows_max).collect::<Vec<_>>() {
         codes.ends.remove(&(until, code));
         if let Some(row) = codes.rows.remove(&code) {
             codes.of.remove(&(row.msisdn, code));

@@ -1,17 +1,16 @@
-//! 付费码, one-time payment codes for pay-per-use (product §3 付费: parking, metro, vending, POS).
+//! One-time payment codes (付费码) for pay-per-use (product §3 付费: parking, metro, vending, POS).
 //!
 //! ```text
-//!  subscriber: account, password, at most so much ─▶ a code, good once and for a minute
-//!  a machine:  product, code ─▶ whose it is, by its first two digits ─▶ home: good? enough? limits? ─▶ debited
+//!  subscriber: account, password, maximum amount ─▶ a code, valid once and for one minute
+//!  terminal:   product, code ─▶ routed by its first two digits ─▶ home: valid? amount? limits? ─▶ debited
 //! ```
 //!
-//! A code stands for the subscriber's number and password together. It is known here by a keyed digest made at the
-//! edge; its digits are in no log and no snapshot, except sealed in the answer to who asked for it.
+//! A code replaces both the subscriber's number and the password. It is identified by a keyed digest computed before
+//! proposal; logs and snapshots contain its digits only in encrypted form, in the response to the subscriber.
 //!
-//! A code that nobody has is a guess. Guesses are counted for whoever presents them, the SP or the other province, by
-//! business day; past [`WRONG_CODES_MAX`] its codes are not looked at until the next. A code that is used or expired
-//! is none: who presents it has had it. With thirteen drawn digits, and a million codes open at a time, all the guesses
-//! of a day meet one with a chance of one in a thousand.
+//! An unknown code counts as a guess; a used or expired one does not. Guesses are counted per presenter (an SP or
+//! another province) and business day, and [`WRONG_CODES_MAX`] of them lock the presenter out until the next day. With
+//! thirteen random digits and a million open codes, one day's guesses hit a code with a probability of 1 in 1000.
 
 pub(crate) mod check;
 pub(crate) mod issue;
@@ -32,22 +31,22 @@ use crate::base::time::{BusinessDay, LogTime};
 /// Validity of a code, in ms of log time.
 pub const GOOD_MS: u64 = 60_000;
 
-/// Most codes of one subscriber that may be open at once.
+/// Maximum number of open codes per subscriber.
 pub const OPEN_MAX: usize = 3;
 
-/// Guesses of one SP, or of one other province, in a business day that lock it out.
+/// Number of guesses in one business day that locks out an SP or another province.
 pub const WRONG_CODES_MAX: u32 = 10_000;
 
-/// A code is told from one that never was for so long after its end, in ms.
+/// Time for which an expired code is retained, to distinguish it from an unknown one, in ms.
 pub(crate) const REMEMBERED_MS: u64 = 10 * 60_000;
 
-/// A payment code: the first 16 bytes of a keyed digest of its digits, made at the edge. Without the key codes can not
-/// be searched by it.
+/// Identifier of a payment code: the first 16 bytes of a keyed digest of its digits, computed before proposal. The
+/// digits cannot be brute-forced from it without the key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct PaymentCode(u128);
 
 impl PaymentCode {
-    /// The code with this digest.
+    /// Creates the identifier from a digest.
     #[must_use]
     pub const fn new(digest: u128) -> Self {
         Self(digest)
@@ -55,22 +54,22 @@ impl PaymentCode {
 }
 
 impl fmt::Debug for PaymentCode {
-    /// Eight digits, to tell codes apart by in logs.
+    /// Prints eight hex digits, enough to distinguish codes in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "code {:08x}", self.0 >> 96)
     }
 }
 
-/// Whoever presents a code: guesses are counted for each.
+/// The party that presents a code. Guesses are counted per presenter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Presenter {
     /// An SP that is served here.
     Sp(SpId),
-    /// The serving province that forwards it.
+    /// The serving province that forwards the code.
     Province(ProvinceId),
 }
 
-/// A code as it is kept.
+/// The stored record of a payment code.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IssuedCode {
     /// The code's keyed digest.
@@ -79,7 +78,7 @@ pub struct IssuedCode {
     pub account: AccountId,
     /// The subscriber's number.
     pub msisdn: Msisdn,
-    /// Highest amount it pays, in fen.
+    /// Maximum amount of the payment, in fen.
     pub amount: Money,
     /// Log time at which it expires.
     pub until: LogTime,
@@ -87,42 +86,42 @@ pub struct IssuedCode {
     pub used: Option<PaymentId>,
 }
 
-/// Issue of a payment code. See [`crate::Verb::IssueCode`].
+/// Command to issue a payment code ([`crate::Verb::IssueCode`]).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct IssueCode {
     /// The account it will debit.
     pub account: AccountId,
-    /// Result of checking the current payment password.
+    /// Result of verifying the current payment password.
     pub verdict: PasswordVerdict,
-    /// Highest amount it may pay, in fen.
+    /// Maximum amount of the payment, in fen.
     pub amount: Money,
-    /// The code's keyed digest, drawn by whoever proposes.
+    /// Keyed digest of the code; generated by the proposer.
     pub code: PaymentCode,
-    /// Its digits, sealed for the account.
+    /// The code's digits, encrypted for the account.
     pub sealed: SealedCode,
 }
 
-/// A code as it was issued; the answer to who asked for it.
+/// A newly issued code, as returned to the subscriber.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CodeView {
     /// The account it debits.
     pub account: AccountId,
-    /// Highest amount it pays, in fen.
+    /// Maximum amount of the payment, in fen.
     pub amount: Money,
     /// Log time at which it expires.
     pub until: LogTime,
-    /// Its digits, sealed for the account.
+    /// The code's digits, encrypted for the account.
     pub sealed: SealedCode,
 }
 
-/// The rows of codes.
+/// Tables of payment codes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct PaymentCodes {
     pub(crate) rows: Table<PaymentCode, IssuedCode, 64>,
-    /// By the subscriber's number.
+    /// Index by the subscriber's number.
     pub(crate) of: Table<(Msisdn, PaymentCode), (), 64>,
-    /// By expiry.
+    /// Index by expiry time.
     pub(crate) ends: Table<(LogTime, PaymentCode), (), 128>,
-    /// Guesses by business day and presenter.
+    /// Number of guesses, by business day and presenter.
     pub(crate) wrong: Table<(BusinessDay, Presenter), u32, 64>,
 }

@@ -1,4 +1,4 @@
-//! Presentation of a payment code in its home province: with an order of its own, or for one of another province.
+//! Verification and use of a payment code in its home province, for a local order or another province's.
 
 use crate::accounts::AccountSelector;
 use crate::accounts::payer::Payer;
@@ -22,12 +22,12 @@ impl State {
     }
 }
 
-/// The payer behind a code. It is not used yet: see [`State::use_code`].
+/// Verifies a code and returns its payer. Does not consume the code; [`use_code`] does.
 ///
 /// # Errors
-/// In this order: [`Refusal::PaymentCodesLocked`]; [`Refusal::PaymentCodeUnknown`], counted, also when the code is
-/// another subscriber's or another account's; [`Refusal::PaymentCodeUsed`]; [`Refusal::PaymentCodeExpired`];
-/// [`Refusal::AmountAboveCode`]; then the list of [`crate::orders::purchase`] from 9 on.
+/// In this order: [`Refusal::PaymentCodesLocked`]; [`Refusal::PaymentCodeUnknown`], counted as a guess, also for the
+/// code of another subscriber or account; [`Refusal::PaymentCodeUsed`]; [`Refusal::PaymentCodeExpired`];
+/// [`Refusal::AmountAboveCode`]; then the checks of [`crate::orders::purchase`] from step 9.
 pub(crate) fn check_payer_by_code(
     state: &mut State,
     code: PaymentCode,
@@ -56,7 +56,7 @@ pub(crate) fn check_payer_by_code(
         return Err(Refusal::AmountAboveCode);
     }
     let subscriber = state.accounts.subscribers.find(&msisdn).expect("a code belongs to a subscriber");
-    let slot = state.accounts.by_id.find(&row.account).expect("an account is kept for ever");
+    let slot = state.accounts.by_id.find(&row.account).expect("an account is never removed");
     let rail = state.link(row.account).map(|link| link.means.rail());
     let account = state.accounts.by_id.at(slot);
     let tier = state.accounts.subscribers.at(subscriber).tier;
@@ -65,25 +65,24 @@ pub(crate) fn check_payer_by_code(
     Ok(Payer { id: row.account, account: slot, subscriber, rail, bill: None })
 }
 
-/// A payment is made by a code, or asked of whoever has the money: the code pays nothing else, whatever becomes of
-/// that.
+/// Marks a code as used by a payment. The code stays used even if the payment later fails.
 pub(crate) fn use_code(state: &mut State, code: PaymentCode, payment: PaymentId) {
-    let row = state.payment_codes.rows.get_mut(&code).expect("the verb has found the code");
+    let row = state.payment_codes.rows.get_mut(&code).expect("the caller has found the code");
     row.used = Some(payment);
     state.entry.digest.feed(row);
 }
 
-/// An unknown payment code was presented. The code's home province.
+/// Command to count the presentation of an unknown payment code. Runs in the code's home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CountGuess {
     /// The presenter to count it for.
     pub by: Presenter,
 }
 
-/// Somebody presented a code that is not known here. See [`crate::Verb::CountGuess`].
+/// Applies [`crate::Verb::CountGuess`].
 ///
 /// # Errors
-/// Always: [`Refusal::PaymentCodesLocked`], or [`Refusal::PaymentCodeUnknown`].
+/// Always: [`Refusal::PaymentCodesLocked`] or [`Refusal::PaymentCodeUnknown`].
 pub(crate) fn guessed(state: &mut State, &CountGuess { by }: &CountGuess) -> Result<Outcome, Refusal> {
     state.check_presenter(by)?;
     Err(count_guess(state, by))

@@ -9,16 +9,15 @@ use crate::base::ids::{BatchId, OrderId, ProductId};
 use crate::base::sealed::SealedPin;
 use crate::base::time::{BusinessDay, IdError};
 
-/// The number printed on a card: 8 to 24 digits. It is no secret, but stands masked wherever it need
-/// not be read.
+/// The number printed on a card: 8 to 24 digits. It is not secret, but is masked wherever it is not needed in full.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CardNumber(
-    /// The digits behind a leading 1, so that leading zeros count.
+    /// The digits with a 1 prepended, to preserve leading zeros.
     u128,
 );
 
 impl CardNumber {
-    /// The number with all but its last four digits hidden.
+    /// Returns the number with all but its last four digits hidden.
     #[must_use]
     pub fn masked(self) -> String {
         format!("****{:04}", self.0 % 10_000)
@@ -42,18 +41,18 @@ impl fmt::Display for CardNumber {
 }
 
 impl fmt::Debug for CardNumber {
-    /// Masked: debug output ends in logs.
+    /// Prints the masked number, because debug output may be logged.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.masked())
     }
 }
 
-/// A card as the SP delivers it.
+/// A card as supplied by the SP.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewCard {
     /// Card number; unique in its SP's stock.
     pub number: CardNumber,
-    /// Its PIN, sealed for this product and number.
+    /// The PIN, encrypted for this product and card number.
     pub pin: SealedPin,
     /// Last day on which it is valid, in China time.
     pub expires: BusinessDay,
@@ -63,16 +62,16 @@ pub struct NewCard {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CardSerial(pub(crate) u64);
 
-/// Life cycle of a card; it belongs to one order at most.
+/// Life cycle of a card, which belongs to at most one order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CardState {
     /// For sale.
     InStock,
     /// Reserved for an order that is not paid yet.
     Reserved(OrderId),
-    /// Sold with an order that is paid.
+    /// Sold with a paid order.
     Sold(OrderId),
-    /// Shown to the buyer of the order: never for sale again.
+    /// Revealed to the order's buyer; it can never return to stock.
     Shown(OrderId),
     /// Expired before it was sold.
     Expired,
@@ -85,22 +84,22 @@ pub struct PinCard {
     pub product: ProductId,
     /// Card number; issued by the SP.
     pub number: CardNumber,
-    /// Its PIN, sealed for the product and the number.
+    /// The PIN, encrypted for this product and card number.
     pub pin: SealedPin,
     /// Last day on which it is valid, in China time.
     pub expires: BusinessDay,
     /// The batch that loaded it.
     pub batch: BatchId,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub state: CardState,
 }
 
-/// One line of a batch as the edge has parsed it.
+/// One parsed line of a batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CardLine {
     /// A well-formed card.
     Card(NewCard),
-    /// Not a card. The text is not kept: it may hold a PIN.
+    /// A malformed line. Its content is discarded, because it may contain a PIN.
     Malformed,
 }
 
@@ -109,16 +108,16 @@ pub enum CardLine {
 pub enum CardResult {
     /// The card is in stock.
     Loaded,
-    /// The SP has a card with this number already, of whatever product and status.
+    /// The SP already has a card with this number, in any product or status.
     Duplicate,
-    /// The card's last day is over.
+    /// The card has expired.
     Expired,
-    /// The line is not a card.
+    /// The line is not a valid card.
     Malformed,
 }
 
 impl CardResult {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -135,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_keep_their_zeros_and_hide_in_debug_output() {
+    fn card_numbers_keep_leading_zeros_and_are_masked_in_debug() {
         for text in ["00000000", "12345678", "000000000000000000000000", "999999999999999999999999"] {
             let number: CardNumber = text.parse().expect("a number");
             assert_eq!(number.to_string(), text);
@@ -148,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn batch_ids_read_as_written() {
+    fn batch_ids_round_trip_and_reject_invalid_input() {
         for text in ["b", "2026-11-23/001", "12345678901234567890123456789012"] {
             assert_eq!(text.parse::<BatchId>().map(|id| id.to_string()), Ok(text.to_owned()));
         }

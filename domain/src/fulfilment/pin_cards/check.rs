@@ -9,7 +9,7 @@ use crate::orders::OrderStatus;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
-/// See [`State::check_all`].
+/// Checks the vault for [`State::check_all`].
 pub(crate) fn check_vault(state: &State) -> Result<(), String> {
     let vault = &state.pin_cards;
     let mut counted = BTreeMap::<ProductId, Stock>::new();
@@ -24,11 +24,11 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
     for (serial, card) in vault.cards.iter() {
         let here = || format!("{serial:?} is {:?}", card.state);
         let counted = counted.entry(card.product).or_default();
-        *counted.place_of(card.state) += 1;
+        *counted.count_mut(card.state) += 1;
         counted.loaded += 1;
-        let on_shelf = vault.shelf.get(&(card.product, card.expires, *serial)).is_some();
-        if on_shelf != (card.state == CardState::InStock) {
-            return Err(format!("{} and on the shelf: {on_shelf}", here()));
+        let in_sale_index = vault.shelf.get(&(card.product, card.expires, *serial)).is_some();
+        if in_sale_index != (card.state == CardState::InStock) {
+            return Err(format!("{} and on the shelf: {in_sale_index}", here()));
         }
         let sp = state.product(card.product).ok_or_else(|| format!("{} of no product", here()))?.terms().sp;
         if vault.numbers.get(&(sp, card.number)) != Some(serial) {
@@ -38,7 +38,7 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
             CardState::InStock | CardState::Expired => None,
             CardState::Reserved(order) | CardState::Sold(order) | CardState::Shown(order) => Some(order),
         };
-        // A card whose order is forgotten is remembered for its number alone.
+        // A card whose order was pruned is retained only to detect duplicate numbers.
         let expected = dealt_to.is_some_and(|order| state.order(order).is_some());
         if with_orders.contains(serial) != expected {
             return Err(format!("{} and no order has it, or another one", here()));

@@ -1,4 +1,4 @@
-//! Stock intake: loads a batch of PIN cards.
+//! Loads batches of PIN cards into the vault.
 
 use crate::base::ids::{BatchId, ProductId};
 use crate::base::refusal::Refusal;
@@ -10,42 +10,40 @@ use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 
-/// Most cards in one batch: one command, one log entry, and no long one.
+/// Maximum number of cards in one batch, which limits the size of its log entry.
 pub const CARDS_PER_BATCH_MAX: usize = 500;
 
-/// A card that is said to be good for longer than this, in days, has a misprinted date.
+/// Maximum validity of a card, in days. A later expiry date is treated as malformed.
 const CARD_LIFE_DAYS_MAX: u32 = 36_525;
 
-/// Batches of which one tick forgets what was answered.
+/// Maximum number of batch results pruned per tick.
 const BATCHES_PER_TICK_MAX: usize = 64;
 
-/// Loads PIN cards into the vault of a product. Serving province.
+/// Command to load PIN cards into a product's vault. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LoadCards {
     /// The product they are sold as.
     pub product: ProductId,
-    /// Batch id; issued by the SP. The same batch again changes nothing.
+    /// Batch id; issued by the SP and used as the idempotency key.
     pub batch: BatchId,
-    /// First 8 bytes of a keyed digest of what the batch holds, PINs included. Without a key PINs
-    /// could be searched by it.
+    /// First 8 bytes of a keyed digest of the batch, including PINs. The key prevents brute-forcing the PINs.
     pub content: u64,
-    /// The cards, at most [`crate::fulfilment::pin_cards::load::CARDS_PER_BATCH_MAX`] lines.
+    /// The cards, at most [`crate::fulfilment::pin_cards::command::CARDS_PER_BATCH_MAX`] lines.
     pub lines: Vec<CardLine>,
 }
 
-/// Loads a batch: one result for each line. The same batch again changes nothing and is answered the
-/// same.
+/// Loads a batch and returns one result per line. Idempotent by batch id.
 ///
 /// # Errors
-/// In this order: [`Refusal::ProductNotFound`]; [`Refusal::BatchMismatch`] when the batch was loaded
-/// with other content; [`Refusal::NotFromVault`] for a product that is no card sale;
-/// [`Refusal::SpSuspended`]; [`Refusal::BatchSize`].
-pub(crate) fn load_cards(state: &mut State, load: &LoadCards) -> Result<Outcome, Refusal> {
-    let terms = state.listed_product(load.product).ok_or(Refusal::ProductNotFound)?.terms();
+/// In this order: [`Refusal::ProductNotFound`]; [`Refusal::BatchMismatch`] if the batch was loaded with different
+/// content; [`Refusal::NotFromVault`] if the product is not a card sale; [`Refusal::SpSuspended`];
+/// [`Refusal::BatchSize`].
+pub(crate) fn load_cards(state: &mut State, command: &LoadCards) -> Result<Outcome, Refusal> {
+    let terms = state.listed_product(command.product).ok_or(Refusal::ProductNotFound)?.terms();
     let vault = &state.pin_cards;
-    if let Some(number) = vault.batch_numbers.get(&(load.product, load.batch)) {
-        let known = vault.batches.get(number).expect("a batch goes together with its name");
-        if known.content != load.content || known.results.len() != load.lines.len() {
+    if let Some(number) = vault.batch_numbers.get(&(command.product, command.batch)) {
+        let known = vault.batches.get(number).expect("a batch is pruned with its index entry");
+        if known.content != command.content || known.results.len() != command.lines.len() {
             return Err(Refusal::BatchMismatch);
         }
         return Ok(Outcome::CardsLoaded(known.results.clone()));
@@ -57,14 +55,14 @@ pub(crate) fn load_cards(state: &mut State, load: &LoadCards) -> Result<Outcome,
     if state.sp(sp).is_none_or(|sp| sp.suspended) {
         return Err(Refusal::SpSuspended);
     }
-    if load.lines.is_empty() || load.lines.len() > CARDS_PER_BATCH_MAX {
+    if command.lines.is_empty() || command.lines.len() > CARDS_PER_BATCH_MAX {
         return Err(Refusal::BatchSize);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let today = state.now.business_day();
-    let mut results = Vec::with_capacity(load.lines.len());
-    for line in &load.lines {
+    let mut results = Vec::with_capacity(command.lines.len());
+    for line in &command.lines {
         results.push(match line {
             CardLine::Malformed => CardResult::Malformed,
             CardLine::Card(card) if !card.pin.is_well_formed() => CardResult::Malformed,
@@ -72,46 +70,46 @@ pub(crate) fn load_cards(state: &mut State, load: &LoadCards) -> Result<Outcome,
             CardLine::Card(card) if card.expires < today => CardResult::Expired,
             CardLine::Card(card) if state.pin_cards.numbers.get(&(sp, card.number)).is_some() => CardResult::Duplicate,
             CardLine::Card(card) => {
-                put_in(state, load, sp, card);
+                insert_card(state, command, sp, card);
                 CardResult::Loaded
             }
         });
     }
     let vault = &mut state.pin_cards;
     vault.last_batch += 1;
-    vault.batch_numbers.insert((load.product, load.batch), vault.last_batch);
-    let (product, name, content, at) = (load.product, load.batch, load.content, state.now);
+    vault.batch_numbers.insert((command.product, command.batch), vault.last_batch);
+    let (product, name, content, at) = (command.product, command.batch, command.content, state.now);
     vault.batches.insert(vault.last_batch, Batch { product, name, content, at, results: results.clone() });
     Ok(Outcome::CardsLoaded(results))
 }
 
-fn put_in(state: &mut State, load: &LoadCards, sp: crate::base::ids::SpId, card: &NewCard) {
+fn insert_card(state: &mut State, command: &LoadCards, sp: crate::base::ids::SpId, card: &NewCard) {
     let vault = &mut state.pin_cards;
     let serial = CardSerial(vault.last_card.0 + 1);
     vault.last_card = serial;
     let row = PinCard {
-        product: load.product,
+        product: command.product,
         number: card.number,
         pin: card.pin.clone(),
         expires: card.expires,
-        batch: load.batch,
+        batch: command.batch,
         state: CardState::InStock,
     };
     state.entry.digest.feed(&row);
     vault.numbers.insert((sp, card.number), serial);
-    vault.shelf.insert((load.product, card.expires, serial), ());
+    vault.shelf.insert((command.product, card.expires, serial), ());
     vault.cards.insert(serial, row);
-    if vault.stocks.get(&load.product).is_none() {
-        vault.stocks.insert(load.product, Stock::default());
+    if vault.stocks.get(&command.product).is_none() {
+        vault.stocks.insert(command.product, Stock::default());
     }
-    let stock = vault.stocks.get_mut(&load.product).expect("just made");
+    let stock = vault.stocks.get_mut(&command.product).expect("just inserted");
     stock.loaded += 1;
     stock.in_stock += 1;
     state.timers.insert(Timer::new(card.expires.next().start(), TimerKind::CardEnds(serial)), ());
 }
 
-/// Forgets what was answered to batches that are older than the retention. Their cards stay, so that
-/// the same batch would find each of them loaded already.
+/// Prunes the results of batches older than the retention period. Their cards remain, so a resent batch yields
+/// duplicates.
 pub(crate) fn forget_batches(state: &mut State) {
     let keep = state.policy.retention_ms;
     let vault = &mut state.pin_cards;

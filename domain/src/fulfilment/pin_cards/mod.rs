@@ -1,18 +1,17 @@
-//! 购卡, card sale: a vault of PIN cards (product §3).
+//! Card sale (购卡): the vault of PIN cards (product §3).
 //!
 //! ```text
-//!  load ─▶ in stock ─▶ reserved for an order ─▶ sold ─▶ shown to the buyer, for ever
+//!  load ─▶ in stock ─▶ reserved for an order ─▶ sold ─▶ revealed to the buyer (irreversible)
 //!            │  ▲          declined, reversed │   │ reversed, refunded
 //!            │  └──────────────────────────────┴───┘
 //!            └─▶ expired
 //! ```
 //!
-//! Stock is an account, not a check: a card is taken off its shelf by the command that takes the order,
-//! before any debit, so that what is not there is not sold however many ask at once. The vault of a
-//! product is where the product is sold.
+//! The command that accepts an order also reserves its cards, before any debit, so concurrent orders cannot oversell. A
+//! product's vault is in the province that sells the product.
 //!
-//! It never holds a PIN that can be read: PINs are sealed where they come in, and opened where they are
-//! shown. What may be shown, and whether it was, is decided here, by the order of the log.
+//! The vault never holds a plaintext PIN: PINs are encrypted before proposal and decrypted only for display. The state
+//! machine decides, in log order, whether a card may be revealed, and records that it was.
 
 pub mod card;
 pub(crate) mod check;
@@ -28,7 +27,7 @@ use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::fulfilment::pin_cards::card::{CardNumber, CardResult, CardSerial, CardState, PinCard};
 
-/// Number of cards of one product by status. At any time `loaded` is the sum of the five below it.
+/// Number of cards of one product, by status. `loaded` always equals the sum of the five status counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stock {
     /// Cards ever loaded.
@@ -43,12 +42,12 @@ pub struct Stock {
     pub shown: u64,
     /// Expired before they were sold.
     pub expired: u64,
-    /// Cards of all these whose rows are no longer kept.
+    /// Cards included in the counts above whose rows have been pruned.
     pub(crate) forgotten: u64,
 }
 
 impl Stock {
-    const fn place_of(&mut self, state: CardState) -> &mut u64 {
+    const fn count_mut(&mut self, state: CardState) -> &mut u64 {
         match state {
             CardState::InStock => &mut self.in_stock,
             CardState::Reserved(_) => &mut self.reserved,
@@ -59,12 +58,12 @@ impl Stock {
     }
 }
 
-/// A batch that was loaded.
+/// A loaded batch and its results.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Batch {
     product: ProductId,
     name: BatchId,
-    /// Digest of its content, to tell a repeated batch from another one under its name.
+    /// Digest of the content, to distinguish a retry from a different batch with the same id.
     content: u64,
     pub(crate) at: LogTime,
     results: Vec<CardResult>,
@@ -77,9 +76,9 @@ pub struct Vault {
     pub(crate) last_card: CardSerial,
     /// By SP and card number, which is unique within the SP's stock.
     pub(crate) numbers: Table<(SpId, CardNumber), CardSerial, 64>,
-    /// Cards for sale, in the order in which they are sold: the card that ends first goes first.
+    /// Cards for sale, in selling order: earliest expiry first.
     pub(crate) shelf: Table<(ProductId, BusinessDay, CardSerial), (), 64>,
-    /// The cards of each order taken from the vault; without a row the order has none, or none any more.
+    /// The cards assigned to each order. An order without an entry has none.
     pub(crate) dealt: Table<OrderId, Vec<CardSerial>, 64>,
     pub(crate) stocks: Table<ProductId, Stock, 32>,
     pub(crate) batches: Table<u64, Batch, 32>,

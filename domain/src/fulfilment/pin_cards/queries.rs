@@ -1,4 +1,4 @@
-//! Reads PIN cards.
+//! Queries for PIN cards.
 
 use crate::base::ids::{OrderId, ProductId};
 use crate::fulfilment::pin_cards::Stock;
@@ -6,14 +6,14 @@ use crate::fulfilment::pin_cards::card::PinCard;
 use crate::state::State;
 
 impl State {
-    /// Number of cards of a product by status; `None` when none was ever loaded.
+    /// Returns the number of a product's cards by status, or `None` if none was ever loaded.
     #[must_use]
     pub fn stock(&self, product: ProductId) -> Option<Stock> {
         self.pin_cards.stocks.get(&product).copied()
     }
 
-    /// The cards that go with an order, in the order in which they are shown; `None` when it was not
-    /// taken from the vault, or came to nothing.
+    /// Returns an order's cards in display order, or `None` if the order was not sold from the vault or was declined or
+    /// reversed.
     #[must_use]
     pub fn cards_of(&self, order: OrderId) -> Option<Vec<&PinCard>> {
         let vault = &self.pin_cards;
@@ -21,7 +21,7 @@ impl State {
         vault.dealt.get(&order).map(|cards| cards.iter().map(card).collect())
     }
 
-    /// Every card kept, in the order of loading.
+    /// Returns all retained cards, in loading order.
     pub fn cards(&self) -> impl Iterator<Item = &PinCard> {
         self.pin_cards.cards.iter().map(|(_, card)| card)
     }

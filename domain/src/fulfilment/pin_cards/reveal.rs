@@ -9,24 +9,23 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Shows the cards of an order to its buyer. Serving province.
+/// Command to reveal an order's cards to its buyer. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RevealCards {
     /// The order that bought them.
     pub order: OrderId,
-    /// The number that asks; must be the buyer's.
+    /// The requester's number; must be the buyer's.
     pub buyer: Msisdn,
 }
 
-/// Shows the cards of an order to its buyer. The first time is recorded; from then on the order can be
-/// neither reversed nor refunded, and the same cards are shown whenever they are asked for.
+/// Reveals an order's cards to its buyer. The first reveal is recorded, and the order can then no longer be reversed or
+/// refunded. Later requests return the same cards.
 ///
-/// While a refund is under way nothing is shown: which of the two was first is decided by the log.
+/// Nothing is revealed while a refund is in flight; log order decides which came first.
 ///
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`], [`Refusal::NotTheBuyer`], [`Refusal::AlreadyReversed`],
-/// [`Refusal::WrongOrderStatus`] (not delivered, refunded whole, or while a refund is under way),
-/// [`Refusal::NotFromVault`].
+/// [`Refusal::WrongOrderStatus`] (not delivered, fully refunded, or a refund is in flight), [`Refusal::NotFromVault`].
 pub(crate) fn reveal_cards(
     state: &mut State,
     &RevealCards { order: id, buyer }: &RevealCards,
@@ -44,7 +43,7 @@ pub(crate) fn reveal_cards(
         return Err(Refusal::NotFromVault);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     if order.shown_at().is_none() {
         orders::progress::change_order(state, id, |state, order| {
             orders::progress::order_event(state, order, OrderEvent::CardsShown)
@@ -53,7 +52,7 @@ pub(crate) fn reveal_cards(
     Ok(Outcome::CardsShown(id))
 }
 
-/// Checks that no card of the order was shown: what was shown stays sold.
+/// Checks that the order's cards have not been revealed, which would prevent its reversal or refund.
 ///
 /// # Errors
 /// [`Refusal::CardShown`].

@@ -6,18 +6,18 @@ use crate::orders::{OrderEvent, OrderStatus};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
-/// See [`State::check_all`].
+/// Checks shipments for [`State::check_all`].
 pub(crate) fn check_shipments(state: &State) -> Result<(), String> {
     for (id, row) in state.shipping.rows.iter() {
         let order = state.order(*id).ok_or_else(|| format!("goods of {id} are sent and it is forgotten"))?;
         let happened = |event| order.timeline.iter().find(|entry| entry.event == event).map(|entry| entry.at);
-        let told = (row.sent.as_ref().map(|sent| sent.at), row.received_at);
+        let recorded = (row.sent.as_ref().map(|sent| sent.at), row.received_at);
         let events = (happened(OrderEvent::Shipped), happened(OrderEvent::Received));
-        if told != events {
-            return Err(format!("goods of {id} were shipped and received at {told:?}, its events say {events:?}"));
+        if recorded != events {
+            return Err(format!("goods of {id} were shipped and received at {recorded:?}, its events say {events:?}"));
         }
-        let nothing = matches!(order.status, OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded);
-        if row.to.is_some() == (row.received_at.is_some() || nothing) {
+        let is_void = matches!(order.status, OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded);
+        if row.to.is_some() == (row.received_at.is_some() || is_void) {
             return Err(format!("{id} is {:?}, {}, and its recipient is {:?}", order.status, row.name(), row.to));
         }
         let due = row.sent.as_ref().map(|sent| Timer::new(sent.at.plus_ms(RECEIPT_MS), TimerKind::ReceiptDue(*id)));

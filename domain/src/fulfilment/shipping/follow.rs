@@ -1,4 +1,4 @@
-//! Shipments follow their orders: kept with the purchase, ended with its reversal or refund.
+//! Keeps shipments in step with their orders: created at purchase, closed on reversal or full refund.
 
 use crate::base::ids::OrderId;
 use crate::fulfilment::shipping::{RECEIPT_MS, Recipient, Shipment};
@@ -6,14 +6,14 @@ use crate::orders::{Order, OrderEvent, OrderStatus};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
-/// The order is one of goods that are sent.
+/// Creates an order's shipment, with its recipient.
 pub(crate) fn keep_recipient(state: &mut State, order: &Order, to: &Recipient) {
     state.entry.digest.feed(&(order.id, to));
     let row = Shipment { to: Some(to.clone()), sent: None, received_at: None };
     state.shipping.rows.insert(order.id, row);
 }
 
-/// What happens to an order happens to its goods: when it comes to nothing they need not be sent.
+/// Closes an unreceived shipment when its order is declined, reversed or fully refunded.
 pub(crate) fn shipment_follows(state: &mut State, order: &Order, event: OrderEvent) {
     let ends = match event {
         OrderEvent::Declined(_) | OrderEvent::Reversed => true,
@@ -25,7 +25,7 @@ pub(crate) fn shipment_follows(state: &mut State, order: &Order, event: OrderEve
     }
 }
 
-/// Nothing is waited for any more, and nobody need be known.
+/// Cancels a shipment's receipt timer and erases its recipient.
 pub(crate) fn end_shipment(state: &mut State, id: OrderId) {
     let row = state.shipment_of(id).expect("the caller has found it");
     if let Some(sent) = &row.sent {
@@ -35,10 +35,10 @@ pub(crate) fn end_shipment(state: &mut State, id: OrderId) {
     change_shipment(state, id, |row| row.to = None);
 }
 
-/// Sent, paid for, and not there yet.
+/// Returns `true` if the order is shipped, not yet received, and not fully refunded.
 pub(crate) fn is_on_its_way(state: &State, order: &Order) -> bool {
-    let on_its_way = state.shipment_of(order.id).is_some_and(|row| row.sent.is_some() && row.received_at.is_none());
-    on_its_way && order.status != OrderStatus::Refunded
+    let in_transit = state.shipment_of(order.id).is_some_and(|row| row.sent.is_some() && row.received_at.is_none());
+    in_transit && order.status != OrderStatus::Refunded
 }
 
 pub(crate) fn change_shipment<R>(state: &mut State, id: OrderId, change: impl FnOnce(&mut Shipment) -> R) -> R {

@@ -1,15 +1,15 @@
-//! 购物, shopping: goods that are shipped to a recipient. Shipped and received are states of their own
-//! (product §3).
+//! Shopping (购物): products that are shipped to a recipient. Shipment and receipt are tracked separately from the
+//! order's status (product §3).
 //!
 //! ```text
 //!  ordered, with a recipient ─▶ delivered: the SP has accepted ─▶ shipped ─▶ received
-//!       │ declined, reversed          │ reversed                     │ nobody says so for 15 days
-//!       └──────────▶ the recipient is forgotten ◀────────────────────┘
+//!       │ declined, reversed          │ reversed                     │ unconfirmed for 15 days
+//!       └──────────▶ the recipient is erased ◀───────────────────────┘
 //! ```
 //!
-//! An order is undone until its goods are on their way; from then on money goes back by a refund. Whoever
-//! received says so, or it is taken for received after [`RECEIPT_MS`]. The recipient is personal: it is kept
-//! where the order is, until the goods are there or will never be.
+//! An order can be reversed until it is shipped; after that it can only be refunded. The buyer confirms receipt, or
+//! receipt is assumed after [`RECEIPT_MS`]. The recipient is personal data: it is stored only with the order, and
+//! erased on receipt or when the order is void.
 
 pub(crate) mod check;
 pub(crate) mod follow;
@@ -24,16 +24,16 @@ use crate::base::ids::{OrderId, TrackingNumber};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
-/// Goods on their way are taken for received after this many milliseconds.
+/// Time after shipping at which receipt is assumed, in ms.
 pub const RECEIPT_MS: u64 = 15 * 86_400_000;
 
-/// Most letters of a recipient's name, and of a carrier's.
+/// Maximum length of a recipient's or carrier's name, in characters.
 pub const NAME_CHARS_MAX: usize = 64;
 
-/// Most letters of an address.
+/// Maximum length of an address, in characters.
 pub const ADDRESS_CHARS_MAX: usize = 200;
 
-/// Most letters of a recipient's telephone number.
+/// Maximum length of a recipient's phone number, in characters.
 pub const PHONE_CHARS_MAX: usize = 20;
 
 /// Recipient and delivery address of a shipment.
@@ -48,10 +48,10 @@ pub struct Recipient {
 }
 
 impl Recipient {
-    /// True when name, telephone number and address are there and not too long.
+    /// Returns `true` if name, phone number and address are non-empty and within their length limits.
     #[must_use]
     pub fn is_well_formed(&self) -> bool {
-        let within = |text: &str, most| (1..=most).contains(&text.chars().count());
+        let within = |text: &str, max| (1..=max).contains(&text.chars().count());
         within(&self.name, NAME_CHARS_MAX)
             && within(&self.phone, PHONE_CHARS_MAX)
             && within(&self.address, ADDRESS_CHARS_MAX)
@@ -59,7 +59,7 @@ impl Recipient {
 }
 
 impl fmt::Debug for Recipient {
-    /// Without a word of it: debug output ends in logs.
+    /// Omits all fields, because debug output may be logged.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Recipient(******)")
     }
@@ -79,16 +79,16 @@ pub struct Sent {
 /// Shipment of one order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shipment {
-    /// The recipient; `None` once it is forgotten.
+    /// The recipient; `None` once erased.
     pub to: Option<Recipient>,
     /// Carrier and time; `None` before it was shipped.
     pub sent: Option<Sent>,
-    /// Log time of the receipt; `None` before.
+    /// Log time of the receipt; `None` until then.
     pub received_at: Option<LogTime>,
 }
 
 impl Shipment {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match (&self.sent, self.received_at) {
@@ -110,18 +110,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_recipient_is_whole_and_never_printed() {
+    fn recipient_requires_all_fields_and_is_redacted_in_debug() {
         let to = |name: &str, phone: &str, address: &str| Recipient {
             name: name.into(),
             phone: phone.into(),
             address: address.into(),
         };
-        let right = to("王芳", "02088886666", "广州市天河区五山路381号");
-        assert!(right.is_well_formed());
-        assert!(!format!("{right:?}").contains('王'), "{right:?}");
+        let valid = to("王芳", "02088886666", "广州市天河区五山路381号");
+        assert!(valid.is_well_formed());
+        assert!(!format!("{valid:?}").contains('王'), "{valid:?}");
         let long = "长".repeat(ADDRESS_CHARS_MAX + 1);
-        for wrong in [to("", "1", "x"), to("x", "", "x"), to("x", "1", ""), to("x", "1", &long)] {
-            assert!(!wrong.is_well_formed());
+        for invalid in [to("", "1", "x"), to("x", "", "x"), to("x", "1", ""), to("x", "1", &long)] {
+            assert!(!invalid.is_well_formed());
         }
     }
 }

@@ -1,11 +1,11 @@
-//! Reads shipments.
+//! Queries for shipments.
 
 use crate::base::ids::OrderId;
 use crate::fulfilment::shipping::Shipment;
 use crate::state::State;
 
 impl State {
-    /// The shipment of an order; `None` when nothing is shipped for it.
+    /// Returns an order's shipment, or `None` if its product is not shipped.
     #[must_use]
     pub fn shipment_of(&self, order: OrderId) -> Option<&Shipment> {
         self.shipping.rows.get(&order)

@@ -14,7 +14,7 @@ use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 
-/// Checks that a recipient is given when goods are shipped, and only then.
+/// Checks that a valid recipient is given exactly if the product is shipped.
 ///
 /// # Errors
 /// [`Refusal::RecipientNeeded`], [`Refusal::NotShippedGoods`].
@@ -29,7 +29,7 @@ pub(crate) fn check_recipient(terms: &Terms, to: Option<&Recipient>) -> Result<(
     }
 }
 
-/// The SP has shipped the goods of an order. Serving province.
+/// Command from an SP to record that an order was shipped. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordShipment {
     /// The order that was shipped.
@@ -40,12 +40,12 @@ pub struct RecordShipment {
     pub tracking: TrackingNumber,
 }
 
-/// The SP says that the goods are on their way. Harmless when repeated.
+/// Records that an order was shipped and notifies the buyer. Idempotent.
 ///
 /// # Errors
-/// In this order: [`Refusal::OrderNotFound`]; [`Refusal::NotShippedGoods`]; [`Refusal::AlreadyShipped`] when
-/// they were sent in another way; [`Refusal::WrongOrderStatus`] unless the SP has accepted and the money has
-/// not gone back.
+/// In this order: [`Refusal::OrderNotFound`]; [`Refusal::NotShippedGoods`]; [`Refusal::AlreadyShipped`] if recorded
+/// with another carrier or tracking number; [`Refusal::WrongOrderStatus`] unless the order is delivered or partly
+/// refunded.
 pub(crate) fn record_shipment(
     state: &mut State,
     RecordShipment { order, carrier, tracking }: &RecordShipment,
@@ -62,7 +62,7 @@ pub(crate) fn record_shipment(
         return Err(Refusal::WrongOrderStatus);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let sent = Sent { carrier: carrier.to_owned(), tracking, at: state.now };
     let (msisdn, due) = (order.msisdn, state.now.plus_ms(RECEIPT_MS));
     state.entry.digest.feed(&(id, &sent));
@@ -72,24 +72,24 @@ pub(crate) fn record_shipment(
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::order_event(state, order, OrderEvent::Shipped)
     });
-    tell_buyer(state, msisdn, text);
+    notify_buyer(state, msisdn, text);
     Ok(Outcome::Order(id))
 }
 
-/// The buyer has received the goods of an order. Serving province.
+/// Command from a buyer to confirm receipt of a shipment. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordReceipt {
     /// The order that was received.
     pub order: OrderId,
-    /// The number that says so; must be the buyer's.
+    /// The confirming subscriber's number; must be the buyer's.
     pub buyer: Msisdn,
 }
 
-/// The goods are there. Harmless when repeated.
+/// Records the receipt of a shipment. Idempotent.
 ///
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`]; [`Refusal::NotTheBuyer`]; [`Refusal::NotShippedGoods`];
-/// [`Refusal::NotShipped`]; [`Refusal::WrongOrderStatus`] once all the money has gone back.
+/// [`Refusal::NotShipped`]; [`Refusal::WrongOrderStatus`] if the order is fully refunded.
 pub(crate) fn record_receipt(
     state: &mut State,
     &RecordReceipt { order: id, buyer }: &RecordReceipt,
@@ -103,17 +103,17 @@ pub(crate) fn record_receipt(
         (None, _) => return Err(Refusal::NotShipped),
         (Some(_), Some(_)) => {}
         (Some(_), None) if order.status == OrderStatus::Refunded => return Err(Refusal::WrongOrderStatus),
-        (Some(_), None) => received(state, id),
+        (Some(_), None) => mark_received(state, id),
     }
     Ok(Outcome::Order(id))
 }
 
-/// Nobody has said for long that the goods are there.
+/// Marks a shipment as received when its receipt timer fires.
 pub(crate) fn receipt_due(state: &mut State, id: OrderId) {
-    received(state, id);
+    mark_received(state, id);
 }
 
-fn received(state: &mut State, id: OrderId) {
+fn mark_received(state: &mut State, id: OrderId) {
     let at = state.now;
     shipping::follow::end_shipment(state, id);
     shipping::follow::change_shipment(state, id, |row| row.received_at = Some(at));
@@ -122,7 +122,7 @@ fn received(state: &mut State, id: OrderId) {
     });
 }
 
-/// Goods that are on their way are not undone.
+/// Checks that an order has not been shipped, which would prevent its reversal.
 ///
 /// # Errors
 /// [`Refusal::AlreadyShipped`].
@@ -131,8 +131,8 @@ pub(crate) fn check_not_shipped(state: &State, id: OrderId) -> Result<(), Refusa
     if sent { Err(Refusal::AlreadyShipped) } else { Ok(()) }
 }
 
-/// The buyer may be at home elsewhere: then nobody here knows a language.
-fn tell_buyer(state: &mut State, msisdn: Msisdn, text: SmsText) {
+/// Sends the buyer an SMS, in the default language if the buyer is homed in another province.
+fn notify_buyer(state: &mut State, msisdn: Msisdn, text: SmsText) {
     let language = state.subscriber(msisdn).map(|subscriber| subscriber.language).unwrap_or_default();
     state.add_effect(Effect::Sms { to: msisdn, language, text });
 }

@@ -9,21 +9,21 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// A gate checks a ticket. Serving province.
+/// Command from a gate to check a ticket. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CheckTicket {
     /// The ticket to check.
     pub ticket: TicketId,
-    /// Request id of the gate: the same id again is the same check.
+    /// The gate's request id, used as the idempotency key.
     pub gate: u128,
 }
 
-/// Checks a ticket at a gate. The first check stands; the same gate request is answered the same as
-/// long as the ticket is kept.
+/// Checks a ticket at a gate. Only the first check succeeds; a retry with the same request id gets the same response
+/// while the ticket is retained.
 ///
 /// # Errors
-/// In this order: [`Refusal::TicketNotFound`]; [`Refusal::TicketVoid`] for one that was refunded, or is
-/// about to be, or whose order was reversed; [`Refusal::TicketUsed`], with the time of the first check.
+/// In this order: [`Refusal::TicketNotFound`]; [`Refusal::TicketVoid`] if the ticket is refunded or being refunded, or
+/// its order was reversed; [`Refusal::TicketUsed`], with the time of the first check.
 pub(crate) fn check_ticket(
     state: &mut State,
     &CheckTicket { ticket: id, gate }: &CheckTicket,
@@ -37,7 +37,7 @@ pub(crate) fn check_ticket(
         Ticket::Valid => {}
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let at = state.now;
     tickets::issue::change_tickets(state, id.order, |tickets| {
         tickets[id.place as usize - 1] = Ticket::Checked { at, gate }

@@ -4,7 +4,7 @@ use crate::fulfilment::tickets::Ticket;
 use crate::orders::{OrderEvent, OrderStatus};
 use crate::state::State;
 
-/// See [`State::check_all`].
+/// Checks tickets for [`State::check_all`].
 pub(crate) fn check_tickets(state: &State) -> Result<(), String> {
     for (id, tickets) in state.tickets.issued.iter() {
         let order = state.order(*id).ok_or_else(|| format!("{id} has tickets and is forgotten"))?;
@@ -21,14 +21,14 @@ pub(crate) fn check_tickets(state: &State) -> Result<(), String> {
         }
         let price = order.amount.as_fen() / i64::from(order.quantity);
         let given = (order.refunded + order.refund_pending).as_fen();
-        let as_it_stands = match order.status {
+        let matches_order = match order.status {
             OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => {
                 reversed == 0 && refunded as i64 * price == given
             }
             OrderStatus::Reversing | OrderStatus::Reversed => reversed == tickets.len(),
             _ => false,
         };
-        if !as_it_stands {
+        if !matches_order {
             return Err(format!("{id} is {:?} with {given} fen refunded and has {tickets:?}", order.status));
         }
     }

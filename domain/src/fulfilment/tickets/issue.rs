@@ -1,4 +1,4 @@
-//! Ticket issue. Tickets follow their order: issued when it is delivered, void when it comes to nothing.
+//! Issues tickets when their order is delivered, and voids them when it is reversed or refunded.
 
 use crate::base::ids::OrderId;
 use crate::base::money::Money;
@@ -8,11 +8,11 @@ use crate::orders::{Order, OrderEvent};
 use crate::products::Application;
 use crate::state::State;
 
-/// A ticket that nobody has used is kept this long after its order was taken, though the order could be
-/// forgotten earlier: a season and a little more. Terms do not say when a ticket ends.
+/// Time from the order for which unused tickets keep it from being pruned, in ms. Product terms have no expiry date, so
+/// this covers a season with a margin.
 const TICKET_LIFE_MS: u64 = 400 * 86_400_000;
 
-/// Something happened to an order: its tickets go with it.
+/// Updates an order's tickets after an order event.
 pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent) {
     match event {
         OrderEvent::Delivered if has_tickets(state, order) => {
@@ -20,12 +20,12 @@ pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent
             state.entry.digest.feed(&(order.id, &tickets));
             state.tickets.issued.insert(order.id, tickets);
         }
-        // The last ones go first, so that those that are kept are the first of the order.
+        // Void from the end, so that the remaining tickets are the first of the order.
         OrderEvent::RefundAsked(refund, amount) => {
-            let many = tickets_in(order, amount);
+            let count = tickets_in(order, amount);
             change_tickets(state, order.id, |tickets| {
                 let valid = tickets.iter_mut().rev().filter(|ticket| **ticket == Ticket::Valid);
-                valid.take(many).for_each(|ticket| *ticket = Ticket::Refunded(refund));
+                valid.take(count).for_each(|ticket| *ticket = Ticket::Refunded(refund));
             });
         }
         OrderEvent::RefundDeclined(refund, _) => change_tickets(state, order.id, |tickets| {
@@ -39,13 +39,13 @@ pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent
     }
 }
 
-/// True when the order comes with tickets issued here.
+/// Returns `true` if the order's product is a ticketing product.
 fn has_tickets(state: &State, order: &Order) -> bool {
     let is_ticketing = |order| state.terms_of(order).is_some_and(|terms| terms.application == Application::Ticketing);
     is_ticketing(order)
 }
 
-/// Number of tickets that an amount stands for.
+/// Returns the number of tickets that `amount` pays for.
 fn tickets_in(order: &Order, amount: Money) -> usize {
     let price = order.amount.as_fen() / i64::from(order.quantity);
     usize::try_from(amount.as_fen() / price).expect("no refund is above its order")
@@ -58,7 +58,7 @@ pub(crate) fn change_tickets(state: &mut State, order: OrderId, change: impl FnO
     }
 }
 
-/// An order is reversed whole, so none of its tickets may have been used.
+/// Checks that no ticket of the order was used, as required for a reversal.
 ///
 /// # Errors
 /// [`Refusal::TicketUsed`], with the time of the first check.
@@ -74,11 +74,10 @@ pub(crate) fn check_no_ticket_used(state: &State, order: OrderId) -> Result<(), 
     used.min().map_or(Ok(()), |at| Err(Refusal::TicketUsed(at)))
 }
 
-/// A refund is of whole tickets, and only of those that are still good.
+/// Checks that a refund covers whole tickets, and only valid ones.
 ///
 /// # Errors
-/// In this order: [`Refusal::WholePiecesOnly`]; [`Refusal::TicketUsed`], with the time of the first
-/// check.
+/// In this order: [`Refusal::WholePiecesOnly`]; [`Refusal::TicketUsed`], with the time of the first check.
 pub(crate) fn check_tickets_to_refund(state: &State, order: &Order, amount: Money) -> Result<(), Refusal> {
     let Some(tickets) = state.tickets_of(order.id) else { return Ok(()) };
     let price = order.amount.as_fen() / i64::from(order.quantity);
@@ -86,13 +85,13 @@ pub(crate) fn check_tickets_to_refund(state: &State, order: &Order, amount: Mone
         return Err(Refusal::WholePiecesOnly);
     }
     let valid = tickets.iter().filter(|ticket| **ticket == Ticket::Valid).count();
-    // What is neither good nor used was refunded before, and is no part of what can be.
+    // Tickets that are neither valid nor used are already refunded, and excluded from the refundable amount.
     if tickets_in(order, amount) > valid { check_no_ticket_used(state, order.id) } else { Ok(()) }
 }
 
-/// True when the order has tickets that may still be used. It is kept for them.
+/// Returns `true` if the order has tickets that can still be used. Such an order must be retained.
 pub(crate) fn has_tickets_to_check(state: &State, order: &Order) -> bool {
-    let taken = order.timeline.first().expect("an order has a beginning").at;
-    state.now.ms_since(taken) <= TICKET_LIFE_MS
+    let ordered_at = order.timeline.first().expect("an order's timeline is never empty").at;
+    state.now.ms_since(ordered_at) <= TICKET_LIFE_MS
         && state.tickets_of(order.id).is_some_and(|tickets| tickets.contains(&Ticket::Valid))
 }

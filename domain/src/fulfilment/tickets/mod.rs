@@ -1,21 +1,19 @@
-//! 票务, ticketing: tickets are issued with the delivery of their order, and checked once at a gate
-//! (product §3).
+//! Ticketing (票务): tickets are issued when their order is delivered, and checked once at a gate (product §3).
 //!
 //! ```text
 //!  order delivered ─▶ valid ─▶ checked
 //!                       │ ▲
-//!         refund asked, │ │ refund refused
+//!     refund requested, │ │ refund refused
 //!            reversed   ▼ │
 //!                      void
 //! ```
 //!
-//! Issue and check are two steps. Two gates that see the same ticket race each other through the log: the
-//! first check stands, and is answered the same to whoever repeats it; any other one is told when that was.
-//! A refund that was asked for takes its tickets out of use at once, so that nobody enters on a ticket
-//! that is being paid back.
+//! Log order decides between gates that check the same ticket: the first check succeeds and is idempotent, and any
+//! other is refused with the time of the first. A refund request voids its tickets immediately, so that a ticket cannot
+//! be used while it is being refunded.
 //!
-//! What a ticket looks like, and that nobody can make one up, is the edge's: here a ticket is its order and
-//! its place in it.
+//! A ticket's encoding and signature are handled outside the state machine. Here a ticket is identified by its order
+//! and its position in that order.
 
 pub(crate) mod admit;
 pub(crate) mod check;
@@ -33,9 +31,9 @@ use crate::base::time::LogTime;
 /// One ticket of an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TicketId {
-    /// The order it came with; names the province that sold it.
+    /// The ticket's order, whose id identifies the selling province.
     pub order: OrderId,
-    /// Its place in the order, counting from 1.
+    /// Position in the order, counting from 1.
     pub place: u32,
 }
 
@@ -48,7 +46,7 @@ impl fmt::Display for TicketId {
 /// Life cycle of a ticket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ticket {
-    /// Good for one check.
+    /// Valid for one check.
     Valid,
     /// Checked. Final.
     Checked {
@@ -57,14 +55,14 @@ pub enum Ticket {
         /// Request id of the gate that checked it.
         gate: u128,
     },
-    /// Void: refunded, or a refund is under way.
+    /// Void: refunded, or a refund is in flight.
     Refunded(RefundId),
     /// Void: its order was reversed. Final.
     Reversed,
 }
 
 impl Ticket {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -76,9 +74,9 @@ impl Ticket {
     }
 }
 
-/// The tickets of all orders that have some.
+/// Table of issued tickets.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Tickets {
-    /// By order; place 1 is the first.
+    /// The tickets of each order; position 1 is at index 0.
     pub(crate) issued: Table<OrderId, Vec<Ticket>, 32>,
 }

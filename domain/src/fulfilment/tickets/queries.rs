@@ -1,17 +1,17 @@
-//! Reads tickets.
+//! Queries for tickets.
 
 use crate::base::ids::OrderId;
 use crate::fulfilment::tickets::{Ticket, TicketId};
 use crate::state::State;
 
 impl State {
-    /// The tickets of an order, the first at place 1; `None` when none were issued.
+    /// Returns an order's tickets, with position 1 at index 0, or `None` if none were issued.
     #[must_use]
     pub fn tickets_of(&self, order: OrderId) -> Option<&[Ticket]> {
         self.tickets.issued.get(&order).map(Vec::as_slice)
     }
 
-    /// One ticket.
+    /// Returns the ticket with this id.
     #[must_use]
     pub fn ticket(&self, id: TicketId) -> Option<Ticket> {
         let at = usize::try_from(id.place.checked_sub(1)?).ok()?;

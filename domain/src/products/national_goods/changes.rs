@@ -1,4 +1,4 @@
-//! Change feed of national goods, at the national platform: numbers each change, and hands it out.
+//! Change feed of national products, numbered and served by the national platform.
 
 use crate::base::ids::{ProductId, SpId};
 use crate::products::ProductStatus;
@@ -6,13 +6,13 @@ use crate::products::national_goods::{Changed, GoodsChange, NationalProduct, Nat
 use crate::state::State;
 
 impl State {
-    /// The number of the newest change of national goods; 0 before the first, and in a province.
+    /// Returns the number of the latest change; 0 before the first change, and always in a province.
     #[must_use]
     pub fn goods_changed(&self) -> u64 {
         self.products.national.changes.last
     }
 
-    /// The changes of national goods after a number, `max` at most, and the number that is reached with them.
+    /// Returns up to `max` changes after number `after`, and the number of the last one (`after` if there are none).
     #[must_use]
     pub fn goods_changes_after(&self, after: u64, max: usize) -> (Vec<GoodsChange>, u64) {
         let changes = &self.products.national.changes;
@@ -20,18 +20,18 @@ impl State {
         let rows = changes.by_number.iter_from(after.saturating_add(1)).take(max);
         let changes = rows.map(|(number, changed)| {
             upto = *number;
-            told(self, *changed)
+            to_feed_entry(self, *changed)
         });
         (changes.collect(), upto)
     }
 }
 
-/// The SP can be seen by provinces, or differently than before.
+/// Records in the feed that an SP was admitted, suspended or resumed.
 pub(crate) fn sp_changed(state: &mut State, id: SpId) {
     number_change(state, Changed::Sp(id));
 }
 
-/// The product came on sale, goes off sale, or is sold on other terms.
+/// Records in the feed that a product went on or off sale, or is sold on new terms.
 pub(crate) fn product_changed(state: &mut State, id: ProductId) {
     number_change(state, Changed::Product(id));
 }
@@ -49,7 +49,7 @@ fn number_change(state: &mut State, changed: Changed) {
     state.entry.digest.feed(&(changes.last, changed));
 }
 
-fn told(state: &State, changed: Changed) -> GoodsChange {
+fn to_feed_entry(state: &State, changed: Changed) -> GoodsChange {
     match changed {
         Changed::Sp(id) => {
             let sp = state.sp(id).expect("an SP is kept");

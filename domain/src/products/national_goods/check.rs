@@ -1,12 +1,12 @@
-//! Invariants of changes and copies of national goods.
+//! Invariants of the change feed and the copies of national products.
 
 use crate::number_plan::visibility::Scope;
 use crate::products::ProductStatus;
 use crate::products::national_goods::Changed;
 use crate::state::State;
 
-/// At the national platform each thing that provinces know has one number, each number one thing, and whatever is
-/// on sale has one. A province has no numbers, and copies of national goods only.
+/// Checks that, at the national platform, changes and subjects map one to one and every SP and published product has a
+/// change; and that a province has no feed and copies only national products.
 pub(crate) fn check_national_goods(state: &State) -> Result<(), String> {
     let (changes, copies) = (&state.products.national.changes, &state.products.national.copies);
     for (number, changed) in changes.by_number.iter() {
@@ -22,10 +22,10 @@ pub(crate) fn check_national_goods(state: &State) -> Result<(), String> {
             return Err("the national platform has copies of its own goods".into());
         }
         let on_sale = state.products().filter(|product| product.status == ProductStatus::Published);
-        let things = on_sale.map(|product| Changed::Product(product.id));
-        let mut things = things.chain(state.sps().map(|sp| Changed::Sp(sp.id)));
-        return match things.find(|thing| changes.of.get(thing).is_none()) {
-            Some(thing) => Err(format!("{thing:?} is nothing that provinces know of")),
+        let subjects = on_sale.map(|product| Changed::Product(product.id));
+        let mut subjects = subjects.chain(state.sps().map(|sp| Changed::Sp(sp.id)));
+        return match subjects.find(|subject| changes.of.get(subject).is_none()) {
+            Some(subject) => Err(format!("{subject:?} is nothing that provinces know of")),
             None => Ok(()),
         };
     }

@@ -1,4 +1,4 @@
-//! Copies of national goods, in a province: takes changes in their order, and shows what it knows.
+//! A province's copies of national products, updated from the change feed.
 
 use crate::base::refusal::Refusal;
 use crate::products::national_goods::{
@@ -8,7 +8,7 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 
 impl Copies {
-    fn take(&mut self, change: &GoodsChange) {
+    fn apply(&mut self, change: &GoodsChange) {
         match change {
             GoodsChange::Sp(sp) => {
                 self.sps.insert(sp.id, sp.clone());
@@ -22,7 +22,7 @@ impl Copies {
         }
     }
 
-    /// Products on sale, without those of suspended SPs.
+    /// Returns the products on sale, excluding those of suspended SPs.
     fn on_sale(&self) -> impl Iterator<Item = (&NationalProduct, &NationalSp)> {
         self.products.iter().filter_map(|(_, product)| {
             let sp = self.sps.get(&product.terms.sp).filter(|sp| !sp.suspended)?;
@@ -32,52 +32,52 @@ impl Copies {
 }
 
 impl State {
-    /// Number of the last change of national goods taken here; 0 when none was ever taken.
+    /// Returns the number of the last change imported here, or 0 if there is none.
     #[must_use]
     pub fn national_goods_upto(&self) -> u64 {
         self.products.national.copies.upto
     }
 
-    /// The national goods known here that are on sale, by id, each with its SP.
+    /// Returns the copies of national products that are on sale, by id, each with its SP.
     pub fn national_goods(&self) -> impl Iterator<Item = (&NationalProduct, &NationalSp)> {
         self.products.national.copies.on_sale()
     }
 
-    /// The same as they would be with these changes, which are not taken yet.
+    /// Returns what [`State::national_goods`] would return after importing `changes`, without importing them.
     #[must_use]
-    pub fn national_goods_with(&self, news: &[GoodsChange]) -> Vec<(NationalProduct, NationalSp)> {
+    pub fn national_goods_with(&self, changes: &[GoodsChange]) -> Vec<(NationalProduct, NationalSp)> {
         let mut copies = self.products.national.copies.clone();
-        news.iter().for_each(|change| copies.take(change));
+        changes.iter().for_each(|change| copies.apply(change));
         copies.on_sale().map(|(product, sp)| (product.clone(), sp.clone())).collect()
     }
 }
 
-/// Takes changes of national goods. What was taken before is taken again without a change, so a leader that does
-/// not know what its predecessor came to simply goes on.
+/// Imports changes of national products. Importing a change again has no effect, so a new leader need not know how far
+/// its predecessor got.
 ///
 /// # Errors
-/// In this order: [`Refusal::WrongPlaceForScope`] at the national platform itself;
-/// [`Refusal::GoodsChangesOutOfOrder`] when they do not follow what is known here, or are too many.
-pub(crate) fn take_national_goods(state: &mut State, take: &TakeGoods) -> Result<Outcome, Refusal> {
+/// In this order: [`Refusal::WrongPlaceForScope`] at the national platform; [`Refusal::GoodsChangesOutOfOrder`] if the
+/// changes leave a gap or are too many.
+pub(crate) fn take_national_goods(state: &mut State, command: &TakeGoods) -> Result<Outcome, Refusal> {
     if state.province.is_national() {
         return Err(Refusal::WrongPlaceForScope);
     }
     let known = state.products.national.copies.upto;
-    let in_order = if take.anew { take.after == 0 } else { take.after <= known };
-    if !in_order || take.upto < take.after || take.changes.len() > CHANGES_PER_TAKE_MAX {
+    let in_order = if command.anew { command.after == 0 } else { command.after <= known };
+    if !in_order || command.upto < command.after || command.changes.len() > CHANGES_PER_TAKE_MAX {
         return Err(Refusal::GoodsChangesOutOfOrder);
     }
-    if !take.anew && take.upto <= known {
+    if !command.anew && command.upto <= known {
         return Ok(Outcome::Done);
     }
 
-    // From here it must succeed.
-    state.entry.digest.feed(take);
+    // All checks have passed; nothing below may fail.
+    state.entry.digest.feed(command);
     let copies = &mut state.products.national.copies;
-    if take.anew {
+    if command.anew {
         *copies = Copies::default();
     }
-    take.changes.iter().for_each(|change| copies.take(change));
-    copies.upto = take.upto;
+    command.changes.iter().for_each(|change| copies.apply(change));
+    copies.upto = command.upto;
     Ok(Outcome::Done)
 }

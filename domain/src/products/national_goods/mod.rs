@@ -1,15 +1,15 @@
-//! National goods in the provinces: reviewed at the national platform, distributed to every province (product §3).
+//! Distribution of national products, which are reviewed at the national platform, to every province (product §3).
 //!
 //! ```text
 //!  national platform                                    every province
-//!  publish, change, withdraw, suspend ─▶ changes 1 2 3 …  ──asked for by the leader──▶  copies, as far as change n
-//!                                     (one for each thing,                             (shown while the national
-//!                                      the newest)                                      platform is down)
+//!  publish, change, withdraw, suspend ─▶ changes 1 2 3 …  ──polled by the leader──▶  copies, up to change n
+//!                                     (only the latest of                           (listed even while the
+//!                                      each SP or product)                           national platform is down)
 //! ```
 //!
-//! Each change of what is on sale there has a number. What is known of a thing is its newest change, so that there are
-//! never more of them than things, and a province that was away for long catches up without a history. The copies are
-//! for showing: a national product is sold by the national platform alone, which asks its own rows.
+//! Changes are numbered, and the feed keeps only the latest change of each SP or product. Its size is therefore
+//! limited, and a province can catch up after any outage. The copies are for display only: the national platform alone
+//! sells national products, from its own rows.
 
 pub(crate) mod changes;
 pub(crate) mod check;
@@ -21,7 +21,7 @@ use crate::base::ids::{ProductId, SpId};
 use crate::base::table::Table;
 use crate::products::Terms;
 
-/// Most changes in one [`crate::Verb::TakeNationalGoods`].
+/// Maximum number of changes in one [`crate::Verb::TakeNationalGoods`].
 pub const CHANGES_PER_TAKE_MAX: usize = 500;
 
 /// The subject of a change.
@@ -44,18 +44,18 @@ pub(crate) struct Changes {
     pub(crate) of: Table<Changed, u64, 64>,
 }
 
-/// An SP of the national platform, as provinces know it.
+/// A province's copy of an SP of the national platform.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NationalSp {
     /// SP id; issued by the national platform.
     pub id: SpId,
     /// The SP's name.
     pub name: String,
-    /// True while it is suspended: none of its goods is shown.
+    /// Whether the SP is suspended, which hides its products.
     pub suspended: bool,
 }
 
-/// A product that is on sale at the national platform, as provinces know it.
+/// A province's copy of a product on sale at the national platform.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NationalProduct {
     /// Product id; issued by the national platform.
@@ -66,7 +66,7 @@ pub struct NationalProduct {
     pub terms: Terms,
 }
 
-/// One change of national goods, as sent to a province.
+/// One entry of the change feed, as sent to a province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GoodsChange {
     /// An SP is new or was changed.
@@ -77,29 +77,29 @@ pub enum GoodsChange {
     Gone(ProductId),
 }
 
-/// Changes in the order of their numbers, as they are taken by a province.
+/// Command to import a range of the change feed into a province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TakeGoods {
     /// Number of the last change before these.
     pub after: u64,
-    /// Number of the last change that these bring.
+    /// Number of the last change included.
     pub upto: u64,
-    /// True to drop all copies first: the national platform has begun to count anew.
+    /// Whether to drop all copies first, because the national platform has restarted its numbering.
     pub anew: bool,
-    /// In the order of their numbers; at most [`CHANGES_PER_TAKE_MAX`].
+    /// The changes, in order; at most [`CHANGES_PER_TAKE_MAX`].
     pub changes: Vec<GoodsChange>,
 }
 
-/// A province's copies of national goods.
+/// A province's copies of national products and their SPs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Copies {
-    /// Number of the last change taken; 0 when none ever was.
+    /// Number of the last imported change; 0 if there is none.
     pub(crate) upto: u64,
     pub(crate) sps: Table<SpId, NationalSp, 32>,
     pub(crate) products: Table<ProductId, NationalProduct, 32>,
 }
 
-/// The rows of distribution: changes at the national platform, copies in a province.
+/// The change feed (at the national platform) and the copies (in a province).
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct NationalGoods {
     pub(crate) changes: Changes,

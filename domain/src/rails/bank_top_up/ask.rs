@@ -20,16 +20,16 @@ use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 use crate::{rails, sms};
 
-/// Takes a top-up and has the bank asked for the money. The use of the bank account's limits is counted at once,
-/// and the amount is held to the ceiling at once, so that top-ups that race each other while they are unanswered
-/// can not overrun them.
+/// Accepts a top-up and queues the call to the bank. The amount counts towards the bank account's limits and the
+/// balance cap immediately, so that concurrent pending top-ups cannot exceed them.
 ///
 /// # Errors
-/// In this order: the amount; the account; the number; the password ([`State::check_password`]); the account's
-/// kind, where its money is kept, its status; [`Refusal::NoBankAccount`]; the bank account's status and limits
-/// ([`crate::accounts::Account::check_debit`]); the ceiling.
-pub(crate) fn top_up_by_bank(state: &mut State, ask: &TopUpByBank) -> Result<Outcome, Refusal> {
-    let &TopUpByBank { account: id, amount, verdict } = ask;
+/// In this order: invalid amount; unknown account; number not homed here; password
+/// ([`password_check::check_password`]); unsupported account kind or funding source; inactive account;
+/// [`Refusal::NoBankAccount`]; the bank account's status and limits ([`crate::accounts::Account::check_debit`]);
+/// [`Refusal::BalanceCeilingExceeded`].
+pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result<Outcome, Refusal> {
+    let &TopUpByBank { account: id, amount, verdict } = command;
     amount.check_request()?;
     let msisdn = state.account(id).ok_or(Refusal::AccountNotFound)?.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
@@ -50,7 +50,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, ask: &TopUpByBank) -> Result<Out
         return Err(Refusal::BalanceCeilingExceeded);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);
     let row = BankTopUp {
         id: top_up,
@@ -83,7 +83,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, ask: &TopUpByBank) -> Result<Out
     Ok(Outcome::TopUpTaken(top_up))
 }
 
-/// The bank has approved a call of a top-up.
+/// Handles a top-up call that the bank approved.
 pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
     let (step, rail, amount, original) = (call.step, call.rail, call.amount, call.as_original());
     match step {
@@ -99,30 +99,30 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
     }
 }
 
-/// The bank has declined a call of a top-up, or its result is unknown.
+/// Handles a top-up call that was declined, never arrived, or was abandoned.
 pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
     let (rail, amount, original) = (call.rail, call.amount, call.original.clone());
     match (call.step, call.phase) {
         (CallStep::Hold | CallStep::Take, Phase::Declined(refusal)) => refuse_bank_top_up(state, id, refusal),
         (CallStep::Hold | CallStep::Take, _) => refuse_bank_top_up(state, id, Refusal::RailUnavailable),
-        // It is still set aside there: the subscriber is to have it back before the hold ends by itself.
+        // The bank still holds the amount: release it now instead of waiting for the hold to expire.
         (CallStep::Capture, Phase::Declined(refusal)) => {
             rails::calls::add_call(state, rail, CallStep::Release, Subject::BankTopUp(id), amount, original);
             refuse_bank_top_up(state, id, refusal);
         }
-        // It is set aside for us, and it may be taken: it is the subscriber's money, and reconciliation has the
-        // bank pay for it.
+        // The amount is held for us and may have been captured. Credit the subscriber; reconciliation recovers the
+        // money from the bank.
         (CallStep::Capture, _) => {
             credit_bank_top_up(state, id, LedgerAccount::Suspense);
             accounting::top_up_credited(state, id, call);
             suspense::open_doubt(state, call, -amount);
         }
-        // What is held ends by itself; what is not there to be undone needs no undoing.
+        // A hold expires by itself, and a call that the bank never saw needs no reversal.
         _ => {}
     }
 }
 
-/// The result of a hold or debit stays unknown: its reversal is under way.
+/// Refuses a top-up whose hold or debit has an unknown result and is being reversed.
 pub(crate) fn given_up(state: &mut State, id: TopUpId, _: &Call) {
     refuse_bank_top_up(state, id, Refusal::Unresolved);
 }
@@ -184,21 +184,21 @@ fn change_bank_top_up<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mu
     result
 }
 
-/// Log time at which [`State::prune_bank_top_ups`] has something to do next; rows are kept for `longer` ms.
-pub(crate) fn prune_bank_top_ups_due(state: &State, longer: u64) -> Option<LogTime> {
+/// Returns the log time at which [`prune_bank_top_ups`] next has work, given a retention of `retention_ms`.
+pub(crate) fn prune_bank_top_ups_due(state: &State, retention_ms: u64) -> Option<LogTime> {
     use crate::base::ids::IssuedId;
-    state.rails.bank_top_ups.rows.first().map(|(id, _)| id.issued_at().plus_ms(longer))
+    state.rails.bank_top_ups.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms))
 }
 
-/// Forgets top-ups issued before `before` that are over.
+/// Removes up to `rows_max` top-ups that became final before `before`, with their calls.
 pub(crate) fn prune_bank_top_ups(state: &mut State, before: LogTime, rows_max: usize) {
     use crate::base::ids::IssuedId;
-    let over = |row: &&BankTopUp| {
+    let prunable = |row: &&BankTopUp| {
         let open = row.calls.iter().any(|call| state.call(*call).is_some_and(|call| !call.phase.is_final()));
         row.final_at.is_some_and(|(at, _)| at < before) && !open
     };
     let old = state.bank_top_ups().take_while(|row| row.id.issued_at() < before);
-    for id in old.filter(over).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
+    for id in old.filter(prunable).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
         let Some(row) = state.rails.bank_top_ups.rows.remove(&id) else { continue };
         for call in row.calls {
             state.rails.calls.remove(&call);

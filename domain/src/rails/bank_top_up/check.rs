@@ -8,8 +8,8 @@ use crate::rails::bank_top_up::BankTopUpStatus;
 use crate::rails::call::{CallStep, Phase, Subject};
 use crate::state::State;
 
-/// See [`State::check_all`]. Counts open top-ups in `open`, at the account they come into and at the one they
-/// come from.
+/// Checks top-ups by bank card for [`State::check_all`]. Counts each open top-up in `open`, under both the credited and
+/// the debited account.
 pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u32>) -> Result<(), String> {
     let mut listed = 0;
     for row in state.bank_top_ups() {
@@ -36,7 +36,7 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
         }
         let taken = calls.iter().filter(|call| match call.step {
             CallStep::Take => call.phase == Phase::Approved,
-            // Held for us, and perhaps taken.
+            // An abandoned capture may have succeeded, so it is credited too.
             CallStep::Capture => matches!(call.phase, Phase::Approved | Phase::Abandoned),
             _ => false,
         });

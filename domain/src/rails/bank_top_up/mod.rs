@@ -1,23 +1,22 @@
-//! 银行卡充值, top-up of a stored-value account from the subscriber's own bank account (product §2): the bank takes
-//! the money, then it lands.
+//! Top-up by bank card (银行卡充值): debits the subscriber's own bank account, then credits a stored-value account
+//! (product §2).
 //!
 //! ```text
-//!  asked ─▶ pending ──real-time: take (0200)──────────────────────────────▶ credited
-//!              │ └──pre-freeze: hold (0100)──▶ capturing ──completion──────▶ credited
-//!              │ refused, or nobody answers        │ refused
-//!              ▼                                   ▼
-//!           refused; what was not answered is undone (0420), what is held is released
+//!  request ─▶ pending ──real-time: debit (0200)─────────────────────────────▶ credited
+//!                │ └──pre-freeze: hold (0100)──▶ capturing ──completion──────▶ credited
+//!                │ declined, or no response          │ declined
+//!                ▼                                   ▼
+//!             refused; an unanswered call is reversed (0420), a hold is released
 //! ```
 //!
 //! | step | debit | credit |
 //! |---|---|---|
-//! | the bank has taken the money | `rail_clearing` of the bank | the wallet |
-//! | it holds the money, and nobody knows past the bound whether it has taken it | `suspense` | the wallet |
+//! | the bank has debited the card | the bank's `rail_clearing` | the wallet |
+//! | the hold succeeded, but the capture's result is unknown at the deadline | `suspense` | the wallet |
 //!
-//! Money that is only held can be given up again by either side, and the wallet can be spent at once: so nothing is
-//! credited, and nothing is booked, before the money is taken. Both accounts count a top-up as open from when it is
-//! asked for to its end, so that neither is closed meanwhile. It was held to the ceiling, the limits and the
-//! password when it was asked for; from then on the money lands whatever becomes of the account.
+//! Either side can still release a hold, whereas a wallet can be spent immediately, so a hold alone posts nothing. Both
+//! accounts count the top-up as open until it is final, so that neither can be closed meanwhile. The balance cap,
+//! limits and password are checked once, at the request; later changes to the account do not prevent the credit.
 
 pub(crate) mod ask;
 pub(crate) mod check;
@@ -32,23 +31,23 @@ use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// A top-up by bank card. See [`crate::Verb::TopUpByBank`].
+/// Command to top up a stored-value account by bank card ([`crate::Verb::TopUpByBank`]).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TopUpByBank {
     /// The stored-value account to credit.
     pub account: AccountId,
     /// Amount in fen.
     pub amount: Money,
-    /// Result of checking the current payment password.
+    /// Result of verifying the current payment password.
     pub verdict: PasswordVerdict,
 }
 
 /// Life cycle of a top-up by bank card.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BankTopUpStatus {
-    /// The bank was asked to debit or to hold the amount.
+    /// The debit or hold is in flight.
     Pending,
-    /// The bank holds the amount, and was asked to capture it.
+    /// The bank holds the amount, and the capture is in flight.
     Capturing,
     /// Credited to the stored-value account. Final.
     Credited,
@@ -57,7 +56,7 @@ pub enum BankTopUpStatus {
 }
 
 impl BankTopUpStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -68,7 +67,7 @@ impl BankTopUpStatus {
         }
     }
 
-    /// True when nothing more can be credited.
+    /// Returns `true` if the top-up is credited or refused.
     #[must_use]
     pub const fn is_final(self) -> bool {
         matches!(self, Self::Credited | Self::Refused(_))
@@ -90,15 +89,15 @@ pub struct BankTopUp {
     pub rail: RailName,
     /// Amount in fen.
     pub amount: Money,
-    /// The business day whose limit on the bank account it counts towards.
+    /// The business day on which it counts towards the bank account's daily limit.
     pub day: BusinessDay,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: BankTopUpStatus,
-    /// Available balance after the credit, in fen; zero before.
+    /// Available balance after the credit, in fen; zero until then.
     pub balance: Money,
     /// Log time of the request.
     pub at: LogTime,
-    /// Index of the log entry that took it.
+    /// Index of the log entry that accepted the request.
     pub index: u64,
     /// Log time and log index at which it became final; `None` while it is open.
     pub final_at: Option<(LogTime, u64)>,
@@ -106,10 +105,10 @@ pub struct BankTopUp {
     pub calls: Vec<CallId>,
 }
 
-/// The rows of top-ups by bank card.
+/// Tables of top-ups by bank card.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct BankTopUps {
     pub(crate) rows: Table<TopUpId, BankTopUp, 32>,
-    /// Those that are pending or capturing, by the account they come into.
+    /// Pending and capturing top-ups, by the account to credit.
     pub(crate) open: Table<(AccountId, TopUpId), (), 64>,
 }

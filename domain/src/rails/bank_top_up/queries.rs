@@ -1,4 +1,4 @@
-//! Reads top-ups by bank card.
+//! Queries for top-ups by bank card.
 
 use crate::base::ids::{AccountId, TopUpId};
 use crate::base::money::Money;
@@ -6,22 +6,22 @@ use crate::rails::bank_top_up::BankTopUp;
 use crate::state::State;
 
 impl State {
-    /// A top-up by bank card.
+    /// Returns the top-up by bank card with this id.
     #[must_use]
     pub fn bank_top_up(&self, id: TopUpId) -> Option<&BankTopUp> {
         self.rails.bank_top_ups.rows.get(&id)
     }
 
-    /// All top-ups by bank card that are kept, oldest first.
+    /// Returns all retained top-ups by bank card, oldest first.
     pub fn bank_top_ups(&self) -> impl Iterator<Item = &BankTopUp> {
         self.rails.bank_top_ups.rows.iter().map(|(_, row)| row)
     }
 }
 
-/// Sum of the open top-ups by bank card of an account, in fen.
+/// Returns the sum of an account's open top-ups by bank card, in fen.
 pub(crate) fn coming_from_bank(state: &State, account: AccountId) -> Money {
     use crate::base::ids::IssuedId;
     let first = (account, TopUpId::from_bits(0));
-    let open = state.rails.bank_top_ups.open.iter_from(first).take_while(|((whose, _), ())| *whose == account);
+    let open = state.rails.bank_top_ups.open.iter_from(first).take_while(|((owner, _), ())| *owner == account);
     open.filter_map(|((_, id), ())| state.bank_top_up(*id)).map(|row| row.amount).sum()
 }

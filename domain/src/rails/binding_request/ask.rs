@@ -1,4 +1,4 @@
-//! 绑卡申请, binding requests: taken from the subscriber, sent to the bank, answered by it.
+//! Commands for binding requests (绑卡申请): the subscriber's request and the bank's response.
 
 use crate::base::ids::{BindingRequestId, EffectId, IssuedId};
 use crate::base::refusal::Refusal;
@@ -16,16 +16,16 @@ use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 
-/// Time the bank has to answer before a binding request lapses, in ms.
-const ANSWER_WITHIN_MS: u64 = 24 * 3_600_000;
+/// Time for the bank to respond before a binding request expires, in ms.
+const RESPONSE_TIMEOUT_MS: u64 = 24 * 3_600_000;
 
-/// Takes a subscriber's request to bind a card.
+/// Accepts a subscriber's request to bind a card and queues it for the bank.
 ///
 /// # Errors
-/// In this order: the number ([`State::check_home_is_here`]); [`Refusal::AccountExists`];
-/// [`Refusal::BindingRequestWaits`]; [`Refusal::CardUnusable`] for a number that was not sealed.
-pub(crate) fn ask_binding(state: &mut State, ask: &AskBinding) -> Result<Outcome, Refusal> {
-    let msisdn = ask.msisdn;
+/// In this order: number not homed here ([`home_check::check_home_is_here`]); [`Refusal::AccountExists`];
+/// [`Refusal::BindingRequestWaits`]; [`Refusal::CardUnusable`] if the encrypted card number is malformed.
+pub(crate) fn ask_binding(state: &mut State, command: &AskBinding) -> Result<Outcome, Refusal> {
+    let msisdn = command.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
     if binding::has_bank_account(state, msisdn) {
         return Err(Refusal::AccountExists);
@@ -33,19 +33,19 @@ pub(crate) fn ask_binding(state: &mut State, ask: &AskBinding) -> Result<Outcome
     if state.open_binding_request(msisdn).is_some() {
         return Err(Refusal::BindingRequestWaits);
     }
-    if !ask.number.is_well_formed() {
+    if !command.number.is_well_formed() {
         return Err(Refusal::CardUnusable);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let id: BindingRequestId = state.ids.issue(state.now, state.province);
-    let until = state.now.plus_ms(ANSWER_WITHIN_MS);
+    let until = state.now.plus_ms(RESPONSE_TIMEOUT_MS);
     let binding_request = BindingRequest {
         id,
         msisdn,
-        bank: ask.bank.clone(),
-        last_four: ask.last_four.clone(),
-        number: ask.number.clone(),
+        bank: command.bank.clone(),
+        last_four: command.last_four.clone(),
+        number: command.number.clone(),
         status: BindingRequestStatus::Waiting,
         at: state.now,
         until,
@@ -58,7 +58,7 @@ pub(crate) fn ask_binding(state: &mut State, ask: &AskBinding) -> Result<Outcome
     Ok(Outcome::BindingRequest(id))
 }
 
-/// The bank has acknowledged a binding request: the card's number need not be known here any more.
+/// Records the bank's acknowledgement of a binding request and wipes the card number, which is no longer needed.
 pub(crate) fn binding_request_told(state: &mut State, id: BindingRequestId) {
     let Some(binding_request) = state.rails.binding_requests.rows.get_mut(&id) else { return };
     if binding_request.status == BindingRequestStatus::Waiting {
@@ -69,14 +69,14 @@ pub(crate) fn binding_request_told(state: &mut State, id: BindingRequestId) {
     }
 }
 
-/// The bank binds the card of a binding request, or another of the same holder: what is confirmed is the card that the
-/// text names.
+/// Starts a binding in response to a binding request. The bank may bind another card of the same holder; the subscriber
+/// confirms the card named in the SMS.
 ///
 /// # Errors
-/// In this order: [`Refusal::BindingRequestNotFound`], also when it is another number's; [`Refusal::BindingRequestOver`]; then as for
-/// any binding.
-pub(crate) fn bind_requested_card(state: &mut State, ask: &BindRequestedCard) -> Result<Outcome, Refusal> {
-    let &BindRequestedCard { binding_request: id, msisdn, ref card, code } = ask;
+/// In this order: [`Refusal::BindingRequestNotFound`], also for another number's request;
+/// [`Refusal::BindingRequestOver`]; then the errors of [`binding::bind_card`].
+pub(crate) fn bind_requested_card(state: &mut State, command: &BindRequestedCard) -> Result<Outcome, Refusal> {
+    let &BindRequestedCard { binding_request: id, msisdn, ref card, code } = command;
     let binding_request = state
         .binding_request(id)
         .filter(|binding_request| binding_request.msisdn == msisdn)
@@ -85,21 +85,21 @@ pub(crate) fn bind_requested_card(state: &mut State, ask: &BindRequestedCard) ->
         return Err(Refusal::BindingRequestOver);
     }
     let outcome = binding::bind_card(state, msisdn, card, code)?;
-    let Outcome::Binding(binding) = outcome else { unreachable!("a binding is asked for") };
+    let Outcome::Binding(binding) = outcome else { unreachable!("bind_card returns a binding") };
     end_binding_request(state, id, BindingRequestStatus::Bound(binding));
     Ok(outcome)
 }
 
-/// A bank refuses a binding request. Home province.
+/// Command from a bank to refuse a binding request. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RefuseBindingRequest {
-    /// The binding request refused.
+    /// The binding request to refuse.
     pub binding_request: BindingRequestId,
     /// The bank's reason.
     pub why: BindingRequestRefusal,
 }
 
-/// Records that the bank refuses a binding request. Harmless when repeated.
+/// Records the bank's refusal of a binding request and notifies the subscriber. Idempotent.
 ///
 /// # Errors
 /// In this order: [`Refusal::BindingRequestNotFound`]; [`Refusal::BindingRequestOver`].
@@ -120,34 +120,35 @@ pub(crate) fn refuse_binding_request(
     Ok(Outcome::BindingRequest(id))
 }
 
-/// The bank's time to answer a binding request is over.
+/// Expires a binding request to which the bank did not respond in time.
 pub(crate) fn binding_request_lapses(state: &mut State, id: BindingRequestId) {
-    let binding_request = state.binding_request(id).expect("a wish that is open is kept");
+    let binding_request = state.binding_request(id).expect("an open binding request is retained");
     let (msisdn, last_four) = (binding_request.msisdn, binding_request.last_four.clone());
     end_binding_request(state, id, BindingRequestStatus::Lapsed);
     sms::tell::tell_number(state, msisdn, SmsText::BindingRequestLapsed { last_four });
 }
 
 fn end_binding_request(state: &mut State, id: BindingRequestId, status: BindingRequestStatus) {
-    let binding_request = state.rails.binding_requests.rows.get_mut(&id).expect("the verb has found the wish");
+    let binding_request =
+        state.rails.binding_requests.rows.get_mut(&id).expect("the caller has found the binding request");
     binding_request.status = status;
     binding_request.number.wipe();
-    let told = std::mem::take(&mut binding_request.waits_for);
+    let effect = std::mem::take(&mut binding_request.waits_for);
     let (msisdn, until) = (binding_request.msisdn, binding_request.until);
     state.entry.digest.feed(binding_request);
     state.timers.remove(&Timer::new(until, TimerKind::BindingRequestLapses(id)));
     state.rails.binding_requests.open.remove(&msisdn);
-    state.end_effect(told);
+    state.end_effect(effect);
 }
 
-/// Forgets binding requests issued before `before` that are over.
+/// Removes up to `rows_max` final binding requests issued before `before`.
 pub(crate) fn prune_binding_requests(state: &mut State, before: LogTime, rows_max: usize) {
     let old = state.binding_requests().take_while(|binding_request| binding_request.id.issued_at() < before);
-    let over = old
+    let prunable = old
         .filter(|binding_request| !binding_request.status.is_open())
         .map(|binding_request| binding_request.id)
         .take(rows_max);
-    for id in over.collect::<Vec<_>>() {
+    for id in prunable.collect::<Vec<_>>() {
         state.rails.binding_requests.rows.remove(&id);
     }
 }

@@ -5,8 +5,8 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Each open request is its subscriber's only one, ends by itself, and is told to the bank; a card's number is
-/// kept no longer than that.
+/// Checks that each open request is its subscriber's only one and has an expiry timer, and that the outbox effect and
+/// the card number exist exactly until the bank acknowledges the request.
 pub(crate) fn check_binding_requests(state: &State) -> Result<(), String> {
     for binding_request in state.binding_requests() {
         let (id, open) = (binding_request.id, binding_request.status.is_open());
@@ -20,8 +20,8 @@ pub(crate) fn check_binding_requests(state: &State) -> Result<(), String> {
         }
         let waits = binding_request.status == BindingRequestStatus::Waiting;
         let effect = state.outbox.effects.get(&binding_request.waits_for).map(|row| &row.effect);
-        let told = matches!(effect, Some(Effect::AskBank { binding_request }) if *binding_request == id);
-        if waits != told || waits == binding_request.number.as_bytes().is_empty() {
+        let has_effect = matches!(effect, Some(Effect::AskBank { binding_request }) if *binding_request == id);
+        if waits != has_effect || waits == binding_request.number.as_bytes().is_empty() {
             return Err(format!("{id} is {:?} and waits for {effect:?}", binding_request.status));
         }
     }

@@ -1,14 +1,14 @@
-//! 绑卡申请, binding request by a subscriber (product §2; source §5.1: the card is named, how it
-//! goes on is the bank's affair).
+//! Binding requests (绑卡申请): a subscriber names a card, and the bank decides whether to bind it (product §2; source
+//! §5.1).
 //!
 //! ```text
-//!  asked ─▶ waiting ──the bank is told──▶ told ──▶ bound: the bank binds, naming the wish; what follows is a
-//!              │                            │      binding like any other, with its code and its day
-//!              │                            ├────▶ refused: the bank says why not, and the subscriber is told
-//!              └─────────── a day ──────────┴────▶ lapsed: the subscriber is told
+//!  request ─▶ waiting ──bank acknowledges──▶ told ──▶ bound: the bank starts an ordinary binding that refers to
+//!                │                             │      the request, with its own code and deadline
+//!                │                             ├────▶ refused: the subscriber is sent the bank's reason
+//!                └────────── one day ──────────┴────▶ lapsed: the subscriber is notified of the expiry
 //! ```
 //!
-//! The card's number comes in sealed, and is forgotten as soon as the bank knows it or the wish is over.
+//! The card number arrives encrypted and is wiped as soon as the bank acknowledges the request or the request is final.
 
 pub(crate) mod ask;
 pub(crate) mod check;
@@ -27,9 +27,9 @@ use crate::rails::funding::Card;
 pub enum BindingRequestRefusal {
     /// The bank has no such card.
     CardUnknown,
-    /// The card belongs to someone else than the subscriber.
+    /// The subscriber is not the card holder.
     NotTheHolder,
-    /// The card can not be used: lost, blocked or expired.
+    /// The card is lost, blocked or expired.
     CardUnusable,
     /// The bank does not offer binding for such a card.
     NotOffered,
@@ -42,7 +42,7 @@ impl BindingRequestRefusal {
     pub const ALL: [Self; 5] =
         [Self::CardUnknown, Self::NotTheHolder, Self::CardUnusable, Self::NotOffered, Self::NotSaid];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -54,7 +54,7 @@ impl BindingRequestRefusal {
         }
     }
 
-    /// The reason for the subscriber, in Chinese.
+    /// Returns the reason as shown to the subscriber, in Chinese.
     #[must_use]
     pub const fn text_zh(self) -> &'static str {
         match self {
@@ -66,7 +66,7 @@ impl BindingRequestRefusal {
         }
     }
 
-    /// The reason for the subscriber, in English.
+    /// Returns the reason as shown to the subscriber, in English.
     #[must_use]
     pub const fn text_en(self) -> &'static str {
         match self {
@@ -84,18 +84,18 @@ impl BindingRequestRefusal {
 pub enum BindingRequestStatus {
     /// Not acknowledged by the bank yet.
     Waiting,
-    /// Acknowledged by the bank, not answered yet.
+    /// Acknowledged by the bank, which has not decided yet.
     Told,
-    /// The bank binds the card, by this binding. Final.
+    /// The bank has started this binding. Final.
     Bound(BindingId),
     /// Refused by the bank. Final.
     Refused(BindingRequestRefusal),
-    /// The bank did not answer in time. Final.
+    /// Expired without a decision from the bank. Final.
     Lapsed,
 }
 
 impl BindingRequestStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -107,7 +107,7 @@ impl BindingRequestStatus {
         }
     }
 
-    /// True while the bank may still answer.
+    /// Returns `true` if the bank can still respond.
     #[must_use]
     pub const fn is_open(self) -> bool {
         matches!(self, Self::Waiting | Self::Told)
@@ -125,19 +125,19 @@ pub struct BindingRequest {
     pub bank: String,
     /// Last four digits of the card number.
     pub last_four: String,
-    /// Card number, sealed for this subscriber; empty once the bank knows it.
+    /// Card number, encrypted for this subscriber; empty once the request is acknowledged or final.
     pub number: SealedCardNumber,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: BindingRequestStatus,
     /// Log time of the request.
     pub at: LogTime,
-    /// Log time at which it lapses.
+    /// Log time at which the request expires.
     pub until: LogTime,
-    /// The effect that tells the bank; 0 when none.
+    /// The effect that sends the request to the bank; 0 if none.
     pub waits_for: EffectId,
 }
 
-/// A subscriber asks for a card to be bound. Home province.
+/// Command from a subscriber to request a card binding. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AskBinding {
     /// The subscriber's number.
@@ -146,24 +146,24 @@ pub struct AskBinding {
     pub bank: String,
     /// Last four digits of the card number.
     pub last_four: String,
-    /// Card number, sealed for this subscriber.
+    /// Card number, encrypted for this subscriber.
     pub number: SealedCardNumber,
 }
 
-/// The bank binds the card of a binding request. See [`crate::Verb::BindRequestedCard`].
+/// Command from a bank to bind a card in response to a binding request ([`crate::Verb::BindRequestedCard`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BindRequestedCard {
-    /// The binding request that it answers.
+    /// The binding request being granted.
     pub binding_request: BindingRequestId,
     /// The subscriber's number.
     pub msisdn: Msisdn,
     /// The card that the bank binds.
     pub card: Card,
-    /// The confirmation code to text to the subscriber: six digits, drawn by whoever proposes.
+    /// Six-digit confirmation code to send by SMS; generated by the proposer.
     pub code: u32,
 }
 
-/// Rows of binding requests.
+/// Tables of binding requests.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct BindingRequests {
     pub(crate) rows: Table<BindingRequestId, BindingRequest, 64>,

@@ -23,24 +23,24 @@ use serde::{Deserialize, Serialize};
 
 const RAIL: RailName = RailName::Recharge;
 
-/// 充值卡充值, top-up by recharge card. Home province.
+/// Command to top up by recharge card (充值卡充值). Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TopUpByCard {
     /// The stored-value account to credit.
     pub account: AccountId,
-    /// Keyed digest of the card's PIN, made at the edge.
+    /// Keyed digest of the card's PIN, computed before the command is proposed.
     pub card: RechargeCard,
-    /// The card's PIN, sealed for the account.
+    /// The card's PIN, encrypted for the account.
     pub pin: SealedPin,
 }
 
-/// Takes a card for an account and has the platform asked for it.
+/// Accepts a top-up and queues a hold on the card at the recharge platform.
 ///
 /// # Errors
-/// In this order: [`Refusal::RechargeCardUnknown`] for a PIN that is not even sealed; the account, its
-/// status, its kind, the number; [`Refusal::RechargeLocked`]; [`Refusal::RechargeCardUsed`] or
-/// [`Refusal::RechargeCardInUse`] when the card is with another top-up;
-/// [`Refusal::RechargesUnderWay`]; the ceiling, when not a fen more fits.
+/// In this order: [`Refusal::RechargeCardUnknown`] if the encrypted PIN is malformed; account unknown, inactive or of
+/// an unsupported kind; number not homed here; [`Refusal::RechargeLocked`]; [`Refusal::RechargeCardUsed`] or
+/// [`Refusal::RechargeCardInUse`] if another top-up has the card; [`Refusal::RechargesUnderWay`];
+/// [`Refusal::BalanceCeilingExceeded`] if the account is already at its cap.
 pub(crate) fn top_up_by_card(
     state: &mut State,
     &TopUpByCard { account: id, card, ref pin }: &TopUpByCard,
@@ -64,7 +64,7 @@ pub(crate) fn top_up_by_card(
         let credited = state.recharge(*other).is_some_and(|row| row.status == RechargeStatus::Credited);
         return Err(if credited { Refusal::RechargeCardUsed } else { Refusal::RechargeCardInUse });
     }
-    // What is being checked may be wrong: nobody guesses faster by asking in parallel.
+    // Count unchecked PINs as wrong, so that parallel requests do not allow more guesses.
     let checking = state.recharges_open(id).filter(|row| row.status == RechargeStatus::Checking).count();
     if usize::from(wrong) + checking >= usize::from(WRONG_PINS_MAX) {
         return Err(Refusal::RechargesUnderWay);
@@ -73,7 +73,7 @@ pub(crate) fn top_up_by_card(
         return Err(Refusal::BalanceCeilingExceeded);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let top_up: TopUpId = state.ids.issue(state.now, state.province);
     let row = Recharge {
         id: top_up,
@@ -94,13 +94,13 @@ pub(crate) fn top_up_by_card(
     rows.cards.insert(card, top_up);
     rows.open.insert((id, top_up), ());
     rows.rows.insert(top_up, row);
-    // It counts as an order: an account is not closed while money is on its way to it.
+    // Count the top-up as an open order, so that the account cannot be closed before the credit.
     state.accounts.by_id.get_mut(&id).expect("just found").open_orders += 1;
     rails::calls::add_call(state, RAIL, CallStep::Hold, Subject::Recharge(top_up), Money::ZERO, None);
     Ok(Outcome::TopUpTaken(top_up))
 }
 
-/// The platform has approved a call of a top-up.
+/// Handles a top-up call that the platform approved.
 pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
     let (step, amount, original) = (call.step, call.amount, call.as_original());
     match step {
@@ -109,7 +109,7 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
                 row.amount = amount;
                 row.pin.wipe();
             });
-            match check_coming(state, id) {
+            match check_creditable(state, id) {
                 Ok(()) => {
                     change_recharge(state, id, |row| row.status = RechargeStatus::Using);
                     rails::calls::add_call(
@@ -146,19 +146,19 @@ pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
     }
 }
 
-/// The platform has declined a call of a top-up, or its result is unknown.
+/// Handles a top-up call that was declined, never arrived, or was abandoned.
 pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
     match (call.step, call.phase) {
         (CallStep::Hold, Phase::Declined(refusal)) => refuse_recharge(state, id, refusal),
-        // It is still set aside for us there, and would be for ever.
+        // The platform's hold on the card never expires, so release it.
         (CallStep::Capture, Phase::Declined(refusal)) => {
             let (amount, original) = (call.amount, call.original.clone());
             rails::calls::add_call(state, RAIL, CallStep::Release, Subject::Recharge(id), amount, original);
             refuse_recharge(state, id, refusal);
         }
         (CallStep::Hold, _) => refuse_recharge(state, id, Refusal::RailUnavailable),
-        // The card is set aside for us and nobody else can use it: it is the subscriber's money, and
-        // reconciliation has the platform pay for it.
+        // The card is held for us and cannot be redeemed elsewhere. Credit the subscriber; reconciliation recovers the
+        // money from the platform.
         (CallStep::Capture, _) => {
             #[cfg(feature = "mutants")]
             if state.is_mutant(crate::base::mutant::Mutant::RechargeLostPastBound) {
@@ -173,16 +173,16 @@ pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
     }
 }
 
-/// It stays unknown whether the platform holds the card: the reversal is under way.
+/// Refuses a top-up whose hold has an unknown result and is being reversed.
 pub(crate) fn given_up(state: &mut State, id: TopUpId, _: &Call) {
     refuse_recharge(state, id, Refusal::Unresolved);
 }
 
-/// Checks that the value of the card may be credited. After that, it lands.
-fn check_coming(state: &State, id: TopUpId) -> Result<(), Refusal> {
+/// Checks that the card's value can be credited. The account is not checked again after this.
+fn check_creditable(state: &State, id: TopUpId) -> Result<(), Refusal> {
     let row = state.recharge(id).expect("the caller has found it");
     row.amount.check_request()?;
-    state.account(row.account).expect("an account is kept for ever").check_active()?;
+    state.account(row.account).expect("an account is never removed").check_active()?;
     if movement::fits_under_ceiling(state, row.account, row.amount) {
         Ok(())
     } else {
@@ -221,7 +221,7 @@ fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     if row.status.is_final() {
         return;
     }
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is kept for ever");
+    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     account.open_orders = account.open_orders.checked_sub(1).expect("every open top-up was counted");
     end_recharge(state, id, RechargeStatus::Refused(refusal));
     free_card(state, id);
@@ -245,7 +245,7 @@ fn end_recharge(state: &mut State, id: TopUpId, status: RechargeStatus) {
     state.rails.recharges.open.remove(&(account, id));
 }
 
-/// The card may be asked for again once it was not used here and nothing is open about it.
+/// Makes the card available to other top-ups if this one was refused and has no open call.
 fn free_card(state: &mut State, id: TopUpId) {
     let row = state.recharge(id).expect("the caller has found it");
     let open = state.calls_about(Subject::Recharge(id)).any(|call| !call.phase.is_final());
@@ -255,12 +255,12 @@ fn free_card(state: &mut State, id: TopUpId) {
     }
 }
 
-/// Number of wrong PINs of a subscriber today.
+/// Returns the number of wrong PINs that the subscriber entered today.
 fn wrong_pins(state: &State, msisdn: Msisdn) -> u8 {
     state.rails.recharges.wrong.get(&(state.now.business_day(), msisdn)).copied().unwrap_or_default()
 }
 
-/// Counts a wrong PIN. True when this one locks.
+/// Counts a wrong PIN. Returns `true` if this one triggers the lockout.
 fn count_wrong_pin(state: &mut State, msisdn: Msisdn) -> bool {
     let wrong = wrong_pins(state, msisdn).saturating_add(1);
     let key = (state.now.business_day(), msisdn);
@@ -276,23 +276,23 @@ fn change_recharge<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut R
     result
 }
 
-/// Log time at which [`State::prune_recharges`] has something to do next; rows are kept for `longer` ms.
-pub(crate) fn prune_recharges_due(state: &State, longer: u64) -> Option<LogTime> {
+/// Returns the log time at which [`prune_recharges`] next has work, given a retention of `retention_ms`.
+pub(crate) fn prune_recharges_due(state: &State, retention_ms: u64) -> Option<LogTime> {
     use crate::base::ids::IssuedId;
-    let row = state.rails.recharges.rows.first().map(|(id, _)| id.issued_at().plus_ms(longer));
+    let row = state.rails.recharges.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms));
     let day = state.rails.recharges.wrong.first().map(|((day, _), _)| day.next().start());
     [row, day].into_iter().flatten().min()
 }
 
-/// Forgets top-ups issued before `before` that are over, and wrong PINs of other days.
+/// Removes top-ups that became final before `before`, and wrong-PIN counts of past days; up to `rows_max` of each.
 pub(crate) fn prune_recharges(state: &mut State, before: LogTime, rows_max: usize) {
     use crate::base::ids::IssuedId;
-    let over = |row: &&Recharge| {
+    let prunable = |row: &&Recharge| {
         let open = row.calls.iter().any(|call| state.call(*call).is_some_and(|call| !call.phase.is_final()));
         row.final_at.is_some_and(|(at, _)| at < before) && !open
     };
     let old = state.recharges().take_while(|row| row.id.issued_at() < before);
-    for id in old.filter(over).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
+    for id in old.filter(prunable).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
         let by_clearing = used_at_platform(state, id);
         let rows = &mut state.rails.recharges;
         let Some(row) = rows.rows.remove(&id) else { continue };
@@ -313,7 +313,7 @@ pub(crate) fn prune_recharges(state: &mut State, before: LogTime, rows_max: usiz
     }
 }
 
-/// True when the platform has said that the card of a top-up is used.
+/// Returns `true` if the platform has confirmed that the top-up's card was redeemed.
 pub(crate) fn used_at_platform(state: &State, id: TopUpId) -> bool {
     let mut calls = state.calls_about(Subject::Recharge(id));
     calls.any(|call| call.step == CallStep::Capture && call.phase == Phase::Approved)

@@ -9,7 +9,7 @@ use crate::rails::recharge;
 use crate::rails::recharge::RechargeStatus;
 use crate::state::State;
 
-/// See [`State::check_all`]. Counts open top-ups in `open`, by account.
+/// Checks top-ups by recharge card for [`State::check_all`]. Counts open top-ups in `open`, by account.
 pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>) -> Result<(), String> {
     let rows = &state.rails.recharges;
     let mut clearing = i128::from(rows.forgotten.as_fen());
@@ -17,11 +17,11 @@ pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>
     for row in state.recharges() {
         let (id, status) = (row.id, row.status);
         let here = || format!("{id} is {status:?}");
-        let under_way = |step| {
+        let in_flight = |step| {
             let mut calls = state.calls_about(Subject::Recharge(id));
             calls.any(|call| call.step == step && !call.phase.is_final())
         };
-        let (checking, using) = (under_way(CallStep::Hold), under_way(CallStep::Capture));
+        let (checking, using) = (in_flight(CallStep::Hold), in_flight(CallStep::Capture));
         let expected = (status == RechargeStatus::Checking, status == RechargeStatus::Using);
         if (checking, using) != expected {
             return Err(format!("{}, is checked: {checking}, is used: {using}", here()));

@@ -1,22 +1,22 @@
-//! 充值卡充值, top-up of a stored-value account by a recharge card (product §2): the PIN is checked and used
-//! at the recharge platform (充值卡平台), each card once.
+//! Top-up by recharge card (充值卡充值, product §2). The recharge platform (充值卡平台) verifies the PIN and redeems
+//! each card at most once.
 //!
 //! ```text
-//!  asked ─▶ checking ──hold: what is it worth?──▶ using ──capture: use it──▶ credited
-//!              │ refused, or nobody answers          │ refused
-//!              ▼                                     ▼
-//!           refused ◀─ does not fit, frozen ─ the card is released, and good as before
+//!  request ─▶ checking ──hold: reports the value──▶ using ──capture: redeems──▶ credited
+//!                │ declined, or no response            │ declined
+//!                ▼                                     ▼
+//!             refused ◀─ above the cap, or frozen ─ the card is released and stays valid
 //! ```
 //!
 //! | step | debit | credit |
 //! |---|---|---|
-//! | the platform has used the card | `rail_clearing:recharge` | the wallet |
-//! | nobody knows whether it has, past the bound | `suspense` | the wallet |
+//! | the platform has redeemed the card | `rail_clearing:recharge` | the wallet |
+//! | the capture's result is unknown at the deadline | `suspense` | the wallet |
 //!
-//! A card is set aside first, because only the platform knows what it is worth: whether that much fits
-//! is decided before the card is used. From then on the money lands whatever becomes of the account,
-//! which can not be closed while a top-up of it is open. A card is known by a keyed digest of its PIN;
-//! the PIN itself is kept sealed, and only until the platform has been asked for the card.
+//! The card is held first, because only the platform knows its value and the balance cap must be checked before
+//! redemption. After that check, changes to the account do not prevent the credit, and the account cannot be closed
+//! while the top-up is open. A card is identified by a keyed digest of its PIN. The PIN itself is stored encrypted, and
+//! only until the hold is final.
 
 pub(crate) mod ask;
 pub(crate) mod check;
@@ -33,16 +33,16 @@ use crate::base::sealed::SealedPin;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// Wrong PINs in one business day that lock top-ups by recharge card until the next.
+/// Number of wrong PINs in one business day that locks top-ups by recharge card until the next day.
 pub const WRONG_PINS_MAX: u8 = 5;
 
-/// A recharge card: the first 16 bytes of a keyed digest of its PIN, made at the edge. Without the key
-/// PINs can not be searched by it.
+/// Identifier of a recharge card: the first 16 bytes of a keyed digest of its PIN, computed before proposal. The PIN
+/// cannot be brute-forced from it without the key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RechargeCard(u128);
 
 impl RechargeCard {
-    /// The card with this digest.
+    /// Creates the identifier from a digest.
     #[must_use]
     pub const fn new(digest: u128) -> Self {
         Self(digest)
@@ -50,7 +50,7 @@ impl RechargeCard {
 }
 
 impl fmt::Debug for RechargeCard {
-    /// Eight digits, to tell cards apart by in logs.
+    /// Prints eight hex digits, enough to distinguish cards in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "card {:08x}", self.0 >> 96)
     }
@@ -59,18 +59,18 @@ impl fmt::Debug for RechargeCard {
 /// Life cycle of a top-up by recharge card.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RechargeStatus {
-    /// The platform was asked to hold the card.
+    /// The hold on the card is in flight.
     Checking,
-    /// The platform holds the card, and was asked to use it: the money lands.
+    /// The platform holds the card, and the capture is in flight.
     Using,
     /// Credited to the account. Final.
     Credited,
-    /// Refused: the card was not used here. Final.
+    /// Refused; this top-up did not redeem the card. Final.
     Refused(Refusal),
 }
 
 impl RechargeStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -81,7 +81,7 @@ impl RechargeStatus {
         }
     }
 
-    /// True when no money moves any more.
+    /// Returns `true` if the top-up is credited or refused.
     #[must_use]
     pub const fn is_final(self) -> bool {
         matches!(self, Self::Credited | Self::Refused(_))
@@ -99,17 +99,17 @@ pub struct Recharge {
     pub msisdn: Msisdn,
     /// Keyed digest of the card's PIN.
     pub card: RechargeCard,
-    /// The card's PIN, sealed for the account; empty once the platform need not be told it any more.
+    /// The card's PIN, encrypted for the account; empty once the hold is final.
     pub pin: SealedPin,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: RechargeStatus,
-    /// Value of the card, in fen; zero before the platform has said so.
+    /// Value of the card, in fen; zero until the platform reports it.
     pub amount: Money,
-    /// Available balance after the credit, in fen; zero before.
+    /// Available balance after the credit, in fen; zero until then.
     pub balance: Money,
     /// Log time of the request.
     pub at: LogTime,
-    /// Index of the log entry that took it.
+    /// Index of the log entry that accepted the request.
     pub index: u64,
     /// Log time and log index at which it became final; `None` while it is open.
     pub final_at: Option<(LogTime, u64)>,
@@ -117,16 +117,16 @@ pub struct Recharge {
     pub calls: Vec<CallId>,
 }
 
-/// The rows of top-ups by card.
+/// Tables of top-ups by recharge card.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Recharges {
     pub(crate) rows: Table<TopUpId, Recharge, 32>,
-    /// The top-up that has a card: it was credited, or something about it is still open.
+    /// For each card, the top-up that was credited with it or still has an open call for it.
     pub(crate) cards: Table<RechargeCard, TopUpId, 64>,
-    /// Those that are checking or using, by their account.
+    /// Top-ups that are checking or using, by account.
     pub(crate) open: Table<(AccountId, TopUpId), (), 64>,
-    /// Wrong PINs by business day and subscriber.
+    /// Number of wrong PINs, by business day and subscriber.
     pub(crate) wrong: Table<(BusinessDay, Msisdn), u8, 64>,
-    /// Sum credited by rows that are forgotten, in fen.
+    /// Total value of redeemed cards whose rows were pruned, in fen.
     pub(crate) forgotten: Money,
 }

@@ -1,4 +1,4 @@
-//! Requests of the UPP: payment, reversal, refund, delivery confirmation.
+//! Commands from the UPP: payment, reversal, refund and delivery confirmation.
 
 use crate::accounts::AccountSelector;
 use crate::accounts::movement::OpenOrders;
@@ -18,14 +18,14 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Pays for an order of the UPP.
+/// Pays for a UPP order. Idempotent by order number.
 ///
 /// # Errors
-/// In this order: what is known of the number ([`Refusal::UppOrderMismatch`], the refusal given before,
-/// [`Refusal::AlreadyReversed`]); the amount; the subscriber's number and its home; then the list of
-/// [`crate::orders::purchase`] from 7 on, kept with the number unless it is transient.
-pub(crate) fn pay_upp(state: &mut State, ask: &PayUpp) -> Result<Outcome, Refusal> {
-    match state.upp_order(ask.number) {
+/// In this order: for a known order number, [`Refusal::UppOrderMismatch`], the original refusal or
+/// [`Refusal::AlreadyReversed`]; invalid amount; number unknown or not homed here; then the checks of
+/// [`crate::orders::purchase`] from step 7, whose refusal is stored with the order number unless it is transient.
+pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Refusal> {
+    match state.upp_order(command.number) {
         #[cfg(feature = "mutants")]
         Some(_) if state.is_mutant(crate::base::mutant::Mutant::UppOrderPaidTwice) => {}
         #[cfg(feature = "mutants")]
@@ -33,21 +33,21 @@ pub(crate) fn pay_upp(state: &mut State, ask: &PayUpp) -> Result<Outcome, Refusa
             let payment = upp_payment(state, known).clone();
             upp::queries::forget_upp(state, &payment);
         }
-        Some(known) => return answer_upp_again(state, known, ask),
+        Some(known) => return replay_upp_outcome(state, known, command),
         None => {}
     }
-    ask.amount.check_request()?;
-    check_upp_number(state, ask.msisdn)?;
-    let (kind, approval) = (AccountSelector::Kind(ask.kind), Approval::Password(ask.verdict));
-    let payer = payer::check_payer(state, ask.msisdn, kind, approval, ask.amount);
+    command.amount.check_request()?;
+    check_upp_number(state, command.msisdn)?;
+    let (kind, approval) = (AccountSelector::Kind(command.kind), Approval::Password(command.verdict));
+    let payer = payer::check_payer(state, command.msisdn, kind, approval, command.amount);
     if let Err(refusal) = payer
         && refusal.is_transient()
     {
         return Err(refusal);
     }
 
-    // From here it must succeed.
-    state.entry.notes.upp = Some(ask.number);
+    // All checks have passed; nothing below may fail.
+    state.entry.notes.upp = Some(command.number);
     let (payment, order) = (state.ids.issue(state.now, state.province), state.ids.issue(state.now, state.province));
     match payer {
         Ok(payer) => debit::debit(
@@ -56,56 +56,55 @@ pub(crate) fn pay_upp(state: &mut State, ask: &PayUpp) -> Result<Outcome, Refusa
                 payment,
                 order,
                 serving: state.province,
-                msisdn: ask.msisdn,
+                msisdn: command.msisdn,
                 payer,
-                amount: ask.amount,
+                amount: command.amount,
                 epoch: state.number_plan.active.epoch,
                 against: LedgerAccount::DueToUpp,
-                // The UPP may never say how its order ended, so it can not hold the account open.
+                // The UPP may never report the end of its order, so the order must not block closing the account.
                 open_orders: OpenOrders::Same,
-                title: ask.title.clone(),
+                title: command.title.clone(),
                 hold: false,
             },
         ),
         Err(refusal) => {
             let row = Payment {
                 order: Some(order),
-                msisdn: Some(ask.msisdn),
-                amount: ask.amount,
+                msisdn: Some(command.msisdn),
+                amount: command.amount,
                 epoch: state.number_plan.active.epoch,
                 ..progress::payment_decided(state, payment, state.province, PaymentStatus::Declined(refusal))
             };
             state.orders.payments.insert(payment, row);
         }
     }
-    let status = state.payment(payment).expect("just made").status;
-    keep_upp(
+    let status = state.payment(payment).expect("just inserted").status;
+    insert_upp_order(
         state,
         UppOrder {
-            asked: Some(UppAsked { kind: ask.kind, amount: ask.amount, title: ask.title.clone() }),
+            asked: Some(UppAsked { kind: command.kind, amount: command.amount, title: command.title.clone() }),
             wait: if status == PaymentStatus::Pending { UppWait::Open } else { UppWait::Never },
-            ..UppOrder::new(ask.number, payment, ask.msisdn)
+            ..UppOrder::new(command.number, payment, command.msisdn)
         },
     );
-    payer.map(|_| upp_outcome(state, ask.number))
+    payer.map(|_| upp_outcome(state, command.number))
 }
 
-fn answer_upp_again(state: &State, known: &UppOrder, ask: &PayUpp) -> Result<Outcome, Refusal> {
-    let same = known
-        .asked
-        .as_ref()
-        .is_none_or(|asked| asked.kind == ask.kind && asked.amount == ask.amount && asked.title == ask.title);
-    if known.msisdn != ask.msisdn || !same {
+fn replay_upp_outcome(state: &State, known: &UppOrder, command: &PayUpp) -> Result<Outcome, Refusal> {
+    let same = known.asked.as_ref().is_none_or(|asked| {
+        asked.kind == command.kind && asked.amount == command.amount && asked.title == command.title
+    });
+    if known.msisdn != command.msisdn || !same {
         return Err(Refusal::UppOrderMismatch);
     }
     match upp_payment(state, known).status {
         PaymentStatus::Declined(refusal) => Err(refusal),
         PaymentStatus::Reversed | PaymentStatus::Released | PaymentStatus::Reversing => Err(Refusal::AlreadyReversed),
-        _ => Ok(upp_outcome(state, ask.number)),
+        _ => Ok(upp_outcome(state, command.number)),
     }
 }
 
-/// Reversal (冲正) of an order of the UPP, even of one never seen. Home province.
+/// Command to reverse (冲正) a UPP order, even an unknown one. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ReverseUpp {
     /// Order number; issued by the UPP.
@@ -118,19 +117,19 @@ pub struct ReverseUpp {
     pub note: String,
 }
 
-/// Reverses an order of the UPP, even one never seen: from then on it can never be paid.
+/// Reverses a UPP order. An unknown order number is recorded as reversed, so that a late payment is refused.
 ///
 /// # Errors
-/// In this order: for a number never seen the subscriber's number and its home;
-/// [`Refusal::UppOrderMismatch`] for another subscriber's; [`Refusal::AlreadyReversed`] under another
-/// reversal number; [`Refusal::PartlyRefunded`]; [`Refusal::ReversalWindowClosed`].
+/// In this order: for an unknown order, subscriber's number unknown or not homed here; [`Refusal::UppOrderMismatch`]
+/// for another subscriber's order; [`Refusal::AlreadyReversed`] if reversed under another reversal number;
+/// [`Refusal::PartlyRefunded`]; [`Refusal::ReversalWindowClosed`].
 pub(crate) fn reverse_upp(
     state: &mut State,
     &ReverseUpp { number, msisdn, reversal, .. }: &ReverseUpp,
 ) -> Result<Outcome, Refusal> {
     let Some(row) = state.upp_order(number) else {
         check_upp_number(state, msisdn)?;
-        forbid_upp(state, number, msisdn, reversal);
+        insert_reversed_order(state, number, msisdn, reversal);
         return Ok(upp_outcome(state, number));
     };
     let row = row.of(msisdn)?;
@@ -147,17 +146,17 @@ pub(crate) fn reverse_upp(
         _ => {}
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     state.entry.notes.upp_event = Some(reversal);
-    let undone: ReversalId = state.ids.issue(state.now, state.province);
+    let reversal_id: ReversalId = state.ids.issue(state.now, state.province);
     match status {
         PaymentStatus::Captured | PaymentStatus::Reserved | PaymentStatus::Pending => {
-            reversal::undo_payment(state, id, undone, LedgerAccount::DueToUpp, OpenOrders::Same);
+            reversal::undo_payment(state, id, reversal_id, LedgerAccount::DueToUpp, OpenOrders::Same);
         }
         PaymentStatus::Declined(_) => {
             let payment = state.orders.payments.get_mut(&id).expect("just found");
             payment.status = PaymentStatus::Reversed;
-            payment.reversal = Some(undone);
+            payment.reversal = Some(reversal_id);
         }
         _ => {}
     }
@@ -170,7 +169,7 @@ pub(crate) fn reverse_upp(
     Ok(upp_outcome(state, number))
 }
 
-/// Refund (退款) of an order of the UPP, whole or in part. Home province.
+/// Command to refund (退款) a UPP order, in full or in part. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RefundUpp {
     /// Order number; issued by the UPP.
@@ -183,11 +182,11 @@ pub struct RefundUpp {
     pub amount: Money,
 }
 
-/// Refunds part or all of an order of the UPP.
+/// Refunds all or part of a UPP order. Idempotent by refund number.
 ///
 /// # Errors
-/// In this order: the amount; [`Refusal::UppOrderNotFound`]; [`Refusal::UppOrderMismatch`] for another
-/// subscriber's; [`Refusal::UppRefundMismatch`]; [`Refusal::WrongOrderStatus`] while it is pending,
+/// In this order: invalid amount; [`Refusal::UppOrderNotFound`]; [`Refusal::UppOrderMismatch`] for another subscriber's
+/// order; [`Refusal::UppRefundMismatch`]; [`Refusal::WrongOrderStatus`] while it is pending,
 /// [`Refusal::UppOrderNotPaid`], [`Refusal::AlreadyReversed`]; [`Refusal::RequestTooOld`];
 /// [`Refusal::RefundExceedsPaid`].
 pub(crate) fn refund_upp(
@@ -207,7 +206,7 @@ pub(crate) fn refund_upp(
         PaymentStatus::Reversed | PaymentStatus::Reversing | PaymentStatus::Released => {
             return Err(Refusal::AlreadyReversed);
         }
-        // What is refunded was delivered: the word of it is still on its way.
+        // A refund implies delivery; the confirmation is still in transit.
         PaymentStatus::Reserved => payment.amount,
         _ => payment.refundable(),
     };
@@ -218,17 +217,17 @@ pub(crate) fn refund_upp(
         return Err(Refusal::RefundExceedsPaid);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let (id, held) = (row.payment, payment.amount);
     state.entry.notes.upp_event = Some(refund);
-    let ours: RefundId = state.ids.issue(state.now, state.province);
+    let refund_id: RefundId = state.ids.issue(state.now, state.province);
     payment_calls::capture_held(state, id, held);
-    refund::give_back(state, id, ours, amount, LedgerAccount::DueToUpp);
-    upp::notify::change_upp(state, number, |row| row.refunds.push((refund, ours)));
+    refund::give_back(state, id, refund_id, amount, LedgerAccount::DueToUpp);
+    upp::notify::change_upp(state, number, |row| row.refunds.push((refund, refund_id)));
     Ok(upp_outcome(state, number))
 }
 
-/// Delivery confirmation of the UPP for an order. Home province.
+/// Command to confirm delivery of a UPP order. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ConfirmUpp {
     /// Order number; issued by the UPP.
@@ -237,11 +236,11 @@ pub struct ConfirmUpp {
     pub msisdn: Msisdn,
 }
 
-/// The UPP says that an order was delivered: what is held for it is taken. Of one that was reversed
-/// meanwhile it is noted all the same, and nothing moves.
+/// Records the delivery of a UPP order and captures its hold. For a reversed order, the confirmation is recorded but no
+/// money moves.
 ///
 /// # Errors
-/// In this order: [`Refusal::UppOrderNotFound`]; [`Refusal::UppOrderMismatch`] for another subscriber's;
+/// In this order: [`Refusal::UppOrderNotFound`]; [`Refusal::UppOrderMismatch`] for another subscriber's order;
 /// [`Refusal::WrongOrderStatus`] while it is pending; [`Refusal::UppOrderNotPaid`].
 pub(crate) fn confirm_upp(state: &mut State, &ConfirmUpp { number, msisdn }: &ConfirmUpp) -> Result<Outcome, Refusal> {
     let row = state.upp_order(number).ok_or(Refusal::UppOrderNotFound)?.of(msisdn)?;
@@ -252,7 +251,7 @@ pub(crate) fn confirm_upp(state: &mut State, &ConfirmUpp { number, msisdn }: &Co
         _ => {}
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let (held, now) = (payment.amount, state.now);
     payment_calls::capture_held(state, id, held);
     upp::notify::change_upp(state, number, |row| {
@@ -261,7 +260,7 @@ pub(crate) fn confirm_upp(state: &mut State, &ConfirmUpp { number, msisdn }: &Co
     Ok(upp_outcome(state, number))
 }
 
-/// Checks that this is the home of a subscriber that the UPP names, by the number plan in force here.
+/// Checks that this province is the subscriber's home under the active number plan.
 fn check_upp_number(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
     home_check::check_home(state, msisdn, state.province, state.number_plan.active.epoch)?;
     if state.province.is_national() { Err(Refusal::NotHome) } else { Ok(()) }
@@ -272,21 +271,22 @@ fn upp_payment<'a>(state: &'a State, row: &UppOrder) -> &'a Payment {
 }
 
 fn upp_outcome(state: &State, number: UppNumber) -> Outcome {
-    Outcome::Upp(Box::new(state.upp_view(number).expect("the verb has found the order")))
+    Outcome::Upp(Box::new(state.upp_view(number).expect("the caller has found the order")))
 }
 
-/// Remembers that an order never seen is reversed.
-fn forbid_upp(state: &mut State, number: UppNumber, msisdn: Msisdn, reversal: UppNumber) {
-    let (payment, undone) = (state.ids.issue(state.now, state.province), state.ids.issue(state.now, state.province));
+/// Records an unknown order as reversed.
+fn insert_reversed_order(state: &mut State, number: UppNumber, msisdn: Msisdn, reversal: UppNumber) {
+    let (payment, reversal_id) =
+        (state.ids.issue(state.now, state.province), state.ids.issue(state.now, state.province));
     let (reversed, epoch) = (
         progress::payment_decided(state, payment, state.province, PaymentStatus::Reversed),
         state.number_plan.active.epoch,
     );
-    state.orders.payments.insert(payment, Payment { epoch, reversal: Some(undone), ..reversed });
-    keep_upp(state, UppOrder { reversal: Some(reversal), ..UppOrder::new(number, payment, msisdn) });
+    state.orders.payments.insert(payment, Payment { epoch, reversal: Some(reversal_id), ..reversed });
+    insert_upp_order(state, UppOrder { reversal: Some(reversal), ..UppOrder::new(number, payment, msisdn) });
 }
 
-fn keep_upp(state: &mut State, row: UppOrder) {
+fn insert_upp_order(state: &mut State, row: UppOrder) {
     state.entry.digest.feed(&row);
     state.rails.upp.numbers.insert(row.payment, row.number);
     state.rails.upp.rows.insert(row.number, row);

@@ -1,4 +1,4 @@
-//! Invariants between orders of the UPP, their payments and the books.
+//! Invariants between UPP orders, their payments and the ledger.
 
 use crate::base::money::Money;
 use crate::ledger::LedgerAccount;
@@ -6,7 +6,7 @@ use crate::orders::payment::{Payment, PaymentStatus};
 use crate::rails::upp::UppWait;
 use crate::state::State;
 
-/// Amount that the UPP is owed for a payment, in fen.
+/// Returns the amount owed to the UPP for a payment, in fen.
 pub(crate) fn owed_for(payment: &Payment) -> Money {
     match payment.status {
         PaymentStatus::Reserved | PaymentStatus::Captured | PaymentStatus::PartlyRefunded | PaymentStatus::Refunded => {
@@ -16,7 +16,7 @@ pub(crate) fn owed_for(payment: &Payment) -> Money {
     }
 }
 
-/// See [`State::check_all`].
+/// Checks UPP orders for [`State::check_all`].
 pub(crate) fn check_upp(state: &State) -> Result<(), String> {
     let upp = &state.rails.upp;
     let mut owed = i128::from(upp.forgotten.as_fen());

@@ -1,10 +1,11 @@
-//! 统一支付平台, UPP: a platform beside the federation that takes orders for national goods and has its own SPs
-//! deliver them; the payer's home province pays (product §5, 6.3.4 and 6.5.4).
+//! Orders of the unified payment platform (UPP, 统一支付平台). The UPP is an external platform that takes orders for
+//! national products and has its own SPs deliver them; the payer's home province makes the payment (product §5, 6.3.4
+//! and 6.5.4).
 //!
 //! ```text
-//!  payment ─▶ decided at once: paid, or declined          reversal ─▶ money back, or: never seen, remembered
-//!         └─▶ pending ─▶ decided ─▶ notice to the UPP     refund   ─▶ part or all of it back
-//!                                                         confirmation ─▶ delivered: what is held is taken
+//!  payment ─▶ paid or declined immediately            reversal ─▶ money returned; recorded even if order unknown
+//!         └─▶ pending ─▶ decided ─▶ UPP notified      refund   ─▶ money returned in full or in part
+//!                                                     confirmation ─▶ delivered: the hold is captured
 //! ```
 //!
 //! | step | debit | credit |
@@ -12,11 +13,9 @@
 //! | paid from stored value, or by a rail | the wallet, `rail_held`, `rail_clearing` | `due_to:upp` |
 //! | reversed, refunded | `due_to:upp` | the wallet, `rail_held`, `rail_returning` |
 //!
-//! The UPP is a serving party like another province, but it has no identities of ours: an order is known
-//! by the UPP's own number, and whatever is asked again under it is answered as before. What is kept under
-//! a number is a payment like any other, so its rails, its reversal and its refunds are those of every
-//! purchase. A refusal that concerns the payer is kept with the number; one that says the number plan
-//! leads elsewhere, or that an amount is none, tried nothing and is not.
+//! The UPP plays the role of a serving province, but uses its own order numbers, which serve as idempotency keys. Each
+//! number maps to an ordinary payment, so rails, reversals and refunds work as for any purchase. A refusal that
+//! concerns the payer is stored with the number; a refusal for a wrong home province or an invalid amount is not.
 
 pub(crate) mod ask;
 pub(crate) mod check;
@@ -34,7 +33,7 @@ use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::orders::payment::PaymentStatus;
 
-/// Payment for an order of the UPP. See [`crate::Verb::PayUpp`].
+/// Command to pay for a UPP order ([`crate::Verb::PayUpp`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayUpp {
     /// Order number; issued by the UPP, the same on every retry.
@@ -45,13 +44,13 @@ pub struct PayUpp {
     pub kind: AccountKind,
     /// Amount in fen.
     pub amount: Money,
-    /// The product's title, for the text message.
+    /// The product's title, for the SMS.
     pub title: String,
-    /// Result of checking the password, reached here.
+    /// Result of verifying the payment password in this province.
     pub verdict: PasswordVerdict,
 }
 
-/// Content of the payment request under an order number, to recognise a repeated one.
+/// Content of a payment request, stored to detect an order number reused with different content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UppAsked {
     /// The kind of account to debit.
@@ -62,16 +61,16 @@ pub struct UppAsked {
     pub title: String,
 }
 
-/// Whether the UPP still has to be told the result of a payment that was pending.
+/// Status of the notification that gives the UPP the result of a pending payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UppWait {
-    /// No: the result was in the answer.
+    /// Not needed: the response contained the result.
     Never,
-    /// Yes: the payment is still pending.
+    /// Awaited: the payment is still pending.
     Open,
-    /// No: the UPP has reversed the payment itself.
+    /// Cancelled: the UPP has reversed the payment itself.
     CalledOff,
-    /// This effect tells it, or has told it.
+    /// Queued or delivered by this effect.
     Told(EffectId),
 }
 
@@ -82,12 +81,12 @@ pub enum UppEnd {
     Paid,
     /// Declined, for this reason.
     Declined(Refusal),
-    /// Reversed: the result stayed unknown past the bound, and it can never be paid any more.
+    /// Reversed because the result stayed unknown; the order can never be paid.
     Reversed,
 }
 
 impl UppEnd {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -98,12 +97,12 @@ impl UppEnd {
     }
 }
 
-/// An order of the UPP, beside its payment.
+/// A UPP order, stored beside its payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UppOrder {
     /// Order number; issued by the UPP.
     pub number: UppNumber,
-    /// Its payment; also when a reversal came first, so that the late one is refused.
+    /// The order's payment. It also exists if a reversal came first, so that a late payment request is refused.
     pub payment: PaymentId,
     /// The payer's number.
     pub msisdn: Msisdn,
@@ -115,12 +114,12 @@ pub struct UppOrder {
     pub refunds: Vec<(UppNumber, RefundId)>,
     /// Log time of the UPP's first delivery confirmation.
     pub confirmed_at: Option<LogTime>,
-    /// Whether the UPP still has to be told the payment's result.
+    /// Status of the result notification to the UPP.
     pub wait: UppWait,
 }
 
 impl UppOrder {
-    /// An order of which nothing is known but its payment.
+    /// Creates an order with only its payment set.
     const fn new(number: UppNumber, payment: PaymentId, msisdn: Msisdn) -> Self {
         Self {
             number,
@@ -134,20 +133,20 @@ impl UppOrder {
         }
     }
 
-    /// The order, when it is this subscriber's.
+    /// Returns the order if it belongs to `msisdn`, and [`Refusal::UppOrderMismatch`] otherwise.
     fn of(&self, msisdn: Msisdn) -> Result<&Self, Refusal> {
         if self.msisdn == msisdn { Ok(self) } else { Err(Refusal::UppOrderMismatch) }
     }
 }
 
-/// An order of the UPP as it is answered for.
+/// A UPP order with its payment's status, as returned in responses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UppView {
     /// Order number; issued by the UPP.
     pub number: UppNumber,
-    /// Its payment.
+    /// The order's payment.
     pub payment: PaymentId,
-    /// The number the subscriber knows it by; `None` when a reversal came first.
+    /// The order id shown to the subscriber; `None` if a reversal came first.
     pub order: Option<OrderId>,
     /// The payer's number.
     pub msisdn: Msisdn,
@@ -163,12 +162,12 @@ pub struct UppView {
     pub confirmed_at: Option<LogTime>,
 }
 
-/// The orders of the UPP.
+/// Tables of UPP orders.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct UppOrders {
     pub(crate) rows: Table<UppNumber, UppOrder, 32>,
     /// The UPP's order number of each payment.
     pub(crate) numbers: Table<PaymentId, UppNumber, 64>,
-    /// Sum owed to the UPP by rows that are forgotten, in fen.
+    /// Amount owed to the UPP for pruned orders, in fen.
     pub(crate) forgotten: Money,
 }

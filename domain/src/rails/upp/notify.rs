@@ -1,4 +1,4 @@
-//! Payment result notices to the UPP, for payments that it was told are pending.
+//! Notifies the UPP of the results of payments that were reported to it as pending.
 
 use crate::base::ids::{PaymentId, UppNumber};
 use crate::orders::payment::PaymentStatus;
@@ -6,7 +6,7 @@ use crate::rails::upp::{UppEnd, UppOrder, UppWait};
 use crate::state::State;
 use crate::state::effect::Effect;
 
-/// A payment that was pending has ended: when it is the UPP's, the UPP is told.
+/// Queues the result notification for a payment that is no longer pending, if it belongs to a UPP order.
 pub(crate) fn tell_upp(state: &mut State, payment: PaymentId) {
     let Some(number) = state.rails.upp.numbers.get(&payment).copied() else { return };
     let end = match state.payment(payment).expect("a payment is kept with its order").status {
@@ -23,7 +23,7 @@ pub(crate) fn tell_upp(state: &mut State, payment: PaymentId) {
 }
 
 pub(crate) fn change_upp(state: &mut State, number: UppNumber, change: impl FnOnce(&mut UppOrder)) {
-    let row = state.rails.upp.rows.get_mut(&number).expect("the verb has found the order");
+    let row = state.rails.upp.rows.get_mut(&number).expect("the caller has found the order");
     change(row);
     state.entry.digest.feed(row);
 }

@@ -1,4 +1,4 @@
-//! Reads orders of the UPP.
+//! Queries for UPP orders.
 
 use crate::base::ids::{PaymentId, UppNumber};
 use crate::orders::payment::Payment;
@@ -6,18 +6,18 @@ use crate::rails::upp::{UppOrder, UppView, check as rows};
 use crate::state::State;
 
 impl State {
-    /// An order of the UPP.
+    /// Returns the UPP order with this number.
     #[must_use]
     pub fn upp_order(&self, number: UppNumber) -> Option<&UppOrder> {
         self.rails.upp.rows.get(&number)
     }
 
-    /// All orders of the UPP that are kept, by number.
+    /// Returns all retained UPP orders, by number.
     pub fn upp_orders(&self) -> impl Iterator<Item = &UppOrder> {
         self.rails.upp.rows.iter().map(|(_, row)| row)
     }
 
-    /// An order of the UPP as it is now.
+    /// Returns a UPP order with the current status of its payment.
     #[must_use]
     pub fn upp_view(&self, number: UppNumber) -> Option<UppView> {
         let row = self.upp_order(number)?;
@@ -36,12 +36,12 @@ impl State {
     }
 }
 
-/// True when a payment is for an order of the UPP, and so for none that is kept here.
+/// Returns `true` if the payment belongs to a UPP order, and therefore has no local order.
 pub(crate) fn is_for_upp(state: &State, payment: PaymentId) -> bool {
     state.rails.upp.numbers.get(&payment).is_some()
 }
 
-/// Its payment is forgotten, and with it the order of the UPP, when it is for one.
+/// Removes the UPP order of a payment that is being pruned, if there is one.
 pub(crate) fn forget_upp(state: &mut State, payment: &Payment) {
     let upp = &mut state.rails.upp;
     if let Some(number) = upp.numbers.remove(&payment.id) {

@@ -1,4 +1,4 @@
-//! Application for the admission of an SP, and its review by a second person.
+//! Submission and maker-checker review of SP applications.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,12 +13,12 @@ use crate::sps::admission::{
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Application for the admission of an SP. See [`crate::Verb::AskAdmission`].
+/// Command to submit an application for the admission of an SP ([`crate::Verb::AskAdmission`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AskAdmission {
     /// The SP's name.
     pub name: String,
-    /// Address of its notices: an http URL.
+    /// The SP's webhook URL (HTTP).
     pub notice_url: String,
     /// Contact person at the SP.
     pub contact: Contact,
@@ -26,7 +26,7 @@ pub struct AskAdmission {
     pub documents: Vec<Document>,
     /// Bank account for its settlement.
     pub account: SettlementAccount,
-    /// The operator who enters it; must not review it.
+    /// The staff user who submits the application, and who cannot review it.
     pub by: String,
 }
 
@@ -39,13 +39,14 @@ pub enum Verdict {
     Reject(String),
 }
 
-/// Asks for an SP to be admitted.
+/// Records an application for review.
 ///
 /// # Errors
-/// In this order: [`Refusal::DocumentsIncomplete`] without a business licence, with two of a kind or with too many;
-/// [`Refusal::DocumentExpired`]; [`Refusal::SettlementAccountMissing`] for a number that was not sealed.
-pub(crate) fn ask_admission(state: &mut State, ask: &AskAdmission) -> Result<Outcome, Refusal> {
-    let mut documents = ask.documents.clone();
+/// In this order: [`Refusal::DocumentsIncomplete`] without a business licence, with two documents of one kind, or with
+/// too many; [`Refusal::DocumentExpired`]; [`Refusal::SettlementAccountMissing`] if the encrypted account number is
+/// malformed.
+pub(crate) fn ask_admission(state: &mut State, command: &AskAdmission) -> Result<Outcome, Refusal> {
+    let mut documents = command.documents.clone();
     documents.sort_by_key(|document| document.kind);
     let twice = documents.windows(2).any(|pair| pair[0].kind == pair[1].kind);
     let licensed = documents.iter().any(|document| document.kind == DocumentKind::BusinessLicence);
@@ -53,21 +54,21 @@ pub(crate) fn ask_admission(state: &mut State, ask: &AskAdmission) -> Result<Out
         return Err(Refusal::DocumentsIncomplete);
     }
     admission::documents::check_documents(state, &documents)?;
-    if !ask.account.number.is_well_formed() {
+    if !command.account.number.is_well_formed() {
         return Err(Refusal::SettlementAccountMissing);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let id: SpApplicationId = state.ids.issue(state.now, state.province);
     let row = SpApplication {
         id,
-        name: ask.name.clone(),
-        notice_url: ask.notice_url.clone(),
-        contact: ask.contact.clone(),
+        name: command.name.clone(),
+        notice_url: command.notice_url.clone(),
+        contact: command.contact.clone(),
         documents,
-        account: ask.account.clone(),
+        account: command.account.clone(),
         status: AdmissionStatus::InReview,
-        by: ask.by.clone(),
+        by: command.by.clone(),
         at: state.now,
     };
     state.entry.digest.feed(&row);
@@ -75,22 +76,22 @@ pub(crate) fn ask_admission(state: &mut State, ask: &AskAdmission) -> Result<Out
     Ok(Outcome::SpApplication(id))
 }
 
-/// Review of an SP's application (four eyes).
+/// Command to review an SP's application (maker-checker).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DecideAdmission {
     /// The application in review.
     pub application: SpApplicationId,
     /// Admitted or rejected.
     pub verdict: Verdict,
-    /// The reviewer; must not be the one who entered it.
+    /// The reviewer; must differ from the submitter.
     pub by: String,
 }
 
-/// Admits an SP, or rejects it with a reason.
+/// Admits an SP, or rejects its application with a reason.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`];
-/// [`Refusal::AdmittedByAsker`]; when it is admitted, [`Refusal::DocumentExpired`] meanwhile.
+/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`]; [`Refusal::AdmittedByAsker`]; on
+/// admission, [`Refusal::DocumentExpired`] if a document has expired since submission.
 pub(crate) fn decide_admission(
     state: &mut State,
     DecideAdmission { application, verdict, by }: &DecideAdmission,
@@ -122,12 +123,12 @@ pub(crate) fn decide_admission(
     Ok(outcome)
 }
 
-/// Forgets what was rejected before a time, a bounded number of rows. One that was admitted is kept with its SP.
+/// Removes up to `rows_max` applications rejected before `before`. Admitted applications are kept with their SP.
 pub(crate) fn prune_admissions(state: &mut State, before: LogTime, rows_max: usize) {
-    let over = state.sp_applications().take_while(|row| row.at < before);
-    let over = over.filter(|row| matches!(row.status, AdmissionStatus::Rejected { at, .. } if at < before));
-    let over: Vec<SpApplicationId> = over.map(|row| row.id).take(rows_max).collect();
-    for id in over {
+    let prunable = state.sp_applications().take_while(|row| row.at < before);
+    let prunable = prunable.filter(|row| matches!(row.status, AdmissionStatus::Rejected { at, .. } if at < before));
+    let prunable: Vec<SpApplicationId> = prunable.map(|row| row.id).take(rows_max).collect();
+    for id in prunable {
         state.sps.admissions.rows.remove(&id);
     }
 }

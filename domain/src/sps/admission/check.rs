@@ -1,10 +1,10 @@
-//! Invariants of SPs that were admitted by an application.
+//! Invariants of SP applications.
 
 use crate::sps::admission::{AdmissionStatus, DocumentKind};
 use crate::state::State;
 
-/// An SP that came by an application is the one it says, looked at by two people; each application has a business
-/// licence, and one document of a kind.
+/// Checks that each admitted application matches its SP, that no submitter reviewed their own application, and that
+/// each has a business licence and at most one document of each kind.
 pub(crate) fn check_admissions(state: &State) -> Result<(), String> {
     let mut admitted = 0;
     for row in state.sp_applications() {

@@ -20,7 +20,7 @@ pub struct DueDocument<'a> {
 }
 
 impl State {
-    /// The documents of admitted SPs whose last day is `upto` or earlier, those that are over included.
+    /// Returns the documents of admitted SPs whose last valid day is `upto` or earlier, including expired ones.
     pub fn documents_due(&self, upto: BusinessDay) -> impl Iterator<Item = DueDocument<'_>> {
         self.sp_applications().flat_map(move |application| {
             let AdmissionStatus::Admitted { sp, .. } = application.status else { return Vec::new() };
@@ -30,32 +30,31 @@ impl State {
     }
 }
 
-/// All documents must be good today.
+/// Checks that no document has expired.
 pub(crate) fn check_documents(state: &State, documents: &[Document]) -> Result<(), Refusal> {
     let today = state.now.business_day();
-    let good = documents.iter().all(|document| document.valid_until >= today);
-    if good { Ok(()) } else { Err(Refusal::DocumentExpired) }
+    let valid = documents.iter().all(|document| document.valid_until >= today);
+    if valid { Ok(()) } else { Err(Refusal::DocumentExpired) }
 }
 
-/// A new document of an admitted SP.
+/// Command to add or replace a document of an admitted SP.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RenewDocument {
     /// The SP's application; must be admitted.
     pub application: SpApplicationId,
-    /// The document; takes the place of the one of its kind.
+    /// The new document; replaces any of the same kind.
     pub document: Box<Document>,
-    /// The operator who enters it.
+    /// The staff user who submits the document.
     pub by: String,
-    /// The operator who has checked it; must be somebody else.
+    /// The staff user who checked the document; must differ from `by`.
     pub checked_by: String,
 }
 
-/// A document of an admitted SP comes in the place of the one of its kind, or is the first of it. Two people have
-/// looked at it.
+/// Adds a document to an admitted SP, replacing any of the same kind. Requires a maker and a checker.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`] when it was not admitted;
-/// [`Refusal::AdmittedByAsker`] when the two are one; [`Refusal::DocumentExpired`].
+/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`] unless the application was
+/// admitted; [`Refusal::AdmittedByAsker`] if maker and checker are the same; [`Refusal::DocumentExpired`].
 pub(crate) fn renew_document(
     state: &mut State,
     RenewDocument { application, document, by, checked_by }: &RenewDocument,
@@ -70,7 +69,7 @@ pub(crate) fn renew_document(
     }
     check_documents(state, std::slice::from_ref(document))?;
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let row = state.sps.admissions.rows.get_mut(&id).expect("just found");
     match row.documents.binary_search_by_key(&document.kind, |known| known.kind) {
         Ok(at) => row.documents[at] = Document::clone(document),

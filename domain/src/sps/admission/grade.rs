@@ -8,27 +8,27 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 
 impl AdmissionPolicy {
-    /// The highest price of one piece that SPs of a grade may ask, in fen; `None` for no bound.
+    /// Returns the maximum unit price for SPs of a grade, in fen, or `None` if it is unlimited.
     #[must_use]
     pub const fn price_max(&self, grade: RiskGrade) -> Option<Money> {
         self.price_max[grade as usize]
     }
 
-    /// True when every bound is an amount and no lower grade has a higher one.
-    fn is_sound(&self) -> bool {
-        let bound = |at: usize| self.price_max[at].unwrap_or(Money::fen(i64::MAX));
-        (0..3).all(|at| bound(at).is_positive()) && bound(0) >= bound(1) && bound(1) >= bound(2)
+    /// Returns `true` if all limits are positive and no riskier grade has a higher limit.
+    fn is_valid(&self) -> bool {
+        let limit = |at: usize| self.price_max[at].unwrap_or(Money::fen(i64::MAX));
+        (0..3).all(|at| limit(at).is_positive()) && limit(0) >= limit(1) && limit(1) >= limit(2)
     }
 }
 
 impl State {
-    /// The admission policy in force.
+    /// Returns the active admission policy.
     #[must_use]
     pub fn admission_policy(&self) -> &AdmissionPolicy {
         &self.sps.admissions.policy
     }
 
-    /// Risk grade of an SP; `None` for one admitted without an application.
+    /// Returns an SP's risk grade, or `None` if it was admitted without an application.
     #[must_use]
     pub fn grade_of(&self, sp: SpId) -> Option<RiskGrade> {
         match self.application_of(sp)?.status {
@@ -38,12 +38,12 @@ impl State {
     }
 }
 
-/// Puts newer rules for SPs in force. What is on sale stays on sale.
+/// Activates a newer admission policy. Products that are already on sale are not affected.
 ///
 /// # Errors
-/// [`Refusal::PolicyNotNewer`], also for rules that contradict themselves.
+/// [`Refusal::PolicyNotNewer`], also if the policy is invalid.
 pub(crate) fn set_admission_policy(state: &mut State, policy: &AdmissionPolicy) -> Result<Outcome, Refusal> {
-    if policy.version <= state.admission_policy().version || !policy.is_sound() {
+    if policy.version <= state.admission_policy().version || !policy.is_valid() {
         return Err(Refusal::PolicyNotNewer);
     }
     state.entry.digest.feed(policy);
@@ -51,7 +51,7 @@ pub(crate) fn set_admission_policy(state: &mut State, policy: &AdmissionPolicy) 
     Ok(Outcome::Done)
 }
 
-/// An SP may not ask more than its grade allows.
+/// Checks a price against the limit of the SP's risk grade.
 ///
 /// # Errors
 /// [`Refusal::PriceAboveGrade`].

@@ -1,14 +1,13 @@
-//! Admission of SPs by an application (product §3: SPs are admitted the same way as goods, with documents, risk grade
-//! and settlement account).
+//! Admission of SPs by application (product §3: SPs are reviewed like products, with documents, a risk grade and a
+//! settlement account).
 //!
 //! ```text
-//!  asked for, with documents ─▶ in review ─┬─ by somebody else, with a risk grade ─▶ admitted: the SP is there
-//!                                          └─ by somebody else, with a reason ─────▶ rejected
+//!  submitted, with documents ─▶ in review ─┬─ another user assigns a risk grade ─▶ admitted: the SP is created
+//!                                          └─ another user gives a reason ───────▶ rejected
 //! ```
 //!
-//! Until then there is no SP, so nothing can be uploaded for it or sold. The short way, [`crate::Verb::AdmitSp`], stays:
-//! an SP that came by it has no documents and no grade. Where the grade bounds what an SP may ask for its goods is data:
-//! [`AdmissionPolicy`].
+//! The SP does not exist until it is admitted, so it cannot upload or sell products. [`crate::Verb::AdmitSp`] admits an
+//! SP directly, without documents or a grade. [`AdmissionPolicy`] sets the price limit of each grade.
 
 pub mod ask;
 pub(crate) mod check;
@@ -24,25 +23,25 @@ use crate::base::sealed::SealedBankAccount;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// Most documents of one application.
+/// Maximum number of documents in one application.
 pub const DOCUMENTS_MAX: usize = 20;
 
 /// Kind of document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum DocumentKind {
-    /// 营业执照, business licence.
+    /// Business licence (营业执照).
     BusinessLicence,
-    /// 增值电信业务经营许可证, licence for value-added telecom services.
+    /// Licence for value-added telecom services (增值电信业务经营许可证).
     TelecomLicence,
-    /// 税务登记证, tax registration.
+    /// Tax registration (税务登记证).
     TaxRegistration,
-    /// 开户许可证, permit for a corporate bank account.
+    /// Permit for a corporate bank account (开户许可证).
     AccountPermit,
-    /// 法定代表人身份证明, identity of the legal representative.
+    /// Identity document of the legal representative (法定代表人身份证明).
     RepresentativeIdentity,
-    /// 行业许可, trade permit, such as for lotteries or tickets.
+    /// Trade permit (行业许可), such as for lotteries or tickets.
     TradePermit,
-    /// 合作协议, cooperation agreement.
+    /// Cooperation agreement (合作协议).
     Agreement,
 }
 
@@ -58,7 +57,7 @@ impl DocumentKind {
         Self::Agreement,
     ];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -76,9 +75,9 @@ impl DocumentKind {
 /// A document of an SP. The file itself is kept elsewhere.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Document {
-    /// Kind of document; an SP has one of each.
+    /// Kind of document; an SP has at most one of each.
     pub kind: DocumentKind,
-    /// Document number; issued by the authority that made it out.
+    /// Document number, assigned by the issuing authority.
     pub number: String,
     /// Name of the file.
     pub file: String,
@@ -98,7 +97,7 @@ pub struct Contact {
 }
 
 impl std::fmt::Debug for Contact {
-    /// Without the person: debug output ends in logs.
+    /// Omits the personal data, because debug output may be logged.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Contact")
     }
@@ -111,11 +110,11 @@ pub struct SettlementAccount {
     pub bank: String,
     /// Last four digits of the account number.
     pub last_four: String,
-    /// Account number, sealed for this SP's name.
+    /// Account number, encrypted for this SP's name.
     pub number: SealedBankAccount,
 }
 
-/// Risk grade of an SP, given by its reviewer. It bounds the SP's prices.
+/// Risk grade of an SP, assigned by its reviewer. It limits the SP's prices.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum RiskGrade {
     /// Low risk.
@@ -130,7 +129,7 @@ impl RiskGrade {
     /// All grades, the most trusted first.
     pub const ALL: [Self; 3] = [Self::A, Self::B, Self::C];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -144,7 +143,7 @@ impl RiskGrade {
 /// Life cycle of an SP's application.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AdmissionStatus {
-    /// Waits for a reviewer who is not the one who entered it.
+    /// Awaiting review by a user other than the submitter.
     InReview,
     /// Rejected by the reviewer. Final.
     Rejected {
@@ -169,7 +168,7 @@ pub enum AdmissionStatus {
 }
 
 impl AdmissionStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -183,11 +182,11 @@ impl AdmissionStatus {
 /// Application for the admission of an SP.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpApplication {
-    /// Application id; issued by the province that took it.
+    /// Application id; issued by the province that received it.
     pub id: SpApplicationId,
     /// The SP's name.
     pub name: String,
-    /// Address of its notices: an http URL.
+    /// The SP's webhook URL (HTTP).
     pub notice_url: String,
     /// Contact person at the SP.
     pub contact: Contact,
@@ -195,24 +194,24 @@ pub struct SpApplication {
     pub documents: Vec<Document>,
     /// Bank account for its settlement.
     pub account: SettlementAccount,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: AdmissionStatus,
-    /// The operator who entered it; must not review it.
+    /// The staff user who submitted the application, and who cannot review it.
     pub by: String,
     /// Log time of the application.
     pub at: LogTime,
 }
 
-/// Policy for SPs: bounds by risk grade that are data.
+/// Configurable price limits by risk grade.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmissionPolicy {
-    /// Rises with each policy; 0 is what comes with the program.
+    /// Policy version; each new policy must have a higher one. 0 is the built-in default.
     pub version: u64,
-    /// The highest price of one piece that SPs of each grade, from a to c, may ask, in fen; `None` for no bound.
+    /// Maximum unit price for grades A to C, in fen; `None` means unlimited.
     pub price_max: [Option<Money>; 3],
 }
 
-/// The rows of admission.
+/// Tables of SP applications, and the admission policy.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Admissions {
     pub(crate) rows: Table<SpApplicationId, SpApplication, 16>,

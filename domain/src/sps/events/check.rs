@@ -3,7 +3,7 @@
 use crate::state::State;
 use crate::state::effect::Effect;
 
-/// See [`State::check_all`].
+/// Checks SP event numbers for [`State::check_all`].
 pub(crate) fn check_sp_events(state: &State) -> Result<(), String> {
     for (id, number) in state.sps.events.notices.iter() {
         let sp = match state.effect(*id).map(|row| &row.effect) {

@@ -1,14 +1,13 @@
-//! Event stream of an SP, numbered for each SP from 1 on without a gap (product §6 "SP direct").
+//! Event streams of SPs, numbered per SP from 1 without gaps (product §6 "SP direct").
 //!
 //! ```text
-//!  an order or award moves on ─▶ the SP's next number ─▶ journal (kept on the read side of every replica)
-//!                                        └─ delivery and cancel notices carry the same number
+//!  an order or award changes ─▶ the SP's next number ─▶ journal (stored on the read side of every replica)
+//!                                        └─ delivery and cancellation webhooks carry the same number
 //! ```
 //!
-//! The number is given by the state machine, with what happened and in its order: an SP that was away for a day reads
-//! on from the last number it knows, from whichever node, and misses nothing. What is told to the SP at once
-//! (`effect.rs`) is the same sequence, as far as it is told. The state keeps the last number of each SP, and the
-//! number that each open notice is about; the rest is the journal's.
+//! The state machine assigns the numbers in log order, so an SP can resume from its last known number on any node
+//! without missing an event. Webhooks (`effect.rs`) push a subset of the same sequence. The state holds only each SP's
+//! last number and the number of each pending webhook; the events themselves are in the journal.
 
 pub(crate) mod check;
 pub(crate) mod notify;
@@ -25,29 +24,29 @@ use crate::orders::{Order, OrderEvent, OrderStatus};
 /// An event that concerns an SP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SpEvent {
-    /// An order of its products moved on. [`OrderEvent::DeliveryAsked`] asks it to deliver.
+    /// An order for one of the SP's products changed. [`OrderEvent::DeliveryAsked`] requests delivery.
     Order {
-        /// The order that moved on.
+        /// Id of the order.
         order: OrderId,
         /// The event.
         event: OrderEvent,
-        /// The order's status before it.
+        /// The order's status before the event.
         before: OrderStatus,
     },
-    /// An award that it gives moved on.
+    /// One of the SP's awards changed status.
     Award {
-        /// The award that moved on.
+        /// Id of the award.
         award: AwardId,
         /// The order of the bet.
         order: OrderId,
-        /// The award's status after it.
+        /// The award's new status.
         status: AwardStatus,
     },
-    /// The bank has returned its payout; it is paid again once its account is changed.
+    /// The bank returned the SP's payout. It is paid again after the settlement account is changed.
     PayoutReturned {
-        /// The settlement.
+        /// Id of the settlement.
         settlement: SettlementId,
-        /// In fen.
+        /// Amount in fen.
         amount: Money,
     },
 }
@@ -55,30 +54,30 @@ pub enum SpEvent {
 /// Event numbers of all SPs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct SpEvents {
-    /// The last number of each SP that has any.
+    /// The last event number of each SP that has events.
     pub(crate) last: Table<SpId, u64, 64>,
-    /// Event number of each open notice to an SP.
+    /// Event number of each pending webhook.
     pub(crate) notices: Table<EffectId, u64, 64>,
 }
 
-/// What an SP has to know of its orders: from the moment it has to deliver them, and of those from our own stock
-/// when they were delivered.
+/// Returns `true` if an order event belongs in the SP's stream. In general, an SP sees an order from the delivery
+/// request on, or from delivery for an order sold from the vault.
 pub(crate) fn concerns_sp(order: &Order, event: &OrderEvent, from_vault: bool) -> bool {
     use OrderEvent as E;
     match event {
-        // Whether the SP is asked at all is seen where it is asked.
+        // Numbered by the code that queues the delivery webhook, since not every order has one.
         E::DeliveryAsked => false,
         E::Delivered | E::Refunded(..) | E::RefundDeclined(..) => true,
         E::CardsShown | E::TicketChecked(_) | E::Received => true,
-        // An order that came to nothing before it was paid is no concern of an SP's, unless its subscriber was asked
-        // about it: then the SP may have begun it, and waits.
+        // An order that ended before the SP saw it is irrelevant, unless it awaited confirmation: then the SP may have
+        // created it and be waiting for the result.
         E::ReversalAsked(..) | E::Reversed => {
             let known = if from_vault { E::Delivered } else { E::DeliveryAsked };
             happened(order, E::ConfirmationAsked) || happened(order, known)
         }
         E::Declined(_) | E::Reserved => happened(order, E::ConfirmationAsked),
         E::Created | E::PaymentAsked | E::Paid | E::ConfirmationAsked => false,
-        // What it has done itself, and what changes nothing.
+        // The SP's own actions, and events that change nothing.
         E::RefundAsked(..) | E::Shipped | E::Charged(_) | E::LateAcceptance | E::LatePayment => false,
     }
 }

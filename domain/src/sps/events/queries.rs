@@ -1,16 +1,16 @@
-//! Reads events of SPs.
+//! Queries for SP event numbers.
 
 use crate::base::ids::{EffectId, SpId};
 use crate::state::State;
 
 impl State {
-    /// The number of the last event of an SP; 0 before the first.
+    /// Returns the number of an SP's last event, or 0 if it has none.
     #[must_use]
     pub fn last_sp_event(&self, sp: SpId) -> u64 {
         self.sps.events.last.get(&sp).copied().unwrap_or(0)
     }
 
-    /// The number of the event that an open notice to an SP is about; `None` for one from before there were numbers.
+    /// Returns the event number of a pending webhook, or `None` if it predates event numbering.
     #[must_use]
     pub fn sp_event_of(&self, notice: EffectId) -> Option<u64> {
         self.sps.events.notices.get(&notice).copied()

@@ -6,8 +6,8 @@ use crate::base::ids::SpId;
 use crate::sps::keys::{KEYS_MAX, SpKeyMaterial};
 use crate::state::State;
 
-/// Each key is an SP's, fits its algorithm as long as it was not ended, and keeps no secret once it was; no SP
-/// has more of them than it may.
+/// Checks that each key belongs to an SP, that unrevoked keys fit their algorithm, that revoked keys hold no secret,
+/// and that no SP exceeds [`KEYS_MAX`].
 pub(crate) fn check_sp_keys(state: &State) -> Result<(), String> {
     let mut count = BTreeMap::<SpId, usize>::new();
     for ((sp, id), key) in state.sps.keys.rows.iter() {

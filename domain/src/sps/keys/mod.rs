@@ -1,13 +1,12 @@
-//! Signing keys of SPs (product §6 "SP direct", §9): several at once, so that one follows the other without
-//! a gap; each good from and until a time, and ended at once when it is lost.
+//! Signing keys of SPs (product §6 "SP direct", §9). An SP can have several keys with overlapping validity periods, for
+//! rotation without downtime, and a compromised key can be revoked immediately.
 //!
 //! ```text
-//!  set ─▶ good_from ─▶ good ─▶ good_until         ended at once by the operator, whatever its times
+//!  set ─▶ good_from ─▶ valid ─▶ good_until         the operator can revoke a key at any time
 //! ```
 //!
-//! Here stands what a signature is checked with; nothing here checks one. A secret comes sealed and leaves sealed:
-//! only the edge has the key to it, and it is wiped when the key is ended. A key is never changed and its id never
-//! used again while it is remembered: a signature names one key for ever.
+//! This module stores keys but does not verify signatures. The state machine sees shared secrets only in encrypted
+//! form, and wipes them on revocation. Keys are immutable, and an id cannot be reused while its key is retained.
 
 pub(crate) mod check;
 pub(crate) mod queries;
@@ -20,10 +19,10 @@ use crate::base::sealed::SealedSpSecret;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
-/// Most keys of one SP that are valid, or will be.
+/// Maximum number of current and future keys per SP.
 pub const OPEN_KEYS_MAX: usize = 8;
 
-/// Most keys of one SP that are remembered, ended ones included.
+/// Maximum number of retained keys per SP, including expired and revoked ones.
 pub const KEYS_MAX: usize = 64;
 
 /// Signature algorithm.
@@ -35,7 +34,7 @@ pub enum SpKeyAlgorithm {
     Ed25519,
     /// SM2 with SM3 (GB/T 32918.2).
     Sm2Sm3,
-    /// MD5 over a shared secret, in the header of the ISAG of 2007.
+    /// MD5 with a shared secret, as in the 2007 ISAG header.
     IsagMd5,
 }
 
@@ -43,7 +42,7 @@ impl SpKeyAlgorithm {
     /// All algorithms.
     pub const ALL: [Self; 4] = [Self::HmacSha256, Self::Ed25519, Self::Sm2Sm3, Self::IsagMd5];
 
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -54,7 +53,7 @@ impl SpKeyAlgorithm {
         }
     }
 
-    /// True for a shared secret, false for a public key.
+    /// Returns `true` for a shared secret, `false` for a public key.
     #[must_use]
     pub const fn is_secret(self) -> bool {
         matches!(self, Self::HmacSha256 | Self::IsagMd5)
@@ -66,7 +65,7 @@ impl SpKeyAlgorithm {
 pub enum SpKeyMaterial {
     /// A public key: 32 bytes of Ed25519, or an uncompressed point of SM2 (65 bytes).
     Public(Vec<u8>),
-    /// A shared secret, sealed; empty once the key was ended.
+    /// An encrypted shared secret; empty once the key is revoked.
     Secret(SealedSpSecret),
 }
 
@@ -94,30 +93,30 @@ pub struct SpKey {
     pub good_until: Option<LogTime>,
     /// Log time at which it was set.
     pub set_at: LogTime,
-    /// Log time at which it was ended before its time; `None` otherwise.
+    /// Log time of the revocation, if any.
     pub ended_at: Option<LogTime>,
 }
 
 impl SpKey {
-    /// True when signatures made at this time are valid.
+    /// Returns `true` if the key is valid at `at` and has not been revoked.
     #[must_use]
     pub fn is_good_at(&self, at: LogTime) -> bool {
         self.ended_at.is_none() && self.good_from <= at && self.good_until.is_none_or(|until| at < until)
     }
 
-    /// True when it is valid, or will be.
+    /// Returns `true` if the key is valid at `at` or will become valid later.
     #[must_use]
     pub fn is_open_at(&self, at: LogTime) -> bool {
         self.ended_at.is_none() && self.good_until.is_none_or(|until| at < until)
     }
 
-    /// Log time of its end; `None` when it has none.
+    /// Returns the log time of the revocation or expiry, if there is one.
     fn end(&self) -> Option<LogTime> {
         self.ended_at.or(self.good_until)
     }
 }
 
-/// Adds a signing key of an SP. See [`crate::Verb::SetSpKey`].
+/// Command to add a signing key to an SP ([`crate::Verb::SetSpKey`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetSpKey {
     /// The SP that signs with it.
@@ -128,7 +127,7 @@ pub struct SetSpKey {
     pub algorithm: SpKeyAlgorithm,
     /// The key that verifies its signatures.
     pub material: SpKeyMaterial,
-    /// Log time from which it is valid; `None`: at once.
+    /// Log time from which it is valid; `None` for immediately.
     pub good_from: Option<LogTime>,
     /// Log time at which it expires; `None` for never.
     pub good_until: Option<LogTime>,
@@ -145,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_good_in_its_time_and_never_once_it_was_ended() {
+    fn key_is_valid_within_its_period_unless_revoked() {
         let key = SpKey {
             algorithm: SpKeyAlgorithm::Ed25519,
             material: SpKeyMaterial::Public(vec![1; 32]),
@@ -154,10 +153,10 @@ mod tests {
             set_at: LogTime(5),
             ended_at: None,
         };
-        let good = |key: &SpKey| [9, 10, 19, 20].map(|at| key.is_good_at(LogTime(at)));
-        assert_eq!(good(&key), [false, true, true, false]);
-        assert_eq!(good(&SpKey { good_until: None, ..key.clone() }), [false, true, true, true]);
-        assert_eq!(good(&SpKey { ended_at: Some(LogTime(12)), ..key.clone() }), [false; 4]);
+        let valid = |key: &SpKey| [9, 10, 19, 20].map(|at| key.is_good_at(LogTime(at)));
+        assert_eq!(valid(&key), [false, true, true, false]);
+        assert_eq!(valid(&SpKey { good_until: None, ..key.clone() }), [false, true, true, true]);
+        assert_eq!(valid(&SpKey { ended_at: Some(LogTime(12)), ..key.clone() }), [false; 4]);
         assert!(key.is_open_at(LogTime(0)) && !key.is_open_at(LogTime(20)));
     }
 }

@@ -1,4 +1,4 @@
-//! Key rotation: setting and ending signing keys.
+//! Key rotation: adding and revoking signing keys.
 
 use crate::base::ids::{SpId, SpKeyId};
 use crate::base::refusal::Refusal;
@@ -13,45 +13,45 @@ use serde::{Deserialize, Serialize};
 /// # Errors
 /// In this order: [`Refusal::SpKeyUnusable`], [`Refusal::SpKeyPeriod`], [`Refusal::SpNotFound`],
 /// [`Refusal::SpKeyExists`], [`Refusal::SpKeysFull`].
-pub(crate) fn set_sp_key(state: &mut State, ask: &SetSpKey) -> Result<Outcome, Refusal> {
-    if !ask.material.fits(ask.algorithm) {
+pub(crate) fn set_sp_key(state: &mut State, command: &SetSpKey) -> Result<Outcome, Refusal> {
+    if !command.material.fits(command.algorithm) {
         return Err(Refusal::SpKeyUnusable);
     }
-    let good_from = ask.good_from.unwrap_or(state.now);
-    if ask.good_until.is_some_and(|until| until <= good_from.max(state.now)) {
+    let good_from = command.good_from.unwrap_or(state.now);
+    if command.good_until.is_some_and(|until| until <= good_from.max(state.now)) {
         return Err(Refusal::SpKeyPeriod);
     }
-    state.sp(ask.sp).ok_or(Refusal::SpNotFound)?;
-    if state.sp_key(ask.sp, ask.key).is_some() {
+    state.sp(command.sp).ok_or(Refusal::SpNotFound)?;
+    if state.sp_key(command.sp, command.key).is_some() {
         return Err(Refusal::SpKeyExists);
     }
-    let forgotten = sp_keys_to_forget(state, ask.sp);
+    let prunable = prunable_keys(state, command.sp);
     let now = state.now;
-    let open = state.sp_keys(ask.sp).filter(|(_, key)| key.is_open_at(now)).count();
-    let all = state.sp_keys(ask.sp).count() - forgotten.len();
+    let open = state.sp_keys(command.sp).filter(|(_, key)| key.is_open_at(now)).count();
+    let all = state.sp_keys(command.sp).count() - prunable.len();
     if open >= OPEN_KEYS_MAX || all >= KEYS_MAX {
         return Err(Refusal::SpKeysFull);
     }
 
-    // From here it must succeed.
-    for id in forgotten {
+    // All checks have passed; nothing below may fail.
+    for id in prunable {
         state.entry.digest.feed(&id);
-        state.sps.keys.rows.remove(&(ask.sp, id));
+        state.sps.keys.rows.remove(&(command.sp, id));
     }
     let key = SpKey {
-        algorithm: ask.algorithm,
-        material: ask.material.clone(),
+        algorithm: command.algorithm,
+        material: command.material.clone(),
         good_from,
-        good_until: ask.good_until,
+        good_until: command.good_until,
         set_at: state.now,
         ended_at: None,
     };
-    state.entry.digest.feed(&(ask.sp, ask.key, &key));
-    state.sps.keys.rows.insert((ask.sp, ask.key), key);
-    Ok(Outcome::Sp(ask.sp))
+    state.entry.digest.feed(&(command.sp, command.key, &key));
+    state.sps.keys.rows.insert((command.sp, command.key), key);
+    Ok(Outcome::Sp(command.sp))
 }
 
-/// Revokes a signing key of an SP, from now on.
+/// Command to revoke an SP's signing key immediately.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct EndSpKey {
     /// The SP that signs with it.
@@ -60,7 +60,7 @@ pub struct EndSpKey {
     pub key: SpKeyId,
 }
 
-/// Ends a key at once.
+/// Revokes a key and wipes its secret.
 ///
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`], [`Refusal::SpKeyNotFound`], [`Refusal::SpKeyEnded`].
@@ -71,7 +71,7 @@ pub(crate) fn end_sp_key(state: &mut State, &EndSpKey { sp, key: id }: &EndSpKey
         return Err(Refusal::SpKeyEnded);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let now = state.now;
     let key = state.sps.keys.rows.get_mut(&(sp, id)).expect("just found");
     key.ended_at = Some(now);
@@ -82,10 +82,10 @@ pub(crate) fn end_sp_key(state: &mut State, &EndSpKey { sp, key: id }: &EndSpKey
     Ok(Outcome::Sp(sp))
 }
 
-/// Keys that ended so long ago that nobody asks for them: they go when the next one is set, so that an SP
-/// never has more rows than [`KEYS_MAX`].
-fn sp_keys_to_forget(state: &State, sp: SpId) -> Vec<SpKeyId> {
+/// Returns the keys that expired or were revoked more than the retention period ago. They are pruned when the next key
+/// is added, to free capacity under [`KEYS_MAX`].
+fn prunable_keys(state: &State, sp: SpId) -> Vec<SpKeyId> {
     let before = LogTime(state.now.0.saturating_sub(state.policy.retention_ms));
-    let over = state.sp_keys(sp).filter(|(_, key)| key.end().is_some_and(|end| end < before));
-    over.map(|(id, _)| id).collect()
+    let expired = state.sp_keys(sp).filter(|(_, key)| key.end().is_some_and(|end| end < before));
+    expired.map(|(id, _)| id).collect()
 }

@@ -1,4 +1,5 @@
-//! 派奖, prize payout, serving province: prize pool, bet, second approval, forwarding to the winner's home province.
+//! Prize payout (派奖) in the serving province: prize pool, bet validation, maker-checker approval, and forwarding to
+//! the winner's home province.
 
 use crate::accounting::events as accounting;
 use crate::accounts::AccountKind;
@@ -20,10 +21,10 @@ use crate::state::journal::{OrderedChange, PostingReason};
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// 派奖: an SP gives a subscriber a prize for a bet. Serving province.
+/// Command from an SP to award a prize for a bet (派奖). Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct AskAward {
-    /// The SP that gives the prize; its pool pays.
+    /// The awarding SP, whose prize pool is debited.
     pub sp: SpId,
     /// Award number; issued by the SP.
     pub reference: String,
@@ -37,28 +38,28 @@ pub struct AskAward {
     pub prize: Money,
     /// The kind of account to credit.
     pub wanted: AccountKind,
-    /// The operator at the SP who asks, for the record.
+    /// The SP's user who requests the award, for the record.
     pub by: String,
 }
 
-/// Put money into an SP's prize pool, or take it out again. Serving province.
+/// Command to deposit into or withdraw from an SP's prize pool. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FundPool {
     /// The owner of the pool.
     pub sp: SpId,
     /// Amount in fen; positive in both directions.
     pub amount: Money,
-    /// True when money leaves the pool and goes back to the SP.
+    /// `true` for a withdrawal, `false` for a deposit.
     pub out: bool,
-    /// Who ordered it, for the record.
+    /// The user who ordered the transfer, for the record.
     pub by: String,
 }
 
-/// Puts money into an SP's prize pool, or takes it out again.
+/// Deposits into or withdraws from an SP's prize pool.
 ///
 /// # Errors
-/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`],
-/// [`Refusal::PoolTooSmall`] when more is taken out than is in it.
+/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::PoolTooSmall`] if a withdrawal
+/// exceeds the balance.
 pub(crate) fn fund_pool(
     state: &mut State,
     &FundPool { sp, amount, out, ref by }: &FundPool,
@@ -72,36 +73,34 @@ pub(crate) fn fund_pool(
         return Err(Refusal::PoolTooSmall);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     movement::post(state, PostingReason::PoolFunded(sp), debit, credit, amount);
     state.entry.record_ordered(OrderedChange::PoolFunded(sp), by, "");
     accounting::pool_funded(state, sp, if out { -amount } else { amount });
     Ok(Outcome::Pool { sp, balance: state.prize_pool(sp) })
 }
 
-/// Takes an award of an SP. The same reference with the same content is the same award, however
-/// often and whenever it is sent.
+/// Accepts an SP's award and debits its prize pool. Idempotent by the SP's reference.
 ///
 /// # Errors
-/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`],
-/// [`Refusal::AwardMismatch`] for a known reference, [`Refusal::SpSuspended`],
-/// [`Refusal::OrderNotFound`], [`Refusal::NotABet`], [`Refusal::AlreadyAwarded`],
-/// [`Refusal::PoolTooSmall`].
-pub(crate) fn ask_award(state: &mut State, asked: &AskAward) -> Result<Outcome, Refusal> {
-    asked.prize.check_request()?;
-    let suspended = state.sp(asked.sp).ok_or(Refusal::SpNotFound)?.suspended;
-    if let Some(known) = state.lottery.awards.references.get(&asked.key).and_then(|id| state.award(*id)) {
-        let same = known.reference == asked.reference
+/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::AwardMismatch`] for a known
+/// reference with different content, [`Refusal::SpSuspended`], [`Refusal::OrderNotFound`], [`Refusal::NotABet`],
+/// [`Refusal::AlreadyAwarded`], [`Refusal::PoolTooSmall`].
+pub(crate) fn ask_award(state: &mut State, command: &AskAward) -> Result<Outcome, Refusal> {
+    command.prize.check_request()?;
+    let suspended = state.sp(command.sp).ok_or(Refusal::SpNotFound)?.suspended;
+    if let Some(known) = state.lottery.awards.references.get(&command.key).and_then(|id| state.award(*id)) {
+        let same = known.reference == command.reference
             && (known.sp, known.order, known.msisdn, known.prize, known.wanted)
-                == (asked.sp, asked.order, asked.msisdn, asked.prize, asked.wanted);
+                == (command.sp, command.order, command.msisdn, command.prize, command.wanted);
         return if same { Ok(Outcome::Award(known.id)) } else { Err(Refusal::AwardMismatch) };
     }
     if suspended {
         return Err(Refusal::SpSuspended);
     }
-    let order = state.retained_order(asked.order).ok_or(Refusal::OrderNotFound)?;
+    let order = state.retained_order(command.order).ok_or(Refusal::OrderNotFound)?;
     let terms = state.terms_of(order).expect("a product that was sold is kept");
-    let is_bet = terms.application == Application::Lottery && order.sp == asked.sp && order.msisdn == asked.msisdn;
+    let is_bet = terms.application == Application::Lottery && order.sp == command.sp && order.msisdn == command.msisdn;
     if !is_bet || order.status != OrderStatus::Delivered || order.refund_pending.is_positive() {
         return Err(Refusal::NotABet);
     }
@@ -109,34 +108,34 @@ pub(crate) fn ask_award(state: &mut State, asked: &AskAward) -> Result<Outcome, 
     let once = !state.is_mutant(crate::base::mutant::Mutant::BetAwardedTwice);
     #[cfg(not(feature = "mutants"))]
     let once = true;
-    if once && state.award_of(asked.order).is_some() {
+    if once && state.award_of(command.order).is_some() {
         return Err(Refusal::AlreadyAwarded);
     }
-    if state.prize_pool(asked.sp) < asked.prize {
+    if state.prize_pool(command.sp) < command.prize {
         return Err(Refusal::PoolTooSmall);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     let (home, epoch) = (order.home, order.epoch);
-    draws::bet_awarded(state, asked.order);
+    draws::bet_awarded(state, command.order);
     let policy = state.award_policy();
-    let approval = asked.prize >= policy.approval_from;
-    let tax = policy.tax_on(asked.prize);
+    let approval = command.prize >= policy.approval_from;
+    let tax = policy.tax_on(command.prize);
     let id: AwardId = state.ids.issue(state.now, state.province);
     let award = Award {
         id,
-        sp: asked.sp,
-        reference: asked.reference.to_owned(),
-        key: asked.key,
-        order: asked.order,
-        msisdn: asked.msisdn,
+        sp: command.sp,
+        reference: command.reference.to_owned(),
+        key: command.key,
+        order: command.order,
+        msisdn: command.msisdn,
         home,
         epoch,
-        prize: asked.prize,
+        prize: command.prize,
         tax,
-        wanted: asked.wanted,
+        wanted: command.wanted,
         status: AwardStatus::AwaitingApproval,
-        asked_by: asked.by.to_owned(),
+        asked_by: command.by.to_owned(),
         decided_by: String::new(),
         at: state.now,
         index: state.index,
@@ -144,37 +143,36 @@ pub(crate) fn ask_award(state: &mut State, asked: &AskAward) -> Result<Outcome, 
         final_at: None,
         waits_for: EffectId(0),
     };
-    let (pool, pending) = (LedgerAccount::PrizePool(asked.sp), LedgerAccount::AwardsPending);
-    movement::post(state, PostingReason::Award(id), pool, pending, asked.prize);
+    let (pool, pending) = (LedgerAccount::PrizePool(command.sp), LedgerAccount::AwardsPending);
+    movement::post(state, PostingReason::Award(id), pool, pending, command.prize);
     state.entry.digest.feed(&award);
     state.lottery.awards.awards.insert(id, award);
-    state.lottery.awards.references.insert(asked.key, id);
-    state.lottery.awards.bets.insert(asked.order, id);
+    state.lottery.awards.references.insert(command.key, id);
+    state.lottery.awards.bets.insert(command.order, id);
     if approval {
         let status = AwardStatus::AwaitingApproval;
-        events::notify::tell_sp(state, asked.sp, SpEvent::Award { award: id, order: asked.order, status });
+        events::notify::tell_sp(state, command.sp, SpEvent::Award { award: id, order: command.order, status });
     } else {
         send_award(state, id);
     }
     Ok(Outcome::Award(id))
 }
 
-/// Second approval (four eyes) of an award. Serving province.
+/// Command to approve or reject an award (maker-checker). Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DecideAward {
-    /// The award that waits for approval.
+    /// The award that awaits approval.
     pub award: AwardId,
-    /// True: approved. False: rejected.
+    /// `true` to approve, `false` to reject.
     pub approved: bool,
-    /// Who decides; must not be the one who asked.
+    /// The checker; must differ from the requester.
     pub by: String,
 }
 
-/// The second person has looked at an award.
+/// Records the checker's decision on an award.
 ///
 /// # Errors
-/// In this order: [`Refusal::AwardNotFound`], [`Refusal::WrongAwardStatus`],
-/// [`Refusal::ApprovedByAsker`].
+/// In this order: [`Refusal::AwardNotFound`], [`Refusal::WrongAwardStatus`], [`Refusal::ApprovedByAsker`].
 pub(crate) fn decide_award(
     state: &mut State,
     &DecideAward { award: id, approved, ref by }: &DecideAward,
@@ -187,25 +185,25 @@ pub(crate) fn decide_award(
         return Err(Refusal::ApprovedByAsker);
     }
 
-    // From here it must succeed.
+    // All checks have passed; nothing below may fail.
     by.clone_into(&mut state.lottery.awards.awards.get_mut(&id).expect("just found").decided_by);
     if approved {
         send_award(state, id);
     } else {
-        take_award_back(state, id, AwardStatus::Rejected);
+        return_award_to_pool(state, id, AwardStatus::Rejected);
     }
     Ok(Outcome::Award(id))
 }
 
-/// An award goes home: here, or to another province.
+/// Hands an award to the winner's home province: directly if that is this one, otherwise through the outbox.
 fn send_award(state: &mut State, id: AwardId) {
-    let award = state.award(id).expect("the verb has found the award").clone();
+    let award = state.award(id).expect("the caller has found the award").clone();
     if award.home == state.province {
         let result =
             awards::credit::accept_prize(state, &crate::fulfilment::lottery::awards::credit::CreditAward::of(&award));
         match result {
             Ok(()) => award_accepted(state, id),
-            Err(refusal) => take_award_back(state, id, AwardStatus::Returned(refusal)),
+            Err(refusal) => return_award_to_pool(state, id, AwardStatus::Returned(refusal)),
         }
         return;
     }
@@ -218,19 +216,19 @@ fn send_award(state: &mut State, id: AwardId) {
     });
 }
 
-/// The answer of the winner's home province to an award. Serving province.
+/// Command to record the home province's response to an award. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordAward {
-    /// The award that was answered.
+    /// Id of the award.
     pub award: AwardId,
-    /// Accepted, or the refusal; then the money goes back to the pool.
+    /// The home province's decision. On a refusal, the prize returns to the pool.
     pub result: Result<(), Refusal>,
 }
 
-/// Records what the home province answered. Harmless when repeated: the first answer stands.
+/// Records the home province's response. Idempotent: the first response stands.
 ///
 /// # Errors
-/// [`Refusal::AwardNotFound`], [`Refusal::WrongAwardStatus`] before it was sent.
+/// [`Refusal::AwardNotFound`]; [`Refusal::WrongAwardStatus`] if the award still awaits approval.
 pub(crate) fn record_award(
     state: &mut State,
     &RecordAward { award: id, result }: &RecordAward,
@@ -243,7 +241,7 @@ pub(crate) fn record_award(
             state.end_effect(effect);
             match result {
                 Ok(()) => award_accepted(state, id),
-                Err(refusal) => take_award_back(state, id, AwardStatus::Returned(refusal)),
+                Err(refusal) => return_award_to_pool(state, id, AwardStatus::Returned(refusal)),
             }
         }
         AwardStatus::Accepted | AwardStatus::Rejected | AwardStatus::Returned(_) => {}
@@ -251,12 +249,12 @@ pub(crate) fn record_award(
     Ok(Outcome::Award(id))
 }
 
-/// The home province has it: it is no longer ours to pay.
+/// Posts an award that the home province has accepted and now owes to the winner.
 fn award_accepted(state: &mut State, id: AwardId) {
     let award = state.award(id).expect("the caller has found it");
     let (home, net, tax) = (award.home, award.net(), award.tax);
     let pending = LedgerAccount::AwardsPending;
-    // At home here it was posted when the prize was taken.
+    // For a local winner, `accept_prize` has already posted the net amount.
     if home != state.province {
         movement::post(state, PostingReason::Award(id), pending, LedgerAccount::DueTo(home), net);
     }
@@ -267,8 +265,8 @@ fn award_accepted(state: &mut State, id: AwardId) {
     end_award(state, id, AwardStatus::Accepted);
 }
 
-/// The money goes back to the pool, and the bet may be awarded anew.
-fn take_award_back(state: &mut State, id: AwardId, status: AwardStatus) {
+/// Returns the prize to the pool, so that the bet can be awarded again.
+fn return_award_to_pool(state: &mut State, id: AwardId, status: AwardStatus) {
     let award = state.award(id).expect("the caller has found it");
     let (sp, prize, order) = (award.sp, award.prize, award.order);
     movement::post(state, PostingReason::Award(id), LedgerAccount::AwardsPending, LedgerAccount::PrizePool(sp), prize);
@@ -287,7 +285,7 @@ fn end_award(state: &mut State, id: AwardId, status: AwardStatus) {
 }
 
 fn change_award(state: &mut State, id: AwardId, change: impl FnOnce(&mut Award)) {
-    let row = state.lottery.awards.awards.get_mut(&id).expect("the verb has found the award");
+    let row = state.lottery.awards.awards.get_mut(&id).expect("the caller has found the award");
     let before = row.status;
     change(row);
     let row = row.clone();
@@ -297,7 +295,7 @@ fn change_award(state: &mut State, id: AwardId, change: impl FnOnce(&mut Award))
     }
 }
 
-/// A bet that was awarded stands as it is.
+/// Checks that an order has no award, which would prevent its reversal or refund.
 ///
 /// # Errors
 /// [`Refusal::OrderAwarded`].
@@ -309,7 +307,8 @@ pub(crate) fn check_not_awarded(state: &State, order: OrderId) -> Result<(), Ref
     state.award_of(order).map_or(Ok(()), |_| Err(Refusal::OrderAwarded))
 }
 
-/// Forgets awards and prizes whose bets were forgotten long ago; those that wait stay.
+/// Removes final awards whose bets are no longer in memory, and settled prizes, if older than `before`; up to
+/// `rows_max` of each.
 pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime, rows_max: usize) {
     let ended = |award: &Award| award.final_at.is_some_and(|(at, _)| at < before);
     let awards = state.awards().take_while(|award| award.id.issued_at() < before);
@@ -322,8 +321,8 @@ pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime
         }
     }
     let prizes = state.prizes().take_while(|prize| prize.id.issued_at() < before);
-    let over = |prize: &&crate::fulfilment::lottery::awards::Prize| {
-        // What is in doubt waits for reconciliation, once there is any.
+    let prunable = |prize: &&crate::fulfilment::lottery::awards::Prize| {
+        // Keep an in-doubt prize while reconciliation has an open item for it.
         let is_in_doubt = matches!(prize.status, crate::fulfilment::lottery::awards::PrizeStatus::InDoubt(_));
         let waits = is_in_doubt && prize.calls.iter().any(|call| state.doubt_of(*call).is_some());
         !waits
@@ -334,7 +333,7 @@ pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime
                     | crate::fulfilment::lottery::awards::PrizeStatus::Paying(_)
             )
     };
-    for id in prizes.filter(over).map(|prize| prize.id).take(rows_max).collect::<Vec<_>>() {
+    for id in prizes.filter(prunable).map(|prize| prize.id).take(rows_max).collect::<Vec<_>>() {
         let calls = state.lottery.awards.prizes.remove(&id).map(|prize| prize.calls).unwrap_or_default();
         for call in calls {
             state.rails.calls.remove(&call);

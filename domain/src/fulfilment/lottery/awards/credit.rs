@@ -1,4 +1,4 @@
-//! 派奖, prize payout, home province: which account is credited, and what happens while none can be.
+//! Prize payout (派奖) in the home province: selects the account to credit, and retries while none is available.
 
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
@@ -22,14 +22,14 @@ use crate::state::timer::{Timer, TimerKind};
 use crate::{rails, sms};
 use serde::{Deserialize, Serialize};
 
-/// A prize that nothing could take is looked at again after so long, in ms; sooner when an account of
-/// the winner is opened or thaws.
-const LOOK_AGAIN_MS: u64 = 24 * 3_600_000;
+/// Retry interval for a prize that no account can accept, in ms. Opening or unfreezing an account triggers an earlier
+/// retry.
+const RETRY_MS: u64 = 24 * 3_600_000;
 
-/// The same for one that waits for room, in ms: any payment of the winner may make it.
-const LOOK_FOR_ROOM_MS: u64 = 60_000;
+/// Retry interval for a prize blocked by the balance cap, in ms. Short, because any payment may free capacity.
+const RETRY_AT_CAP_MS: u64 = 60_000;
 
-/// Credit of a prize from another province to a subscriber of this one. Home province.
+/// Command from another province to credit a prize to a local subscriber. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CreditAward {
     /// Award id; issued by the serving province.
@@ -60,64 +60,64 @@ impl CreditAward {
 }
 
 impl State {
-    /// What a prize waits for; `None` for one that does not wait, or could be paid now.
+    /// Returns why a prize is waiting, or `None` if it is not waiting or could be paid now.
     #[must_use]
     pub fn prize_waits(&self, id: AwardId) -> Option<PrizeWaits> {
         let prize = self.prize(id).filter(|prize| prize.status == PrizeStatus::Waiting)?;
-        match way_of(self, prize) {
-            Way::Wait(waits) => Some(waits),
-            Way::To(_) => None,
+        match select_destination(self, prize) {
+            Destination::Wait(waits) => Some(waits),
+            Destination::To(_) => None,
         }
     }
 }
 
-/// Which account a prize can be credited to now.
-enum Way {
-    /// To this account.
+/// Result of selecting the account for a prize.
+enum Destination {
+    /// Credit this account.
     To(AccountId),
-    /// To none yet.
+    /// No account can be credited yet.
     Wait(PrizeWaits),
 }
 
-/// Takes an award that another province tells of. The first decision is kept with the award's id and
-/// never changes, a refusal of any kind included: the serving side takes the money back on it, so a
-/// copy that arrives later must not credit. Once taken it is the winner's, whatever becomes of it here.
+/// Accepts an award from another province. The first decision, including any refusal, is stored under the award's id
+/// and never changes: the serving province returns a refused prize to the pool, so a later duplicate must not credit
+/// it. An accepted prize is owed to the winner even if it cannot be paid yet.
 ///
 /// # Errors
-/// In this order: [`Refusal::AwardMismatch`] for an award of our own or a known id with other
-/// content; the known decision; [`Refusal::RequestTooOld`] when one could have been forgotten, the
-/// only answer that decides nothing; then the amount; the number and its home.
-pub(crate) fn credit_award(state: &mut State, coming: &CreditAward) -> Result<Outcome, Refusal> {
-    if coming.award.province().is_none_or(|serving| serving == state.province) {
+/// In this order: [`Refusal::AwardMismatch`] for an award issued here or a known id with different content; the stored
+/// refusal; [`Refusal::RequestTooOld`] if a decision may have been pruned, the only inconclusive response; invalid
+/// amount; number unknown or not homed here.
+pub(crate) fn credit_award(state: &mut State, command: &CreditAward) -> Result<Outcome, Refusal> {
+    if command.award.province().is_none_or(|serving| serving == state.province) {
         return Err(Refusal::AwardMismatch);
     }
-    if let Some(known) = state.prize(coming.award) {
-        let same = (known.msisdn, known.amount, known.order) == (coming.msisdn, coming.amount, coming.order);
+    if let Some(known) = state.prize(command.award) {
+        let same = (known.msisdn, known.amount, known.order) == (command.msisdn, command.amount, command.order);
         return match known.status {
             _ if !same => Err(Refusal::AwardMismatch),
             PrizeStatus::Refused(refusal) => Err(refusal),
-            _ => Ok(Outcome::Award(coming.award)),
+            _ => Ok(Outcome::Award(command.award)),
         };
     }
-    if state.can_be_forgotten(coming.award.issued_at()) {
+    if state.can_be_forgotten(command.award.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
-    let result = coming.amount.check_request().and_then(|()| accept_prize(state, coming));
+    let result = command.amount.check_request().and_then(|()| accept_prize(state, command));
     if let Err(refusal) = result {
-        let refused = Prize { status: PrizeStatus::Refused(refusal), ..new_prize(state, coming) };
+        let refused = Prize { status: PrizeStatus::Refused(refusal), ..new_prize(state, command) };
         state.entry.digest.feed(&refused);
-        state.lottery.awards.prizes.insert(coming.award, refused);
+        state.lottery.awards.prizes.insert(command.award, refused);
     }
-    result.map(|()| Outcome::Award(coming.award))
+    result.map(|()| Outcome::Award(command.award))
 }
 
-fn new_prize(state: &State, coming: &CreditAward) -> Prize {
+fn new_prize(state: &State, command: &CreditAward) -> Prize {
     Prize {
-        id: coming.award,
-        order: coming.order,
-        msisdn: coming.msisdn,
-        amount: coming.amount,
-        wanted: coming.wanted,
+        id: command.award,
+        order: command.order,
+        msisdn: command.msisdn,
+        amount: command.amount,
+        wanted: command.wanted,
         status: PrizeStatus::Waiting,
         declined: [false; 3],
         at: state.now,
@@ -127,50 +127,50 @@ fn new_prize(state: &State, coming: &CreditAward) -> Prize {
     }
 }
 
-/// Owes the winner a prize from now on, and pays it if it can.
+/// Records a prize as owed to the winner, and pays it if possible.
 ///
 /// # Errors
-/// What [`State::check_home`] refuses; then nothing is owed.
-pub(crate) fn accept_prize(state: &mut State, coming: &CreditAward) -> Result<(), Refusal> {
+/// The refusals of [`home_check::check_home`]; nothing is owed in that case.
+pub(crate) fn accept_prize(state: &mut State, command: &CreditAward) -> Result<(), Refusal> {
     if state.province.is_national() {
         return Err(Refusal::NotHome);
     }
-    home_check::check_home(state, coming.msisdn, state.province, coming.epoch)?;
+    home_check::check_home(state, command.msisdn, state.province, command.epoch)?;
 
-    // From here it must succeed.
-    let serving = coming.award.province().expect("an issued id names its province");
+    // All checks have passed; nothing below may fail.
+    let serving = command.award.province().expect("an issued id names its province");
     let from = if serving == state.province { LedgerAccount::AwardsPending } else { LedgerAccount::DueFrom(serving) };
-    movement::post(state, PostingReason::Award(coming.award), from, LedgerAccount::AwardsWaiting, coming.amount);
-    accounting::prize_accepted(state, coming.award, serving, coming.amount);
-    let prize = new_prize(state, coming);
-    state.lottery.awards.waiting.insert((coming.msisdn, coming.award), ());
-    state.lottery.awards.prizes.insert(coming.award, prize);
-    pay_prize(state, coming.award);
-    if state.prize(coming.award).is_some_and(|prize| prize.status == PrizeStatus::Waiting)
-        && state.subscriber(coming.msisdn).is_some()
+    movement::post(state, PostingReason::Award(command.award), from, LedgerAccount::AwardsWaiting, command.amount);
+    accounting::prize_accepted(state, command.award, serving, command.amount);
+    let prize = new_prize(state, command);
+    state.lottery.awards.waiting.insert((command.msisdn, command.award), ());
+    state.lottery.awards.prizes.insert(command.award, prize);
+    pay_prize(state, command.award);
+    if state.prize(command.award).is_some_and(|prize| prize.status == PrizeStatus::Waiting)
+        && state.subscriber(command.msisdn).is_some()
     {
-        let (order, amount) = (coming.order, coming.amount);
-        let is_full = state.prize_waits(coming.award) == Some(PrizeWaits::ForRoom);
+        let (order, amount) = (command.order, command.amount);
+        let is_full = state.prize_waits(command.award) == Some(PrizeWaits::ForRoom);
         let text =
             if is_full { SmsText::AwardTooLarge { order, amount } } else { SmsText::AwardWaits { order, amount } };
-        sms::tell::tell(state, coming.msisdn, text);
+        sms::tell::tell(state, command.msisdn, text);
     }
     Ok(())
 }
 
-/// Pays a prize that waits to the account that can take it now, if there is one.
+/// Pays a waiting prize if an account can accept it, and schedules a retry otherwise.
 fn pay_prize(state: &mut State, id: AwardId) {
     let prize = state.prize(id).expect("a prize that waits is kept").clone();
-    assert!(prize.status == PrizeStatus::Waiting, "only what waits is paid: {prize:?}");
-    match way_of(state, &prize) {
-        Way::Wait(waits) => {
-            // Each attempt calls the providers again, so one that has declined is not called once a minute.
-            let for_room = waits == PrizeWaits::ForRoom && !prize.declined.contains(&true);
-            let again = state.now.plus_ms(if for_room { LOOK_FOR_ROOM_MS } else { LOOK_AGAIN_MS });
-            look_again_at(state, id, again);
+    assert!(prize.status == PrizeStatus::Waiting, "only a waiting prize can be paid: {prize:?}");
+    match select_destination(state, &prize) {
+        Destination::Wait(waits) => {
+            // Each attempt calls the providers again; avoid calling one that has declined every minute.
+            let at_cap = waits == PrizeWaits::ForRoom && !prize.declined.contains(&true);
+            let again = state.now.plus_ms(if at_cap { RETRY_AT_CAP_MS } else { RETRY_MS });
+            schedule_retry(state, id, again);
         }
-        Way::To(account) => {
-            look_again_at(state, id, LogTime(0));
+        Destination::To(account) => {
+            schedule_retry(state, id, LogTime(0));
             state.lottery.awards.waiting.remove(&(prize.msisdn, id));
             match state.link(account).map(|link| link.means.rail()) {
                 None => pay_into_wallet(state, &prize, account),
@@ -185,36 +185,36 @@ fn pay_prize(state: &mut State, id: AwardId) {
     }
 }
 
-/// The account that was wanted, when it is in use and can hold it; one that is frozen or full is waited for.
-/// Else the first of those the policy names.
-fn way_of(state: &State, prize: &Prize) -> Way {
+/// Selects the requested kind of account, and waits if that account is inactive or at its cap. If the winner has none,
+/// or its provider declined, tries the policy's fallback kinds in order.
+fn select_destination(state: &State, prize: &Prize) -> Destination {
     let of_kind = |kind: AccountKind| {
         state
             .select_account(prize.msisdn, AccountSelector::Kind(kind))
             .filter(|account| account.status != AccountStatus::Closed && !prize.declined[kind as usize])
     };
-    let takes = |kind: AccountKind| {
+    let accepting_account = |kind: AccountKind| {
         let account = of_kind(kind)?;
-        // Whoever keeps it outside has its own ceiling.
+        // An external provider enforces its own cap.
         let fits = state.link(account.id).is_some() || movement::fits_under_ceiling(state, account.id, prize.amount);
         (account.status == AccountStatus::Active && fits).then_some(account.id)
     };
-    if let Some(account) = takes(prize.wanted) {
-        return Way::To(account);
+    if let Some(account) = accepting_account(prize.wanted) {
+        return Destination::To(account);
     }
     match of_kind(prize.wanted) {
-        Some(account) if account.status != AccountStatus::Active => return Way::Wait(PrizeWaits::ForAccount),
-        Some(_) => return Way::Wait(PrizeWaits::ForRoom),
+        Some(account) if account.status != AccountStatus::Active => return Destination::Wait(PrizeWaits::ForAccount),
+        Some(_) => return Destination::Wait(PrizeWaits::ForRoom),
         None => {}
     }
     let mut kinds: Vec<AccountKind> = state.award_policy().fallback.clone();
     kinds.retain(|kind| *kind != prize.wanted);
-    if let Some(account) = kinds.iter().copied().find_map(takes) {
-        return Way::To(account);
+    if let Some(account) = kinds.iter().copied().find_map(accepting_account) {
+        return Destination::To(account);
     }
     kinds.push(prize.wanted);
     let is_full = |kind: AccountKind| of_kind(kind).is_some_and(|account| account.status == AccountStatus::Active);
-    Way::Wait(if kinds.into_iter().any(is_full) { PrizeWaits::ForRoom } else { PrizeWaits::ForAccount })
+    Destination::Wait(if kinds.into_iter().any(is_full) { PrizeWaits::ForRoom } else { PrizeWaits::ForAccount })
 }
 
 fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
@@ -235,7 +235,7 @@ fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
     sms::tell::tell(state, prize.msisdn, SmsText::Awarded { order: prize.order, amount: prize.amount, balance });
 }
 
-/// The bank, ISMP or UPP has credited a prize.
+/// Posts a prize that the bank, ISMP or UPP has credited.
 pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: &Call) {
     let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::RailClearing(call.rail));
     payment_calls::post_line(
@@ -250,23 +250,24 @@ pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: &Call) {
     prize_is_paid(state, id, call);
 }
 
-/// The winner has the prize, by the call's answer or by the peer's file; it is posted already.
+/// Marks a prize as paid, as shown by a response or the provider's file, and notifies the winner. The caller has posted
+/// it.
 pub(crate) fn prize_is_paid(state: &mut State, id: AwardId, call: &Call) {
     let order = state.prize(id).expect("a prize is kept while it has calls").order;
     change_prize(state, id, |prize| prize.status = PrizeStatus::Paid(call.account));
     accounting::call_charged(state, call);
-    let kind = state.account(call.account).expect("an account is kept for ever").kind;
+    let kind = state.account(call.account).expect("an account is never removed").kind;
     sms::tell::tell(state, call.msisdn, SmsText::AwardedOutside { order, amount: call.amount, kind });
 }
 
-/// Nobody knows whether a call has credited the prize.
+/// Marks a prize as in doubt because the result of its credit is unknown.
 pub(crate) fn prize_is_in_doubt(state: &mut State, id: AwardId, call: &Call) {
     if state.prize(id).is_some() {
         change_prize(state, id, |prize| prize.status = PrizeStatus::InDoubt(call.account));
     }
 }
 
-/// A prize that was not credited is paid again by its own rules; `awards_waiting` has it already.
+/// Returns an uncredited prize to waiting and tries to pay it. The caller has posted it to `awards_waiting`.
 pub(crate) fn prize_waits_again(state: &mut State, id: AwardId) {
     change_prize(state, id, |prize| prize.status = PrizeStatus::Waiting);
     let msisdn = state.prize(id).expect("just found").msisdn;
@@ -274,7 +275,7 @@ pub(crate) fn prize_waits_again(state: &mut State, id: AwardId) {
     pay_prize(state, id);
 }
 
-/// The bank, ISMP or UPP has not credited a prize, or the result is unknown.
+/// Handles a prize credit that the bank, ISMP or UPP declined, or that was abandoned.
 pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
     let (rail, account, amount, phase) = (call.rail, call.account, call.amount, call.phase);
     let returning = LedgerAccount::RailReturning(rail);
@@ -286,28 +287,28 @@ pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
         return;
     }
     movement::post(state, reason, returning, LedgerAccount::AwardsWaiting, amount);
-    let kind = state.account(account).expect("an account is kept for ever").kind;
+    let kind = state.account(account).expect("an account is never removed").kind;
     state.lottery.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid").declined[kind as usize] = true;
     prize_waits_again(state, id);
 }
 
-/// An account of a winner can take money again: whatever waits for it is looked at with the next
-/// tick, so that one command never pays without bound.
+/// Schedules a subscriber's waiting prizes for the next tick, after an account has become available. Deferring them
+/// limits the work of one command.
 pub(crate) fn wake_prizes(state: &mut State, msisdn: Msisdn) {
     for id in state.prizes_waiting(msisdn).map(|prize| prize.id).collect::<Vec<_>>() {
-        look_again_at(state, id, state.now);
+        schedule_retry(state, id, state.now);
     }
 }
 
-/// Tries again to credit a prize that waits.
+/// Retries a waiting prize when its timer fires.
 pub(crate) fn prize_due(state: &mut State, id: AwardId) {
-    look_again_at(state, id, LogTime(0));
+    schedule_retry(state, id, LogTime(0));
     change_prize(state, id, |prize| prize.declined = [false; 3]);
     pay_prize(state, id);
 }
 
-/// Sets the timer of a prize; zero takes it away.
-fn look_again_at(state: &mut State, id: AwardId, at: LogTime) {
+/// Sets a prize's retry timer; zero cancels it.
+fn schedule_retry(state: &mut State, id: AwardId, at: LogTime) {
     let row = state.lottery.awards.prizes.get_mut(&id).expect("a prize that waits is kept");
     let before = std::mem::replace(&mut row.next_at, at);
     if before != LogTime(0) {

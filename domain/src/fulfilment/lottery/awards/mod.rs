@@ -1,24 +1,24 @@
-//! 派奖, prize payout: an SP gives a subscriber a prize for a bet (product §5, 6.4).
+//! Prize payout (派奖): an SP awards a subscriber a prize for a bet (product §5, 6.4).
 //!
 //! ```text
-//!  SP ─▶ serving province: prize pool debited ─▶ (two people, from an amount on) ─▶ home province
-//!         │                                                          account wanted │ fallback │ waits
-//!         └─ rejected, or home will not have it: back to the pool
+//!  SP ─▶ serving province: prize pool debited ─▶ (maker-checker from a threshold) ─▶ home province
+//!         │                                                       requested account │ fallback │ waits
+//!         └─ rejected, or refused by the home province: returned to the pool
 //! ```
 //!
-//! The serving province keeps the award and its pool (`ask.rs`); the home province keeps what it owes
-//! the subscriber and pays it out (`credit.rs`). What is paid is the amount less tax. A bet is awarded
-//! once: while an award of it stands, it is neither reversed nor refunded.
+//! The serving province stores the award and the pool (`ask.rs`); the home province stores the prize owed to the
+//! subscriber and pays it out, net of tax (`credit.rs`). A bet has at most one active award, and cannot be reversed or
+//! refunded while it has one.
 //!
 //! | step | debit | credit | where |
 //! |---|---|---|---|
-//! | the pool is funded | `settlement_account` | `prize_pool` | serving |
-//! | asked | `prize_pool` | `awards_pending` | serving |
-//! | home has it | `awards_pending` | `tax_payable` and `due_to` (or, at home here, `awards_waiting`) | serving |
-//! | home has it | `due_from` | `awards_waiting` | home |
+//! | pool funded | `settlement_account` | `prize_pool` | serving |
+//! | requested | `prize_pool` | `awards_pending` | serving |
+//! | accepted by home | `awards_pending` | `tax_payable` and `due_to` (`awards_waiting` if local) | serving |
+//! | accepted by home | `due_from` | `awards_waiting` | home |
 //! | paid to stored value | `awards_waiting` | the wallet | home |
-//! | a peer is told to credit | `awards_waiting` | `rail_returning` | home |
-//! | it has | `rail_returning` | `rail_clearing` | home |
+//! | credit queued for a provider | `awards_waiting` | `rail_returning` | home |
+//! | credit approved | `rail_returning` | `rail_clearing` | home |
 
 pub(crate) mod ask;
 pub(crate) mod credit;
@@ -34,26 +34,26 @@ use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
-/// Parts of a million.
+/// Denominator of rates in parts per million.
 const MILLION: i128 = 1_000_000;
 
-/// Policy for awards: tax, approval and fallback accounts that are data.
+/// Configurable tax, approval threshold and fallback accounts for awards.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AwardPolicy {
-    /// Rises with each policy.
+    /// Policy version; each new policy must have a higher one.
     pub version: u64,
-    /// A prize up to this amount is free of tax; a larger one is taxed as a whole. In fen.
+    /// Largest tax-free prize, in fen. A larger prize is taxed on its full amount.
     pub tax_free_up_to: Money,
     /// Tax rate in parts per million.
     pub tax_ppm: u32,
-    /// From this amount on a second person must approve. In fen.
+    /// Smallest prize that needs maker-checker approval, in fen.
     pub approval_from: Money,
-    /// Kinds of account tried, in this order, when the winner has none of the kind asked for.
+    /// Kinds of account to try, in order, if the winner has none of the requested kind.
     pub fallback: Vec<AccountKind>,
 }
 
 impl Default for AwardPolicy {
-    /// A lottery prize up to 10 000 yuan is free, of a larger one a fifth is withheld.
+    /// Returns a policy that withholds 20 % of prizes above 10 000 yuan.
     fn default() -> Self {
         Self {
             version: 0,
@@ -66,7 +66,7 @@ impl Default for AwardPolicy {
 }
 
 impl AwardPolicy {
-    /// The tax on a prize: half a fen and more is rounded up.
+    /// Returns the tax on a prize, rounded half up to the fen.
     #[must_use]
     pub fn tax_on(&self, prize: Money) -> Money {
         if prize <= self.tax_free_up_to {
@@ -77,7 +77,7 @@ impl AwardPolicy {
         Money::fen(i64::try_from(fen).expect("a tax is no more than its prize"))
     }
 
-    fn is_sound(&self) -> bool {
+    fn is_valid(&self) -> bool {
         i128::from(self.tax_ppm) <= MILLION / 2
             && !self.tax_free_up_to.is_negative()
             && self.approval_from.is_positive()
@@ -87,20 +87,20 @@ impl AwardPolicy {
 /// Life cycle of an award in the serving province.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AwardStatus {
-    /// Waits for the second approval.
+    /// Awaiting the checker's approval.
     AwaitingApproval,
-    /// Sent to the winner's home province; not answered yet.
+    /// Sent to the winner's home province, which has not responded yet.
     Crediting,
-    /// The home province owes the prize now, paid or not. Final.
+    /// Accepted by the home province, which now owes or has paid the prize. Final.
     Accepted,
-    /// Rejected at the second approval. Final.
+    /// Rejected by the checker. Final.
     Rejected,
-    /// Refused by the home province; the pool has the money back. Final.
+    /// Refused by the home province and returned to the pool. Final.
     Returned(Refusal),
 }
 
 impl AwardStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -112,29 +112,29 @@ impl AwardStatus {
         }
     }
 
-    /// True when it can not change any more.
+    /// Returns `true` if the status can no longer change.
     #[must_use]
     pub const fn is_final(self) -> bool {
         matches!(self, Self::Accepted | Self::Rejected | Self::Returned(_))
     }
 
-    /// True while the prize is taken from the pool.
+    /// Returns `true` unless the prize was returned to the pool.
     #[must_use]
     pub const fn stands(self) -> bool {
         matches!(self, Self::AwaitingApproval | Self::Crediting | Self::Accepted)
     }
 }
 
-/// An award, kept where the SP is served.
+/// An award, stored in the SP's serving province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Award {
-    /// Its id; names the serving province.
+    /// Award id; identifies the serving province.
     pub id: AwardId,
     /// The SP whose prize pool pays.
     pub sp: SpId,
     /// Award number; issued by the SP.
     pub reference: String,
-    /// First 16 bytes of the SHA-256 of SP and reference, made at the edge.
+    /// First 16 bytes of the SHA-256 of SP and reference, computed before proposal.
     pub(crate) key: u128,
     /// The order of the bet.
     pub order: OrderId,
@@ -148,28 +148,28 @@ pub struct Award {
     pub prize: Money,
     /// Tax withheld, in fen.
     pub tax: Money,
-    /// The kind of account asked for.
+    /// The requested kind of account.
     pub wanted: AccountKind,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: AwardStatus,
-    /// Who asked for it, for the record.
+    /// The user who requested the award, for the record.
     pub asked_by: String,
-    /// Who approved or rejected it; empty when nobody had to.
+    /// The checker who approved or rejected it; empty if there is none.
     pub decided_by: String,
     /// Log time of the request.
     pub at: LogTime,
-    /// Index of the log entry that took it.
+    /// Index of the log entry that accepted the request.
     pub index: u64,
-    /// Index of the log entry that sent it to the home province; 0 before.
+    /// Index of the log entry that sent it to the home province; 0 until then.
     pub sent_index: u64,
     /// Log time and log index at which it became final; `None` while it is open.
     pub final_at: Option<(LogTime, u64)>,
-    /// The effect that tells the home province; 0 when none.
+    /// The effect that sends the award to the home province; 0 if none.
     pub waits_for: EffectId,
 }
 
 impl Award {
-    /// Its status after log entry `index`, so that a repeated request can be given its first answer.
+    /// Returns the status after log entry `index`, so that a retried request gets its original response.
     #[must_use]
     pub fn status_as_of(&self, index: u64) -> AwardStatus {
         match self.final_at {
@@ -179,7 +179,7 @@ impl Award {
         }
     }
 
-    /// The prize less tax, in fen.
+    /// Returns the prize net of tax, in fen.
     #[must_use]
     pub fn net(&self) -> Money {
         self.prize - self.tax
@@ -191,18 +191,18 @@ impl Award {
 pub enum PrizeStatus {
     /// No account can be credited now.
     Waiting,
-    /// A credit to this account is under way at the bank, ISMP or UPP.
+    /// A credit to this account is in flight at the bank, ISMP or UPP.
     Paying(AccountId),
     /// Credited. Final.
     Paid(AccountId),
-    /// The result of the credit is still unknown past the bound: reconciliation decides. Final.
+    /// The credit's result was still unknown at the deadline; left to reconciliation. Final.
     InDoubt(AccountId),
-    /// It was not taken: nothing is owed, and nothing will be under this id. Final.
+    /// Refused; nothing is or will be owed under this id. Final.
     Refused(Refusal),
 }
 
 impl PrizeStatus {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -215,17 +215,17 @@ impl PrizeStatus {
     }
 }
 
-/// The condition under which a waiting prize is credited.
+/// The condition that a waiting prize is waiting for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PrizeWaits {
-    /// An account that is opened, or thawed.
+    /// An account must be opened or unfrozen.
     ForAccount,
-    /// Room under the ceiling of the balance: the winner spends some, or has a higher real-name tier.
+    /// The prize must fit under the balance cap: the winner must spend or reach a higher real-name tier.
     ForRoom,
 }
 
 impl PrizeWaits {
-    /// Its name in the API.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -235,7 +235,7 @@ impl PrizeWaits {
     }
 }
 
-/// A prize as the winner's home province keeps it: owed or paid.
+/// A prize that is owed or paid, stored in the winner's home province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Prize {
     /// Award id; issued by the serving province.
@@ -246,15 +246,15 @@ pub struct Prize {
     pub msisdn: Msisdn,
     /// The prize in fen, after tax.
     pub amount: Money,
-    /// The kind of account asked for.
+    /// The requested kind of account.
     pub wanted: AccountKind,
-    /// Where it is in its life cycle.
+    /// Current status.
     pub status: PrizeStatus,
-    /// By [`AccountKind`]: true when the system behind it has declined the credit in this round.
+    /// For each [`AccountKind`], whether its provider declined the credit in the current round of attempts.
     pub declined: [bool; 3],
     /// Log time at which it arrived.
     pub at: LogTime,
-    /// Index of the log entry that took it.
+    /// Index of the log entry that recorded the prize.
     pub index: u64,
     /// Log time of the next attempt; zero when none is planned.
     pub next_at: LogTime,
@@ -263,23 +263,23 @@ pub struct Prize {
 }
 
 impl Prize {
-    /// The winner and the account, while a credit is under way.
+    /// Returns the winner and the account if a credit is in flight.
     pub(crate) const fn being_paid(&self) -> Option<(Msisdn, AccountId)> {
         if let PrizeStatus::Paying(account) = self.status { Some((self.msisdn, account)) } else { None }
     }
 }
 
-/// The rows of awards.
+/// Tables of awards and prizes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Awards {
     pub(crate) policy: AwardPolicy,
     pub(crate) awards: Table<AwardId, Award, 32>,
-    /// By the digest of SP and reference.
+    /// Awards by the digest of SP and reference.
     pub(crate) references: Table<u128, AwardId, 64>,
-    /// By the order of the bet, which has one award at most.
+    /// The active award of each bet, by order.
     pub(crate) bets: Table<OrderId, AwardId, 64>,
     pub(crate) prizes: Table<AwardId, Prize, 32>,
-    /// Prizes that wait, by the winner's number.
+    /// Waiting prizes, by the winner's number.
     pub(crate) waiting: Table<(Msisdn, AwardId), (), 64>,
 }
 
@@ -288,7 +288,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_prize_is_taxed_whole_or_not_at_all() {
+    fn prize_above_threshold_is_taxed_in_full() {
         let policy = AwardPolicy::default();
         let tax = |fen| policy.tax_on(Money::fen(fen)).as_fen();
         assert_eq!([0, 1, 1_000_000, 1_000_001, 1_000_002, 1_000_003].map(tax), [0, 0, 0, 200_000, 200_000, 200_001]);

@@ -1,16 +1,16 @@
-//! Policy for awards, put in force by version.
+//! Updates of the versioned award policy.
 
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::awards::AwardPolicy;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Puts newer rules for awards in force.
+/// Activates a newer award policy.
 ///
 /// # Errors
-/// [`Refusal::PolicyNotNewer`] when they are not newer, or contradict themselves.
+/// [`Refusal::PolicyNotNewer`], also if the policy is invalid.
 pub(crate) fn set_award_policy(state: &mut State, policy: &AwardPolicy) -> Result<Outcome, Refusal> {
-    if policy.version <= state.award_policy().version || !policy.is_sound() {
+    if policy.version <= state.award_policy().version || !policy.is_valid() {
         return Err(Refusal::PolicyNotNewer);
     }
     state.lottery.awards.policy = policy.clone();

@@ -1,4 +1,4 @@
-//! Reads awards and prizes.
+//! Queries for awards and prizes.
 
 use crate::base::ids::{AwardId, IssuedId, Msisdn, OrderId, SpId};
 use crate::base::money::Money;
@@ -6,48 +6,48 @@ use crate::fulfilment::lottery::awards::{Award, AwardPolicy, Prize};
 use crate::state::State;
 
 impl State {
-    /// The rules for awards in force.
+    /// Returns the active award policy.
     #[must_use]
     pub fn award_policy(&self) -> &AwardPolicy {
         &self.lottery.awards.policy
     }
 
-    /// An award of an SP of this province.
+    /// Returns an award made by an SP of this province.
     #[must_use]
     pub fn award(&self, id: AwardId) -> Option<&Award> {
         self.lottery.awards.awards.get(&id)
     }
 
-    /// All awards kept, oldest first.
+    /// Returns all retained awards, oldest first.
     pub fn awards(&self) -> impl Iterator<Item = &Award> {
         self.lottery.awards.awards.iter().map(|(_, award)| award)
     }
 
-    /// The award of a bet that stands.
+    /// Returns a bet's award, unless it was rejected or returned.
     #[must_use]
     pub fn award_of(&self, order: OrderId) -> Option<&Award> {
         self.award(*self.lottery.awards.bets.get(&order)?)
     }
 
-    /// A prize in the winner's home province, under the id of its award.
+    /// Returns a local subscriber's prize by its award id.
     #[must_use]
     pub fn prize(&self, id: AwardId) -> Option<&Prize> {
         self.lottery.awards.prizes.get(&id)
     }
 
-    /// All prizes kept, oldest first.
+    /// Returns all retained prizes, oldest first.
     pub fn prizes(&self) -> impl Iterator<Item = &Prize> {
         self.lottery.awards.prizes.iter().map(|(_, prize)| prize)
     }
 
-    /// The prizes that wait for a subscriber, oldest first.
+    /// Returns a subscriber's waiting prizes, oldest first.
     pub fn prizes_waiting(&self, msisdn: Msisdn) -> impl Iterator<Item = &Prize> {
         let first = (msisdn, AwardId::from_bits(0));
-        let waiting = self.lottery.awards.waiting.iter_from(first).take_while(move |((whose, _), ())| *whose == msisdn);
+        let waiting = self.lottery.awards.waiting.iter_from(first).take_while(move |((owner, _), ())| *owner == msisdn);
         waiting.filter_map(|((_, id), ())| self.prize(*id))
     }
 
-    /// Balance of an SP's prize pool, in fen.
+    /// Returns the balance of an SP's prize pool, in fen.
     #[must_use]
     pub fn prize_pool(&self, sp: SpId) -> Money {
         let pool = self.books.turnover(crate::ledger::LedgerAccount::PrizePool(sp));
