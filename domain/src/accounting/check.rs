@@ -1,4 +1,4 @@
-//! Invariants between accounting's rows and the books. The day's checks K4 to K7 are the same comparisons.
+//! Invariants between the accounting tables and the ledger. The day-end checks K4 to K7 use the same comparisons.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +15,7 @@ use crate::ledger::books::Books;
 use crate::orders::payment::PaymentStatus;
 use crate::state::State;
 
-/// Two figures that must be equal.
+/// A ledger figure and the figure that it must equal.
 #[derive(Debug)]
 pub(crate) struct Compared {
     pub(crate) what: String,
@@ -30,7 +30,7 @@ impl Compared {
         Self { what: if holds { String::new() } else { what.to_string() }, books, other, holds }
     }
 
-    /// As [`Compared::of`], but nothing that a check's sum counts.
+    /// Like [`Compared::of`], but contributes zero to the check's total if the figures are equal.
     pub(crate) fn unless_equal(what: impl ToString, books: i128, other: i128) -> Self {
         if books == other { Self::of("", 0, 0) } else { Self::of(what, books, other) }
     }
@@ -42,7 +42,7 @@ impl fmt::Display for Compared {
     }
 }
 
-/// Credit balances by rows.
+/// Credit balances computed from table rows, in fen.
 #[derive(Default)]
 struct Credits(BTreeMap<LedgerAccount, i128>);
 
@@ -51,7 +51,7 @@ impl Credits {
         *self.0.entry(account).or_default() += i128::from(amount.as_fen());
     }
 
-    /// Against the books, for every account that has a row or is `wanted`.
+    /// Compares with the ledger, for every account that has a row or is `wanted`.
     fn against(mut self, books: &Books, wanted: impl Fn(LedgerAccount) -> bool) -> Vec<Compared> {
         books
             .balances()
@@ -61,7 +61,8 @@ impl Credits {
     }
 }
 
-/// K4, for every counterparty that is settled: its account is what is pending, not settled, carried, returned and awaited.
+/// K4: the balance of each settled counterparty equals its pending, unsettled, carried and returned amounts, less the
+/// awaited amount.
 pub(crate) fn parties(books: &Books, lines: &LineRows) -> Vec<Compared> {
     let mut credits = Credits::default();
     for (key, party) in lines.parties.iter().filter(|(_, party)| party.counterparty.is_settled()) {
@@ -71,13 +72,13 @@ pub(crate) fn parties(books: &Books, lines: &LineRows) -> Vec<Compared> {
             owed += sums.owed_to(&party.counterparty);
             pre_freeze += sums.pre_freeze;
         }
-        credits.add(party.counterparty.account().expect("who is settled has an account"), owed + pre_freeze);
+        credits.add(party.counterparty.account().expect("a settled counterparty has an account"), owed + pre_freeze);
         credits.add(LedgerAccount::RailClearing(RailName::BankPreFreeze), -pre_freeze);
     }
     use LedgerAccount::*;
     let mut all =
         credits.against(books, |account| matches!(account, SpPayable(_) | RailClearing(_) | DueToUpp | AgentCash));
-    // The figure of K4 is that of the SPs; the others only have to hold.
+    // K4 reports only the total of the SP accounts; the other accounts appear only on a mismatch.
     let sps: i128 =
         books.balances().filter(|(account, _)| matches!(account, SpPayable(_))).map(|(_, balance)| -balance).sum();
     all.retain(|one| !one.holds);
@@ -85,7 +86,7 @@ pub(crate) fn parties(books: &Books, lines: &LineRows) -> Vec<Compared> {
     all
 }
 
-/// K5: what provinces owe each other is their lines that are not netted, and what is in flight.
+/// K5: inter-province balances equal the clearing entries not yet netted plus the amounts in flight.
 pub(crate) fn provinces(books: &Books, lines: &LineRows) -> Vec<Compared> {
     let mut credits = Credits::default();
     for ((peer, _), sums) in lines.pairs.iter() {
@@ -98,7 +99,7 @@ pub(crate) fn provinces(books: &Books, lines: &LineRows) -> Vec<Compared> {
     credits.against(books, |account| matches!(account, LedgerAccount::DueTo(_) | LedgerAccount::DueFrom(_)))
 }
 
-/// K6.
+/// K6: `suspense` equals its items, and `payouts_under_way` equals the outstanding payouts.
 pub(crate) fn items(books: &Books, items: Money, under_way: Money) -> Vec<Compared> {
     let mut credits = Credits::default();
     credits.add(LedgerAccount::Suspense, items);
@@ -106,7 +107,7 @@ pub(crate) fn items(books: &Books, items: Money, under_way: Money) -> Vec<Compar
     credits.against(books, |_| false)
 }
 
-/// K7: reserves, prize pools, awards and their tax.
+/// K7: reserves, prize pools, awards and withheld tax equal their rows.
 pub(crate) fn pools(state: &State) -> Vec<Compared> {
     use LedgerAccount::*;
     let mut credits = Credits::default();
@@ -129,7 +130,7 @@ pub(crate) fn pools(state: &State) -> Vec<Compared> {
         .against(&state.books, |account| matches!(account, SpReserve(_) | PrizePool(_) | AwardsPending | AwardsWaiting))
 }
 
-/// What stands in each SP's account for orders that are not delivered, by the orders and their payments; in fen.
+/// Returns the amount credited to each SP for undelivered orders, in fen, recomputed from orders and payments.
 fn pending_by_orders(state: &State) -> BTreeMap<SpId, Money> {
     let mut pending = BTreeMap::new();
     for order in state.orders().filter(|order| !order.status.is_final() && !order.was_delivered()) {
@@ -146,7 +147,7 @@ fn pending_by_orders(state: &State) -> BTreeMap<SpId, Money> {
     pending
 }
 
-/// See [`State::check_all`].
+/// Checks all accounting invariants; part of [`State::check_all`].
 pub(crate) fn check_accounting(state: &State) -> Result<(), String> {
     let (rows, books) = (&state.accounting, &state.books);
     let by_orders = pending_by_orders(state);

@@ -1,4 +1,4 @@
-//! Counterparties (对方): whoever must have in their own books what we have in ours (decision 0500).
+//! Counterparties (对方): external parties whose books must agree with ours (decision 0500).
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,10 +10,11 @@ use crate::base::ids::{IssuedId, ProvinceId, RailName, SpId};
 use crate::base::time::IdError;
 use crate::ledger::LedgerAccount;
 
-/// Most bytes of an agent's name.
+/// Maximum length of an agent's name, in bytes.
 const AGENT_BYTES_MAX: usize = 400;
 
-// Streams of the journal are named by 64 bits, as ids are. These stand where an id has its province, and no province has them.
+// Journal stream ids have the same 64-bit layout as row ids. These values go in the province field; no province uses
+// them.
 const SPS: u64 = 126;
 const NAMED: u64 = 125;
 const AGENTS: u64 = 124;
@@ -23,7 +24,7 @@ pub(super) const fn stream(space: u64, number: u64) -> u64 {
     (number >> 16 << 23) | (space << 16) | (number & 0xffff)
 }
 
-/// A counterparty, or a class of them that one agreement covers.
+/// A counterparty, or a class of counterparties covered by one agreement.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Counterparty {
     /// An SP of this province.
@@ -36,27 +37,27 @@ pub enum Counterparty {
     Ismp,
     /// The recharge platform.
     Recharge,
-    /// The UPP as a seller: its orders that our subscribers paid.
+    /// The UPP as a seller, for its orders that our subscribers paid.
     Upp,
-    /// The UPP as the keeper of virtual accounts.
+    /// The UPP as the provider of virtual accounts.
     UppAccounts,
-    /// An agent who takes and pays out cash, by name.
+    /// A named agent who accepts and pays out cash.
     Agent(String),
-    /// The billing system, which answers CDR files with receipts.
+    /// The billing system, which acknowledges CDR files with receipts.
     Billing,
     /// The bank of the custody account (备付金存管账户).
     Custody,
-    /// Every SP without an agreement of its own.
+    /// Every SP without its own agreement.
     EverySp,
-    /// Every agent without an agreement of its own.
+    /// Every agent without its own agreement.
     EveryAgent,
 }
 
-/// A counterparty as a key of tables; also the journal's stream of its lines.
+/// The table key of a counterparty, which is also the id of the journal stream of its clearing entries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PartyKey(pub u64);
 
-const WORDS: [(&str, Counterparty); 9] = [
+const NAMES: [(&str, Counterparty); 9] = [
     ("bank", Counterparty::Bank),
     ("ismp", Counterparty::Ismp),
     ("recharge", Counterparty::Recharge),
@@ -69,7 +70,7 @@ const WORDS: [(&str, Counterparty); 9] = [
 ];
 
 impl Counterparty {
-    /// The system behind a rail.
+    /// Returns the counterparty that operates `rail`.
     #[must_use]
     pub const fn of_rail(rail: RailName) -> Self {
         match rail {
@@ -81,13 +82,13 @@ impl Counterparty {
         }
     }
 
-    /// The agent of this name; cash of which no name was kept is that of `unknown`.
+    /// Returns the agent with this name, or the agent `unknown` if `name` is empty.
     #[must_use]
     pub fn agent(name: &str) -> Self {
         Self::Agent(if name.is_empty() { "unknown" } else { name }.to_owned())
     }
 
-    /// Its key. SPs of two provinces may share one: a state knows its own alone.
+    /// Returns the table key. SPs of different provinces may share a key, because a state holds only its own SPs.
     #[must_use]
     pub fn key(&self) -> PartyKey {
         PartyKey(match self {
@@ -95,13 +96,13 @@ impl Counterparty {
             Self::Province(province) => stream(NAMED, 256 + u64::from(province.code())),
             Self::Agent(name) => {
                 let digest = Sha256::digest(name);
-                stream(AGENTS, u64::from_be_bytes(std::array::from_fn(|place| digest[place])) >> 7)
+                stream(AGENTS, u64::from_be_bytes(std::array::from_fn(|index| digest[index])) >> 7)
             }
-            named => stream(NAMED, WORDS.iter().take_while(|(_, known)| known != named).count() as u64),
+            named => stream(NAMED, NAMES.iter().take_while(|(_, known)| known != named).count() as u64),
         })
     }
 
-    /// The class whose agreement counts when it has none of its own.
+    /// Returns the class whose agreement applies if the counterparty has none of its own.
     #[must_use]
     pub const fn class(&self) -> Option<Self> {
         match self {
@@ -111,7 +112,7 @@ impl Counterparty {
         }
     }
 
-    /// Its first account in the books; `None` for provinces, which have two, and for those without money.
+    /// Returns the primary ledger account; `None` for provinces, which have two, for billing and for classes.
     #[must_use]
     pub const fn account(&self) -> Option<LedgerAccount> {
         Some(match self {
@@ -127,13 +128,13 @@ impl Counterparty {
         })
     }
 
-    /// True when its trade is money that we owe it; false when it collects money for us.
+    /// Returns `true` if we owe the counterparty for its trade, and `false` if it collects money for us.
     #[must_use]
     pub const fn is_seller(&self) -> bool {
         matches!(self, Self::Sp(_) | Self::Upp)
     }
 
-    /// True when it is paid, or pays, by a settlement.
+    /// Returns `true` if the counterparty is paid, or pays, through settlements.
     #[must_use]
     pub const fn is_settled(&self) -> bool {
         self.account().is_some() && !matches!(self, Self::Custody)
@@ -146,7 +147,7 @@ impl fmt::Display for Counterparty {
             Self::Sp(sp) => write!(f, "sp:{sp}"),
             Self::Province(province) => write!(f, "province:{province}"),
             Self::Agent(name) => write!(f, "agent:{name}"),
-            named => f.write_str(WORDS.iter().find(|(_, known)| known == named).map_or("", |(word, _)| word)),
+            named => f.write_str(NAMES.iter().find(|(_, known)| known == named).map_or("", |(label, _)| label)),
         }
     }
 }
@@ -155,7 +156,7 @@ impl FromStr for Counterparty {
     type Err = IdError;
 
     fn from_str(text: &str) -> Result<Self, IdError> {
-        if let Some((_, named)) = WORDS.iter().find(|(word, _)| *word == text) {
+        if let Some((_, named)) = NAMES.iter().find(|(label, _)| *label == text) {
             return Ok(named.clone());
         }
         match text.split_once(':') {

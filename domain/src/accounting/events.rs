@@ -1,5 +1,5 @@
-//! What each event of trade means for accounting: its charging record, its lines, what is pending or in flight. The rules of
-//! trade call these beside their postings.
+//! Accounting hooks for business events. Each records an event's CDR, clearing entries, and pending or in-flight
+//! amounts. The business rules call them along with their ledger postings.
 
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind, Source};
@@ -21,10 +21,10 @@ use crate::rails::call::{Call, CallStep, Subject};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Runs a command with its note, and keeps what later records need of it.
+/// Runs a command with its note, and stores the data that later CDRs need.
 pub(crate) fn with_note(state: &mut State, note: Note, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
     let is_known = |state: &State, id| state.payment(id).is_some() || state.confirmation(id).is_some();
-    // Only the message that makes a payment or a prize says what it is.
+    // Only the message that creates a payment or a prize may describe it.
     let notes = match note {
         Note::Goods(id, goods) if !is_known(state, id) => (Some((id, goods)), None),
         Note::Tax(id, tax) if state.prize(id).is_none() && tax.check_request().is_ok() => (None, Some((id, tax))),
@@ -44,29 +44,29 @@ pub(crate) fn with_note(state: &mut State, note: Note, run: impl FnOnce(&mut Sta
     outcome
 }
 
-/// The records of this command take what an order buys from `order`, which is out of its table.
+/// Saves the product details of `order` for this command's CDRs, while the order is removed from its table.
 pub(crate) fn note_goods(state: &mut State, order: &Order) {
     state.entry.notes.goods = state.goods_of(order).map(|goods| (order.payment, goods));
 }
 
-/// How a payment has moved the account of whom we owe for it.
+/// The effect of a payment on the account of its creditor.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Owed {
-    /// Posted and captured at once.
+    /// Posted and captured in one step.
     Taken,
-    /// Posted, while a rail only holds it.
+    /// Posted while a rail only holds the money.
     Held,
-    /// What was posted as held is captured, less `rest`.
+    /// A held amount is captured, less `rest`.
     Captured { rest: Money },
-    /// What was posted as held is given up.
+    /// A held amount is released.
     Released,
-    /// What was captured is reversed.
+    /// A captured amount is reversed.
     Reversed(AnyId),
-    /// A part of what was captured is refunded.
+    /// Part of a captured amount is refunded.
     Refunded(AnyId),
 }
 
-/// At home: a payment has moved `amount` on the account `against`.
+/// Home province: records that a payment moved `amount` on the account `against`.
 pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAccount, how: Owed, amount: Money) {
     let payment = AnyId::of(id);
     match against {
@@ -89,7 +89,7 @@ pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAcc
                 Owed::Refunded(refund) => provinces::asked(state, peer, LineKind::Refund, refund, amount),
             }
         }
-        // The UPP is told `paid` of what is held too, and always captures the whole.
+        // A held payment is also reported to the UPP as `paid`, and the UPP always captures the full amount.
         _ => {
             let kind = match how {
                 Owed::Taken | Owed::Held => LineKind::Payment,
@@ -112,7 +112,7 @@ pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAcc
     }
 }
 
-/// At home: a payment from stored value was taken, reversed or refunded.
+/// Home province: records the debit, reversal or refund of a stored-value payment.
 pub(crate) fn wallet_payment(state: &mut State, id: PaymentId, against: LedgerAccount, how: Owed, amount: Money) {
     let (kind, event) = match how {
         Owed::Reversed(reversal) => (CdrKind::Reversal, Some(reversal)),
@@ -121,13 +121,13 @@ pub(crate) fn wallet_payment(state: &mut State, id: PaymentId, against: LedgerAc
     };
     cdrs::charge(state, |state| {
         let row = state.payment(id).expect("a payment that moves money is kept");
-        let plain = cdrs::plain(state, kind, row.msisdn.expect("it has a payer"), amount);
+        let plain = cdrs::plain(state, kind, row.msisdn.expect("the payment has a payer"), amount);
         Cdr { event, order: row.order, ..plain }.for_payment(state, id)
     });
     payment_moved(state, id, against, how, amount);
 }
 
-/// The kind of line that a call of this step has when it is done; `None` when it moves no money.
+/// Returns the kind of clearing entry for a successful call of `step`, or `None` if the step has no entry.
 #[must_use]
 pub(crate) const fn kind_of(step: CallStep) -> Option<LineKind> {
     match step {
@@ -140,10 +140,10 @@ pub(crate) const fn kind_of(step: CallStep) -> Option<LineKind> {
     }
 }
 
-/// A rail has approved a call, and said perhaps when it settles.
+/// Writes the clearing entry of an approved call. `their_day` is the settlement day in the rail's response, if any.
 pub(crate) fn call_approved(state: &mut State, id: CallId, their_day: Option<BusinessDay>) {
-    let call = state.call(id).expect("it has just ended");
-    // A payout has its line from its instruction on.
+    let call = state.call(id).expect("the call has just completed");
+    // A payout's clearing entry was already written when it was instructed.
     let Some(kind) = kind_of(call.step).filter(|_| call.rail != RailName::Custody) else { return };
     let original = call.original.as_ref().map(|original| (original.call, original.keys.serial));
     let detail = Detail::Call { rail: call.rail, serial: call.keys.serial, original, their_day };
@@ -151,7 +151,7 @@ pub(crate) fn call_approved(state: &mut State, id: CallId, their_day: Option<Bus
     write::write(state, ClearingLine { theirs: call.reference.clone(), detail, ..plain });
 }
 
-/// The record of a call about a payment or a prize that has moved a subscriber's money outside; `subject` is what it was for.
+/// Builds the CDR of a payment or prize call that moved money on an external account. `subject` is the call's purpose.
 pub(crate) fn record_of_call(state: &State, call: &Call, subject: Subject) -> Cdr {
     let plain = |kind| cdrs::plain(state, kind, call.msisdn, call.amount).outside_by(state, call);
     let (kind, id, event) = match subject {
@@ -165,12 +165,12 @@ pub(crate) fn record_of_call(state: &State, call: &Call, subject: Subject) -> Cd
     Cdr { event, ..plain(kind) }.for_payment(state, id)
 }
 
-/// A call about a payment or a prize has moved a subscriber's money outside.
+/// Writes the CDR of a payment or prize call that moved money on an external account.
 pub(crate) fn call_charged(state: &mut State, call: &Call) {
     cdrs::charge(state, |state| record_of_call(state, call, call.subject));
 }
 
-/// In the serving province: an order has moved on; `order` has the event already.
+/// Serving province: records an order event, which `order` already reflects.
 pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
     #[cfg(feature = "mutants")]
     let event = match event {
@@ -192,7 +192,7 @@ pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
     }
 }
 
-/// In the serving province: home has taken or holds the money of an order, and the SP is credited.
+/// Serving province: records that the SP was credited after the home province debited or held the money.
 pub(crate) fn order_booked(state: &mut State, order: &Order) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending += order.amount;
     if !order.booked {
@@ -210,7 +210,7 @@ fn purchase_answered(state: &mut State, order: &Order) {
     provinces::answered(state, order.home, LineKind::Purchase, AnyId::of(order.payment), order.amount, day);
 }
 
-/// In the serving province: home has answered a capture. Of an order that is being reversed it may have had nothing to take.
+/// Serving province: records the response to a capture. For an order being reversed, nothing may have been captured.
 pub(crate) fn capture_answered(state: &mut State, order: &Order) {
     let is_taken = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
     if is_taken && provinces::land(state, AnyId::of(order.payment)) {
@@ -218,27 +218,28 @@ pub(crate) fn capture_answered(state: &mut State, order: &Order) {
     }
 }
 
-/// In the serving province: home has made a refund.
+/// Serving province: records a refund that the home province has completed.
 pub(crate) fn refund_answered(state: &mut State, order: &Order, refund: AnyId, amount: Money) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= amount;
     capture_answered(state, order);
     provinces::answered(state, order.home, LineKind::Refund, refund, amount, state.entry.notes.days.event);
 }
 
-/// In the serving province: home has acknowledged a reversal, and `order` still says whether it was booked here.
+/// Serving province: records an acknowledged reversal. `order.booked` still has its value from before the reversal.
 pub(crate) fn reversal_answered(state: &mut State, order: &Order) {
     if order.booked {
         write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= order.amount;
     }
     let day = state.entry.notes.days.event;
     if provinces::land(state, AnyId::of(order.payment)) || !order.booked {
-        // Home may have taken the money without our hearing of it: then it has both lines, perhaps in two days.
+        // The response to the debit may have been lost. The home province then has both entries, possibly on different
+        // days.
         if day.is_none() {
             return;
         }
         purchase_answered(state, order);
     }
-    let (reversal, _) = order.reversal().expect("what is reversed was asked to be");
+    let (reversal, _) = order.reversal().expect("a reversed order has a reversal request");
     provinces::answered(state, order.home, LineKind::Reversal, AnyId::of(reversal), order.amount, day);
 }
 
@@ -257,7 +258,7 @@ fn transfer_record(
     });
 }
 
-/// The payer of a transfer was debited.
+/// Records the debit of a transfer's payer.
 pub(crate) fn transfer_sent(state: &mut State, transfer: &Transfer) {
     let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
     transfer_record(state, CdrKind::TransferOut, id, (payer, payee), amount, "");
@@ -266,7 +267,7 @@ pub(crate) fn transfer_sent(state: &mut State, transfer: &Transfer) {
     }
 }
 
-/// The payee of a transfer was credited.
+/// Records the credit to a transfer's payee.
 pub(crate) fn transfer_credited(state: &mut State, id: TransferId, (payer, payee): (Msisdn, Msisdn), amount: Money) {
     transfer_record(state, CdrKind::TransferIn, id, (payee, payer), amount, "");
     if let Some(peer) = id.province().filter(|peer| *peer != state.province) {
@@ -274,7 +275,7 @@ pub(crate) fn transfer_credited(state: &mut State, id: TransferId, (payer, payee
     }
 }
 
-/// The payee's province has answered a transfer; after a refusal the payer has the money back.
+/// Records the response of the payee's province. After a refusal, the payer has already been repaid.
 pub(crate) fn transfer_answered(state: &mut State, transfer: &Transfer, result: Result<(), Refusal>) {
     let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
     provinces::land(state, AnyId::of(id));
@@ -291,19 +292,19 @@ pub(crate) fn transfer_answered(state: &mut State, transfer: &Transfer, result: 
     }
 }
 
-/// At home: a prize is owed to its winner.
+/// Home province: records that a prize is owed to its winner.
 pub(crate) fn prize_accepted(state: &mut State, id: AwardId, serving: ProvinceId, amount: Money) {
     if serving != state.province {
         provinces::asked(state, serving, LineKind::Prize, AnyId::of(id), amount);
     }
 }
 
-/// At home: a prize is in the winner's stored value.
+/// Home province: records that a prize was credited to the winner's stored value.
 pub(crate) fn prize_in_wallet(state: &mut State, id: AwardId, msisdn: Msisdn, amount: Money) {
     cdrs::charge(state, |state| cdrs::plain(state, CdrKind::Prize, msisdn, amount).for_prize(state, id));
 }
 
-/// In the serving province: the winner's home has taken an award.
+/// Serving province: records that the winner's home province accepted an award.
 pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
     let award = state.award(id).expect("the caller has found it");
     let (sp, home, prize, tax, ours) = (award.sp, award.home, award.prize, award.tax, AnyId::of(id));
@@ -318,20 +319,20 @@ pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
     }
 }
 
-/// An SP's prize pool was funded from the custody account, or by a negative amount paid back to it.
+/// Records the funding of an SP's prize pool through the custody account; a negative `amount` is a withdrawal.
 pub(crate) fn pool_funded(state: &mut State, sp: SpId, amount: Money) {
     let kind = if amount.is_positive() { LineKind::PoolIn } else { LineKind::PoolOut };
     write::write(state, write::plain(state, Counterparty::Sp(sp), kind, None, amount.abs()));
     awaited::expect(state, Counterparty::Sp(sp), amount, None);
 }
 
-/// An agent has taken cash for a top-up.
+/// Records a cash top-up at an agent.
 pub(crate) fn cash_taken(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, agent: &str) {
     let record = cdrs::plain(state, CdrKind::TopUp, msisdn, amount).about(id);
     cash(state, Cdr { reason: agent.to_owned(), ..record }, LineKind::CashIn, AnyId::of(id), agent);
 }
 
-/// An agent has paid out the balance of a closed account.
+/// Records that an agent paid out the balance of a closed account.
 pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, amount: Money, agent: &str) {
     cash(state, cdrs::plain(state, CdrKind::PayOut, msisdn, amount), LineKind::CashOut, AnyId::of(account), agent);
 }
@@ -342,7 +343,7 @@ fn cash(state: &mut State, record: Cdr, kind: LineKind, id: AnyId, agent: &str) 
     write::write(state, line);
 }
 
-/// The bank has pushed a top-up, under its own `reference`.
+/// Records a top-up pushed by the bank under its own `reference`.
 pub(crate) fn top_up_pushed(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, reference: &str) {
     let rail = RailName::BankRealTime;
     cdrs::charge(state, |state| Cdr {
@@ -355,7 +356,7 @@ pub(crate) fn top_up_pushed(state: &mut State, id: TopUpId, msisdn: Msisdn, amou
     write::write(state, ClearingLine { theirs: reference.to_owned(), detail, ..plain });
 }
 
-/// Stored value was credited for a call about a recharge card or a bank card, done or in doubt.
+/// Records a top-up by recharge card or bank card, whose call succeeded or is in doubt.
 pub(crate) fn top_up_credited(state: &mut State, id: TopUpId, call: &Call) {
     cdrs::charge(state, |state| cdrs::plain(state, CdrKind::TopUp, call.msisdn, call.amount).about(id).through(call));
 }

@@ -1,14 +1,16 @@
-//! Accounting (计费话单, 对账, 平账, 结算, 轧账; source §5.2, §8).
+//! Accounting: CDRs, reconciliation, balancing, settlement and day-end close (计费话单, 对账, 平账, 结算, 轧账; source
+//! §5.2, §8).
 //!
 //! ```text
-//!  money moves ─▶ cdrs/   one charging record, at home ───────▶ files for billing, and their receipts
-//!             └─▶ lines/  one line for each counterparty ─┬───▶ reconciliation/ ─▶ balancing/  suspense, adjustments
-//!                         fees/ price each delivery       ├───▶ settlement/     ─▶ payouts, the custody statement
-//!  midnight ────▶ days/   the cut ─▶ K1 to K9 ────────────┴───▶ positions between provinces ─▶ certificate
+//!  money moves ─▶ cdrs/   one CDR, in the home province ──────▶ files for billing, and their receipts
+//!              └─▶ lines/  one entry per counterparty ─────┬───▶ reconciliation/ ─▶ balancing/  suspense, adjustments
+//!                          fees/ price each delivery       ├───▶ settlement/     ─▶ payouts, the custody statement
+//!  midnight ────▶ days/   the cut ─▶ K1 to K9 ────────────┴───▶ inter-province positions ─▶ certificate
 //! ```
 //!
-//! Records and lines go to the journal, numbered without a gap; the state keeps sums. What moves money is decided in `apply`.
-//! Long work (matching, rendering, the day's checks) is done by pure functions outside it, and their result is a command.
+//! CDRs and clearing entries are written to the journal with gapless numbers; the state keeps only totals. Money moves
+//! only in `apply`. Long computations (matching, rendering, day-end checks) are pure functions that run outside it and
+//! submit their results as commands. "Accounting 3.5" in comments refers to that section of `docs/ACCOUNTING.md`.
 
 pub mod alarms;
 pub mod balancing;
@@ -34,12 +36,12 @@ use self::words::words;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::books::Books;
 
-/// The journal's stream of charging records; no id has these bits.
+/// The journal stream of CDRs. The value collides with no row id.
 pub const CDRS: u64 = u64::MAX - 3;
-/// The journal's stream of closed CDR files, by file number.
+/// The journal stream of closed CDR files, indexed by file number.
 pub const CDR_FILES: u64 = u64::MAX - 4;
 
-/// The journal's stream whose only record is the certificate of `day`.
+/// Returns the journal stream whose only record is the certificate of `day`.
 #[must_use]
 pub const fn certificate_stream(day: BusinessDay) -> u64 {
     counterparty::stream(counterparty::CERTIFICATES, day.0 as u64)
@@ -56,9 +58,9 @@ pub(crate) struct AccountingRows {
     pub(crate) balancing: balancing::BalancingRows,
     pub(crate) settlements: settlement::SettlementRows,
     pub(crate) days: days::DayRows,
-    /// What accounting itself has posted, so that trade can be told from it.
+    /// Postings made by accounting itself, tracked separately to distinguish them from trade.
     pub(crate) moved: Books,
-    /// Alarms about something that happened once, the newest last.
+    /// Alarms for one-time events, oldest first.
     pub(crate) raised: Vec<Alarm>,
 }
 
@@ -67,40 +69,40 @@ words! {
     AlarmCode {
         /// A counterparty's file is overdue.
         FileMissing "file_missing",
-        /// Billing has not answered a CDR file in time.
+        /// Billing has not sent the receipt for a CDR file in time.
         CdrReceiptMissing "cdr_receipt_missing",
-        /// A file under a CDR file's name has other bytes.
+        /// An existing file has a CDR file's name but different contents.
         CdrFileDiffers "cdr_file_differs",
-        /// CDR files or papers can not be written.
+        /// CDR files or blobs cannot be written.
         DiskFailed "accounting_disk_failed",
-        /// Two leaders have computed different results of the same work.
+        /// Two leaders computed different results for the same task.
         ResultDiffers "accounting_result_differs",
-        /// More than three midnights were cut by one log entry.
+        /// One log entry cut more than three days.
         LogTimeJumped "log_time_jumped",
         /// A suspense item is older than its agreement allows.
         SuspenseOld "suspense_old",
         /// An SP's debt is older than its agreement allows.
         SpOwes "sp_owes",
-        /// A check of a day does not hold.
+        /// A day-end check failed.
         CloseFailed "close_failed",
         /// Two provinces disagree on a day.
         ClearingDiffers "clearing_differs",
-        /// This province had booked an event that the asked province never had.
+        /// This province booked an event that the responding province does not have.
         ClearingWithoutEvent "clearing_without_event",
-        /// This province owes the others more than the cap.
+        /// This province's net debt to the others exceeds the cap.
         ProvinceExposed "province_exposed",
-        /// The custody account and what is due do not cover client money.
+        /// The custody balance plus current receivables does not cover client money.
         CustodyShort "custody_short",
     }
 }
 
-/// Something that the finance desk has to look at.
+/// A condition that needs the attention of finance staff.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alarm {
-    /// Its cause.
+    /// The cause.
     pub code: AlarmCode,
-    /// Ids, names and figures of what it concerns.
+    /// Ids, names and figures that identify the subject.
     pub about: String,
-    /// Log time from which on it holds.
+    /// Log time at which the condition began.
     pub since: LogTime,
 }

@@ -8,37 +8,37 @@ use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::orders::ReversalReason;
 
-/// What another province has said beside a message.
+/// Accounting data attached to an inter-province message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Note {
-    /// What a payment buys, for its charging records (accounting 1.1).
+    /// The product details of a payment, for its CDRs (accounting 1.1).
     Goods(PaymentId, Goods),
     /// Tax that was withheld from a prize, in fen.
     Tax(AwardId, Money),
-    /// The days of the asked province's lines (accounting 2).
+    /// The days of the responding province's clearing entries (accounting 2).
     Days(ClearingDays),
 }
 
-/// The days under which the asked province has written its lines; `None` where it has no such line.
+/// The days under which the responding province wrote its clearing entries; `None` if it has no such entry.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClearingDays {
-    /// Of the payment's `purchase` line. Every answer about a payment names it, since the answer that would have may be lost.
+    /// Day of the payment's `purchase` entry. Every response about a payment repeats it, since the first may be lost.
     pub purchase: Option<BusinessDay>,
-    /// Of the reversal, refund, transfer or prize that was asked for.
+    /// Day of the requested reversal, refund, transfer or prize.
     pub event: Option<BusinessDay>,
 }
 
-/// Known while one command is applied, and no longer.
+/// Context that is valid only while one command is applied.
 #[derive(Debug, Default)]
 pub(crate) struct CommandNotes {
-    /// Of a payment whose order is not in its table as it stands.
+    /// Product details of a payment whose order cannot be read from the order table.
     pub(crate) goods: Option<(PaymentId, Goods)>,
     pub(crate) tax: Option<(AwardId, Money)>,
     pub(crate) days: ClearingDays,
-    /// Of a reversal that has just begun.
+    /// Reason for a reversal that has just started.
     pub(crate) reason: Option<(PaymentId, ReversalReason)>,
-    /// The UPP's number of an order that is not kept yet.
+    /// The UPP's number for an order that is not stored yet.
     pub(crate) upp: Option<UppNumber>,
-    /// The UPP's number of the reversal or refund that it asks for.
+    /// The UPP's number for the reversal or refund that it requested.
     pub(crate) upp_event: Option<UppNumber>,
 }

@@ -1,4 +1,5 @@
-//! Postings that accounting makes itself. They are counted a second time, so that what holds for trade can still be checked.
+//! Ledger postings made by accounting itself. They are also totalled separately, so that trade invariants remain
+//! checkable.
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::lines::write;
@@ -10,20 +11,20 @@ use crate::state::State;
 use crate::state::journal::PostingReason;
 
 impl State {
-    /// Balance of an account other than a wallet, in fen: positive in debit.
+    /// Returns the balance of a non-wallet account, in fen; debit is positive.
     #[must_use]
     pub fn balance(&self, account: LedgerAccount) -> i128 {
         self.books.balance(account)
     }
 
-    /// The same without what settlements, shares, parkings and adjustments have moved.
+    /// Returns the balance in fen, excluding settlements, revenue shares, suspense postings and adjustments.
     #[must_use]
     pub fn traded(&self, account: LedgerAccount) -> i128 {
         self.books.balance(account) - self.accounting.moved.balance(account)
     }
 }
 
-/// Debits one account and credits another; a negative amount goes the other way, and zero posts nothing.
+/// Debits one account and credits another. A negative amount reverses the direction; zero posts nothing.
 pub(crate) fn post(
     state: &mut State,
     reason: PostingReason,
@@ -37,7 +38,7 @@ pub(crate) fn post(
     }
 }
 
-/// Notes for a counterparty's next settlement that its `account` was debited outside of its lines.
+/// Carries a debit of `account` that has no clearing entry forward to the counterparty's next settlement.
 pub(crate) fn carry(state: &mut State, counterparty: &Counterparty, account: LedgerAccount, debit: Money) {
     if counterparty.is_settled() {
         let party = write::party_mut(state, counterparty);

@@ -1,4 +1,4 @@
-//! Writing one line.
+//! Construction and appending of audit records.
 
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -14,7 +14,7 @@ use crate::state::outcome::Outcome;
 /// China's offset from UTC, in ms.
 const CHINA_MS: u64 = 28_800_000;
 
-/// A line, but for its outcome and its place.
+/// An audit record without its outcome and sequence number.
 #[derive(Default)]
 pub(crate) struct Line {
     pub(crate) act: String,
@@ -46,7 +46,7 @@ pub(crate) enum LineOutcome<'a> {
     Looked,
 }
 
-/// Appends the line of a command's result, and hands the result back.
+/// Appends the audit record for a command's result, and returns the result.
 pub(crate) fn record(state: &mut State, line: Line, result: Result<Outcome, Refusal>) -> Result<Outcome, Refusal> {
     let (mut line, outcome) = match result {
         Err(refusal) | Ok(Outcome::Refused(refusal)) => {
@@ -79,28 +79,28 @@ pub(crate) fn append(state: &mut State, mut line: Line, outcome: LineOutcome<'_>
     };
     line.about.extend(line.customer.map(|customer| state.audit_name_of(customer)));
     let number = state.audit_tree().size() + 1;
-    let mut whole = json!({
+    let mut object = json!({
         "about": line.about, "act": line.act, "after": line.after,
         "at": state.now.plus_ms(CHINA_MS).to_string().replace('Z', "+08:00"),
         "before": line.before, "code": code, "log_index": state.index, "n": number, "outcome": outcome,
         "province": state.province.to_string(), "reason": Some(line.reason).filter(|reason| !reason.is_empty()),
         "second": line.second, "who": line.who, "work_order": null,
     });
-    // The order of keys would follow a Cargo feature otherwise.
-    whole.sort_all_objects();
-    let line = whole.to_string();
+    // Key order would otherwise depend on a Cargo feature.
+    object.sort_all_objects();
+    let line = object.to_string();
     state.audit.tree.push(tree::leaf(line.as_bytes()));
     state.entry.record(None, JournalBody::Audited { number, line });
 }
 
 impl State {
-    /// The tree over all lines.
+    /// Returns the Merkle tree of all audit records.
     #[must_use]
     pub fn audit_tree(&self) -> &Tree {
         &self.audit.tree
     }
 
-    /// A subscriber as lines name them: the masked number, and a keyed digest to search by.
+    /// Returns a subscriber's identifier in audit records: the masked number, and a keyed digest for searching.
     #[must_use]
     pub fn audit_name_of(&self, msisdn: Msisdn) -> String {
         let Some(salt) = self.audit.salt else { return msisdn.masked() };

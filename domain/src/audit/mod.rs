@@ -1,5 +1,5 @@
-//! The audit log (审计日志): one line of canonical JSON for each act, written in the log entry of the act itself. Lines go to
-//! the journal; the state keeps the Merkle tree over them.
+//! The audit log (审计日志): one canonical JSON record per audited action, written in the same log entry as the action.
+//! Records go to the journal; the state keeps their Merkle tree.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,49 +15,49 @@ pub mod witness;
 
 use tree::Tree;
 
-/// The journal's stream of lines; no SP has these bits.
+/// The journal stream of audit records. The value collides with no SP id.
 pub const LINES: u64 = u64::MAX - 1;
-/// The journal's stream of checkpoints.
+/// The journal stream of checkpoints.
 pub const CHECKPOINTS: u64 = u64::MAX - 2;
-/// `who` of a caller that has proved nothing; no person can have this name.
+/// The `who` of an unauthenticated caller. It is not a valid staff user name.
 pub const UNKNOWN: &str = "?";
-/// Acts that begin like this are events of a node, which nobody asks for: `node.start`, `node.stop`.
+/// Prefix of the actions that are node events rather than requests: `node.start`, `node.stop`.
 pub const NODE_EVENT: &str = "node.";
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct AuditRows {
     tree: Tree,
-    /// Key of subscribers' digests; never exported.
+    /// Key for subscriber digests; never exported.
     pub(crate) salt: Option<u128>,
     /// The newest checkpoint, with its number.
     checkpoint: Option<(u64, Checkpoint)>,
-    /// Trees of the provinces that this one is a witness of.
+    /// Trees of the provinces that this province witnesses.
     witnessed: Table<ProvinceId, Tree, 32>,
     /// Certificates of the keys that have signed a debit. Never removed: they are part of the evidence.
     signers: Table<(ProvinceId, [u8; 32]), String, 32>,
 }
 
-/// A signed head of the own tree.
+/// A signed tree head of this province's audit log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
-    /// Lines that it covers.
+    /// Number of audit records covered.
     pub size: u64,
     /// The signed note, with its cosignatures.
     pub note: String,
-    /// Verifier keys of its signatures, the province's own first.
+    /// Verifier keys of the signatures, starting with this province's.
     pub keys: Vec<String>,
 }
 
-/// Another province's request for a debit, as far as it is needed to verify its signature again.
+/// The parts of another province's debit request that are needed to verify its signature later.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedDebit {
-    /// The payment; its issuer is the signer.
+    /// The payment. The province that issued this id is the signer.
     pub payment: PaymentId,
     /// The order.
     pub order: OrderId,
     /// The payer.
     pub msisdn: Msisdn,
-    /// In fen.
+    /// The amount, in fen.
     pub amount: Money,
     /// The signature.
     pub signature: PeerSignature,
@@ -66,12 +66,12 @@ pub struct SignedDebit {
 /// An HTTP Message Signature of a province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerSignature {
-    /// The signer's time, in seconds since 1970.
+    /// The signer's Unix time, in seconds.
     pub created_s: u64,
-    /// SHA-256 of the body, which is not kept: it has the sealed password.
+    /// SHA-256 of the body. The body is not stored because it contains the encrypted password.
     pub content: [u8; 32],
-    /// The Ed25519 key.
+    /// The Ed25519 public key.
     pub key: [u8; 32],
-    /// 64 bytes.
+    /// The 64-byte signature.
     pub bytes: Vec<u8>,
 }

@@ -1,4 +1,4 @@
-//! Lines of what is no command: looks, refusals at a door, events of nodes.
+//! Audit records for events that are not commands: reads, requests refused by a listener, and node events.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,39 +9,39 @@ use crate::staff::{Act, Name, tokens};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Record looks and refusals at a door, which change nothing else.
+/// Command that audits reads and requests refused by a listener.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct NoteActs {
-    /// One line each.
+    /// The events; each becomes one audit record.
     pub notes: Vec<Note>,
-    /// Refusals beyond the door's bound; one line counts them.
+    /// Number of refusals beyond the listener's limit, which are summarized in one record.
     pub more: u64,
     /// Tokens that were used.
     pub used: Vec<Name>,
 }
 
-/// A look, or a refusal at a door.
+/// An audited read, refused request or node event.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Note {
-    /// Stable name of the act.
+    /// Stable name of the audit action.
     pub act: String,
     /// The caller, or [`UNKNOWN`].
     pub who: String,
-    /// Operation, row, address.
+    /// The operation, row id and client address.
     pub about: Vec<String>,
     /// The subscriber concerned.
     pub customer: Option<Msisdn>,
     /// The caller's reason; may be empty.
     pub reason: String,
-    /// Code of the refusal; `None` for a look, and for a request of a channel or a node that is let through.
+    /// The refusal code; `None` for a read, and for an admitted request from a channel or a node.
     pub refused: Option<String>,
 }
 
-pub(crate) fn note_acts(state: &mut State, ask: &NoteActs) -> Outcome {
-    let mut more = ask.more;
-    for (place, Note { act, who, about, customer, reason, refused }) in ask.notes.iter().cloned().enumerate() {
-        // A look comes alone, so it always has its line.
-        if place > 0 && !state.entry.has_room() {
+pub(crate) fn note_acts(state: &mut State, command: &NoteActs) -> Outcome {
+    let mut more = command.more;
+    for (index, Note { act, who, about, customer, reason, refused }) in command.notes.iter().cloned().enumerate() {
+        // A read is submitted alone, so it is always recorded.
+        if index > 0 && !state.entry.has_room() {
             more = more.saturating_add(1);
             continue;
         }
@@ -59,6 +59,6 @@ pub(crate) fn note_acts(state: &mut State, ask: &NoteActs) -> Outcome {
         let line = Line { act: "more".to_owned(), who: UNKNOWN.to_owned(), after: more.into(), ..Line::default() };
         append(state, line, LineOutcome::Refused("too_many_requests"));
     }
-    ask.used.iter().for_each(|token| tokens::note_use(state, *token));
+    command.used.iter().for_each(|token| tokens::note_use(state, *token));
     Outcome::Done
 }

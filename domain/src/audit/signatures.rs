@@ -1,4 +1,4 @@
-//! Evidence of who asked for a debit: the serving province's signature goes to the journal, in the entry of the payment.
+//! Non-repudiation of debits: the serving province's signature is journaled in the log entry of the payment.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,26 +13,26 @@ use crate::state::outcome::Outcome;
 pub struct DebitEvidence {
     /// The request.
     pub debit: SignedDebit,
-    /// The certificates of its key, unless the state has them.
+    /// The certificate chain of the signing key, unless the state already has it.
     pub certificates: Option<String>,
 }
 
-/// Runs the command, and keeps the signature of the request that made the payment.
-pub(crate) fn keep(state: &mut State, ask: &DebitEvidence, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
-    let is_new = state.payment(ask.debit.payment).is_none() && state.confirmation(ask.debit.payment).is_none();
+/// Runs the command and, if it creates the payment, journals the request's signature.
+pub(crate) fn keep(state: &mut State, evidence: &DebitEvidence, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
+    let is_new = state.payment(evidence.debit.payment).is_none() && state.confirmation(evidence.debit.payment).is_none();
     let outcome = run(state);
     if is_new && !matches!(outcome, Outcome::Refused(_)) {
-        state.entry.record(None, JournalBody::DebitSigned(Box::new(ask.debit.clone())));
-        if let Some((province, certificates)) = ask.debit.payment.province().zip(ask.certificates.clone()) {
+        state.entry.record(None, JournalBody::DebitSigned(Box::new(evidence.debit.clone())));
+        if let Some((province, certificates)) = evidence.debit.payment.province().zip(evidence.certificates.clone()) {
             state.entry.digest.feed(&certificates);
-            state.audit.signers.insert((province, ask.debit.signature.key), certificates);
+            state.audit.signers.insert((province, evidence.debit.signature.key), certificates);
         }
     }
     outcome
 }
 
 impl State {
-    /// The certificates of a key with which `province` has signed a debit.
+    /// Returns the certificate chain of a key with which `province` signed a debit.
     #[must_use]
     pub fn signer(&self, province: ProvinceId, key: [u8; 32]) -> Option<&str> {
         self.audit.signers.get(&(province, key)).map(String::as_str)

@@ -1,19 +1,19 @@
-//! The Merkle tree of RFC 6962 §2.1, kept as its right edge.
+//! The Merkle tree of RFC 6962 §2.1, stored as its right edge.
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-/// A SHA-256 of the tree.
+/// The SHA-256 hash of a tree node.
 pub type Hash = [u8; 32];
 
-/// An append-only tree: one hash for each bit that is set in its size.
+/// An append-only Merkle tree that stores one hash for each set bit of its size.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tree {
     size: u64,
     edge: Vec<Hash>,
 }
 
-/// The hash of a leaf.
+/// Returns the hash of a leaf.
 #[must_use]
 pub fn leaf(line: &[u8]) -> Hash {
     Sha256::new().chain_update([0]).chain_update(line).finalize().into()
@@ -24,19 +24,19 @@ fn node(left: &Hash, right: &Hash) -> Hash {
 }
 
 impl Tree {
-    /// A tree from [`Self::size`] and [`Self::edge`]; `None` when they do not fit.
+    /// Rebuilds a tree from its [`Self::size`] and [`Self::edge`]. Returns `None` if they are inconsistent.
     #[must_use]
     pub fn resume(size: u64, edge: Vec<Hash>) -> Option<Self> {
         (size < 1 << 63 && edge.len() == size.count_ones() as usize).then_some(Self { size, edge })
     }
 
-    /// Number of leaves.
+    /// Returns the number of leaves.
     #[must_use]
     pub const fn size(&self) -> u64 {
         self.size
     }
 
-    /// Roots of its perfect subtrees, largest first.
+    /// Returns the roots of the perfect subtrees, largest first.
     #[must_use]
     pub fn edge(&self) -> &[Hash] {
         &self.edge
@@ -50,7 +50,7 @@ impl Tree {
         self.size += 1;
     }
 
-    /// The Merkle tree hash.
+    /// Returns the Merkle tree hash.
     #[must_use]
     pub fn root(&self) -> Hash {
         let root = self.edge.iter().rev().copied().reduce(|right, left| node(&left, &right));
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn roots_are_those_of_certificate_transparency() {
+    fn roots_match_certificate_transparency_vectors() {
         let leaves =
             ["", "00", "10", "2021", "3031", "40414243", "5051525354555657", "606162636465666768696a6b6c6d6e6f"];
         let roots = ["6e340b9c", "fac54203", "aeb6bcfe", "d37ee418", "4e3bbb1f", "76e67dad", "ddb89be4", "5dc9da79"];

@@ -1,5 +1,5 @@
-//! Checkpoints of the own audit log, and witnessing those of other provinces. A witness keeps the edge of the other's tree and
-//! only ever appends to it, so it can cosign one history alone.
+//! Checkpoints of this province's audit log, and witnessing of other provinces' logs. A witness stores the right edge
+//! of the other tree and only appends to it, so it cannot cosign two diverging logs.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,52 +21,53 @@ pub(crate) fn record_checkpoint(state: &mut State, new: &Checkpoint) -> Outcome 
     Outcome::Done
 }
 
-/// Follow another province's tree towards a head that it claims.
+/// Command that extends the witnessed tree of another province towards a claimed tree head.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct WitnessTree {
     /// The province of the caller's certificate.
     pub province: ProvinceId,
-    /// Size of the tree before `leaves`; they are ignored unless it is the size known here.
+    /// Size of the tree before `leaves`. The leaves are ignored unless this equals the stored size.
     pub after: u64,
-    /// Hashes of the next lines.
+    /// Hashes of the next audit records.
     pub leaves: Vec<Hash>,
-    /// Size and root of the head.
+    /// Size and root of the claimed tree head.
     pub head: (u64, Hash),
 }
 
-pub(crate) fn witness_tree(state: &mut State, ask: &WitnessTree) -> Result<Outcome, Refusal> {
-    let mut tree = state.witnessed_tree(ask.province);
-    if tree.size() == ask.after {
-        ask.leaves.iter().for_each(|leaf| tree.push(*leaf));
+pub(crate) fn witness_tree(state: &mut State, command: &WitnessTree) -> Result<Outcome, Refusal> {
+    let mut tree = state.witnessed_tree(command.province);
+    if tree.size() == command.after {
+        command.leaves.iter().for_each(|leaf| tree.push(*leaf));
     }
-    if tree.size() >= ask.head.0 && (tree.size(), tree.root()) != ask.head {
+    if tree.size() >= command.head.0 && (tree.size(), tree.root()) != command.head {
         return Err(Refusal::AnotherHistory);
     }
-    state.entry.digest.feed(&(ask.province, &tree));
-    state.audit.witnessed.insert(ask.province, tree);
+    state.entry.digest.feed(&(command.province, &tree));
+    state.audit.witnessed.insert(command.province, tree);
     Ok(Outcome::Done)
 }
 
-/// Forget the tree of a province that was restored from a backup. The act's own audit line keeps its last head.
+/// Command that resets the witnessed tree of a province restored from a backup. Its audit record keeps the last tree
+/// head.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct WitnessAnew {
-    /// That province.
+    /// The restored province.
     pub province: ProvinceId,
 }
 
-pub(crate) fn witness_anew(state: &mut State, ask: &WitnessAnew) -> Outcome {
-    state.audit.witnessed.remove(&ask.province);
+pub(crate) fn witness_anew(state: &mut State, command: &WitnessAnew) -> Outcome {
+    state.audit.witnessed.remove(&command.province);
     Outcome::Done
 }
 
 impl State {
-    /// The newest checkpoint, with its number.
+    /// Returns the latest checkpoint and its number.
     #[must_use]
     pub fn audit_checkpoint(&self) -> Option<&(u64, Checkpoint)> {
         self.audit.checkpoint.as_ref()
     }
 
-    /// The tree of another province as far as it was shown here.
+    /// Returns another province's tree, as far as this province has witnessed it.
     #[must_use]
     pub fn witnessed_tree(&self, province: ProvinceId) -> Tree {
         self.audit.witnessed.get(&province).cloned().unwrap_or_default()

@@ -1,8 +1,8 @@
-//! The alarms that hold now.
+//! Computation of the active alarms.
 
 use std::collections::BTreeMap;
 
-use crate::accounting::alarms::OF_A_CODE_MAX;
+use crate::accounting::alarms::PER_CODE_MAX;
 use crate::accounting::days::DayStatus;
 use crate::accounting::days::custody::Cover;
 use crate::accounting::{Alarm, AlarmCode, Counterparty};
@@ -11,12 +11,13 @@ use crate::base::time::{BusinessDay, LogTime};
 use crate::state::State;
 
 impl State {
-    /// The alarms that hold at `now`, by cause; billing has `receipt_due_ms` for a receipt. It walks the open rows.
+    /// Returns the alarms active at `now`, sorted by cause. Scans all open rows. `receipt_due_ms` is billing's deadline
+    /// for a receipt.
     #[must_use]
     pub fn alarms(&self, now: LogTime, receipt_due_ms: u64) -> Vec<Alarm> {
         let (today, mut all) = (now.business_day(), self.accounting.raised.clone());
         let mut add = |code, found: &mut dyn Iterator<Item = (String, LogTime)>| {
-            all.extend(found.filter(|(_, since)| *since <= now).take(OF_A_CODE_MAX).map(|(about, since)| Alarm {
+            all.extend(found.filter(|(_, since)| *since <= now).take(PER_CODE_MAX).map(|(about, since)| Alarm {
                 code,
                 about,
                 since,
@@ -81,7 +82,7 @@ impl State {
         let debt: Money = self.pair_days().map(|(.., sums)| sums.due_to - sums.due_from).sum();
         let cap = self.accounting_policy().net_debit_cap.filter(|cap| debt > *cap);
         add(AlarmCode::ProvinceExposed, &mut cap.into_iter().map(|cap| (format!("{debt} > {cap}"), self.now.min(now))));
-        // The newest statement alone: an earlier shortfall is either still there, or over.
+        // Only the latest statement matters: an earlier shortfall either persists in it or is resolved.
         let newest = self
             .runs_of(&Counterparty::Custody)
             .filter(|run| run.day < self.open_day() && run.file().is_some_and(|file| file.balances.is_some()))

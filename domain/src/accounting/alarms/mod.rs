@@ -1,8 +1,8 @@
-//! Alarms (accounting 8.2). Most are read from the rows, and end when their cause does; those about something that happened once
-//! are kept for a week.
+//! Alarms (accounting 8.2). Most are derived from the tables and clear with their cause. Alarms for one-time events are
+//! stored for a week.
 
 pub mod holding;
 pub(crate) mod raised;
 
-/// Most alarms of one cause.
-const OF_A_CODE_MAX: usize = 100;
+/// Maximum number of alarms per cause.
+const PER_CODE_MAX: usize = 100;

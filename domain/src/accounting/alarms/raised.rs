@@ -1,17 +1,17 @@
-//! Alarms about something that happened once.
+//! Alarms for one-time events.
 
-use crate::accounting::alarms::OF_A_CODE_MAX;
+use crate::accounting::alarms::PER_CODE_MAX;
 use crate::accounting::{Alarm, AlarmCode};
 use crate::state::State;
 
-/// Time for which an alarm about something that happened once is shown, in ms.
+/// Retention of a one-time alarm, in ms.
 const SHOWN_MS: u64 = 7 * 86_400_000;
 
-/// Raises an alarm about something that has just happened.
+/// Raises an alarm for an event that has just occurred.
 pub(crate) fn raise(state: &mut State, code: AlarmCode, about: String) {
     let (alarm, raised) = (Alarm { code, about, since: state.now }, &mut state.accounting.raised);
     state.entry.digest.feed(&alarm);
-    if raised.iter().filter(|known| known.code == code).count() < OF_A_CODE_MAX {
+    if raised.iter().filter(|known| known.code == code).count() < PER_CODE_MAX {
         raised.push(alarm);
     }
 }

@@ -1,5 +1,5 @@
-//! Adjustments with maker and checker (accounting 4.3). Where callers are proved, the table of acts puts the proved name
-//! into `by`, so that people are compared and not words.
+//! Adjustments under maker-checker (accounting 4.3). With authentication enabled, the permission table sets `by` to the
+//! authenticated user name, so that the maker-checker rule compares real users.
 
 use std::collections::BTreeSet;
 
@@ -18,43 +18,44 @@ use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
 
-/// Decide differences (平账).
+/// Command that resolves differences (平账).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Adjust {
-    /// One to [`DECISIONS_MAX`], each about another difference.
+    /// One to [`DECISIONS_MAX`] decisions, each for a distinct difference.
     pub decisions: Vec<Decision>,
     /// The maker.
     pub by: String,
 }
 
-/// The second person's word on an adjustment, or on the undoing that waits for it.
+/// The checker's decision on an adjustment, or on its pending reversal.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DecideAdjustment {
     /// The adjustment.
     pub adjustment: AdjustmentId,
-    /// False refuses it, which its maker may do too.
+    /// `false` rejects the adjustment; the maker may also reject it.
     pub approved: bool,
     /// The checker.
     pub by: String,
 }
 
-/// Propose to undo an adjustment; it always takes a second person.
+/// Command that proposes to reverse an adjustment. It always requires a checker.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ReverseAdjustment {
-    /// The adjustment to undo.
+    /// The adjustment to reverse.
     pub adjustment: AdjustmentId,
-    /// The reason, for the record.
+    /// The reason, for the audit trail.
     pub note: String,
     /// The maker.
     pub by: String,
 }
 
 impl State {
-    /// Checks one decision, so that a list can be answered line by line.
+    /// Validates one decision, so that errors in a list can be reported per item.
     ///
     /// # Errors
-    /// In this order: [`Refusal::DifferenceNotFound`], [`Refusal::NoAgreement`] for one with money of a counterparty that has
-    /// files, [`Refusal::DifferenceOver`] (also while another decision waits), [`Refusal::WayNotPossible`].
+    /// In this order: [`Refusal::DifferenceNotFound`]; [`Refusal::NoAgreement`] for a nonzero difference with a
+    /// counterparty that sends files; [`Refusal::DifferenceOver`], also while another decision is pending;
+    /// [`Refusal::WayNotPossible`].
     pub fn check_adjusting(&self, decision: &Decision) -> Result<(), Refusal> {
         let row = self.difference(decision.difference).ok_or(Refusal::DifferenceNotFound)?;
         let is_agreed = |day| self.agreement_on(&row.counterparty, day).is_some();
@@ -68,68 +69,69 @@ impl State {
     }
 }
 
-/// Posts decisions, or has them wait for a second person.
+/// Posts the decisions, or stores them for approval by a checker.
 ///
 /// # Errors
-/// [`Refusal::WayNotPossible`] for none, or too many; what [`State::check_adjusting`] refuses of the first decision that it
-/// does; [`Refusal::DifferenceOver`] for a difference that stands twice.
-pub(crate) fn adjust(state: &mut State, ask: &Adjust) -> Result<Outcome, Refusal> {
-    if !(1..=DECISIONS_MAX).contains(&ask.decisions.len()) {
+/// [`Refusal::WayNotPossible`] for no or too many decisions; the first error of [`State::check_adjusting`];
+/// [`Refusal::DifferenceOver`] if a difference is listed twice.
+pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Refusal> {
+    if !(1..=DECISIONS_MAX).contains(&command.decisions.len()) {
         return Err(Refusal::WayNotPossible);
     }
-    ask.decisions.iter().try_for_each(|decision| state.check_adjusting(decision))?;
-    if ask.decisions.iter().map(|decision| decision.difference).collect::<BTreeSet<_>>().len() < ask.decisions.len() {
+    command.decisions.iter().try_for_each(|decision| state.check_adjusting(decision))?;
+    if command.decisions.iter().map(|decision| decision.difference).collect::<BTreeSet<_>>().len() < command.decisions.len() {
         return Err(Refusal::DifferenceOver);
     }
-    // From here it must succeed.
-    let row = new_adjustment(state, &ask.decisions, &ask.by);
-    let needs_two = ask.decisions.iter().any(|decision| {
+    // No refusal is possible after this point.
+    let row = new_adjustment(state, &command.decisions, &command.by);
+    let needs_checker = command.decisions.iter().any(|decision| {
         let counterparty = &state.difference(decision.difference).expect("just checked").counterparty;
         let from = state.terms_on(counterparty, state.open_day()).approval_from;
         decision.way.always_needs_two() || !matches!(decision.way, Way::Claim | Way::Explain) && row.fen() >= from
     });
-    if !needs_two {
+    if !needs_checker {
         return Ok(post(state, row));
     }
-    for decision in &ask.decisions {
+    for decision in &command.decisions {
         suspense::change(state, decision.difference, |difference| {
             (difference.status, difference.adjustment) = (DifferenceStatus::Proposed, Some(row.id));
         });
     }
-    Ok(keep(state, row))
+    Ok(store(state, row))
 }
 
-/// Approves or refuses an adjustment.
+/// Approves or rejects an adjustment.
 ///
 /// # Errors
-/// In this order: [`Refusal::AdjustmentNotFound`]; [`Refusal::DifferenceOver`] when a corrected file has changed one of its
-/// differences; [`Refusal::DecidedByMaker`]; [`Refusal::AdjustmentOver`]; of an undoing, [`Refusal::AdjustmentPaidOut`].
-pub(crate) fn decide_adjustment(state: &mut State, ask: &DecideAdjustment) -> Result<Outcome, Refusal> {
-    let named = state.adjustment(ask.adjustment).ok_or(Refusal::AdjustmentNotFound)?;
+/// In this order: [`Refusal::AdjustmentNotFound`]; [`Refusal::DifferenceOver`] if a corrected file has changed one of
+/// its differences; [`Refusal::DecidedByMaker`]; [`Refusal::AdjustmentOver`]; for a reversal,
+/// [`Refusal::AdjustmentPaidOut`].
+pub(crate) fn decide_adjustment(state: &mut State, command: &DecideAdjustment) -> Result<Outcome, Refusal> {
+    let named = state.adjustment(command.adjustment).ok_or(Refusal::AdjustmentNotFound)?;
     let undoing =
         named.reversal.and_then(|id| state.adjustment(id)).filter(|row| row.status == AdjustmentStatus::Proposed);
-    let row = Adjustment { decided_by: ask.by.clone(), ..undoing.unwrap_or(named).clone() };
+    let row = Adjustment { decided_by: command.by.clone(), ..undoing.unwrap_or(named).clone() };
     let is_held = |state: &State, decision: &Decision| {
         state.difference(decision.difference).is_some_and(|difference| {
             (difference.status, difference.adjustment) == (DifferenceStatus::Proposed, Some(row.id))
         })
     };
-    let stands = |(decision, _): &(Decision, Money)| {
+    let is_valid = |(decision, _): &(Decision, Money)| {
         is_held(state, decision)
             && state
                 .difference(decision.difference)
                 .is_some_and(|row| state.is_possible(row, decision.way, decision.sp))
     };
-    let waits = row.status == AdjustmentStatus::Proposed;
-    if waits && ask.approved && row.reverses.is_none() && !row.decisions.iter().all(stands) {
+    let is_pending = row.status == AdjustmentStatus::Proposed;
+    if is_pending && command.approved && row.reverses.is_none() && !row.decisions.iter().all(is_valid) {
         return Err(Refusal::DifferenceOver);
     }
-    if ask.approved && row.by.eq_ignore_ascii_case(&ask.by) {
+    if command.approved && row.by.eq_ignore_ascii_case(&command.by) {
         return Err(Refusal::DecidedByMaker);
     }
     #[cfg(feature = "mutants")]
-    if !waits
-        && ask.approved
+    if !is_pending
+        && command.approved
         && row.status == AdjustmentStatus::Posted
         && state.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice)
     {
@@ -141,18 +143,18 @@ pub(crate) fn decide_adjustment(state: &mut State, ask: &DecideAdjustment) -> Re
             crate::ledger::LedgerAccount::ChannelFees,
             item,
         );
-        return Ok(keep(state, row));
+        return Ok(store(state, row));
     }
-    if !waits {
+    if !is_pending {
         return Err(Refusal::AdjustmentOver);
     }
-    if !ask.approved {
+    if !command.approved {
         for (decision, _) in &row.decisions {
             if is_held(state, decision) {
                 suspense::change(state, decision.difference, |difference| difference.status = DifferenceStatus::Open);
             }
         }
-        return Ok(keep(state, Adjustment { status: AdjustmentStatus::Refused, ..row }));
+        return Ok(store(state, Adjustment { status: AdjustmentStatus::Refused, ..row }));
     }
     let Some(posted) = row.reverses else { return Ok(post(state, row)) };
     let undone = state.adjustment(posted).ok_or(Refusal::AdjustmentNotFound)?.clone();
@@ -160,37 +162,37 @@ pub(crate) fn decide_adjustment(state: &mut State, ask: &DecideAdjustment) -> Re
     for decided in &undone.decisions {
         ways::undo(state, posted, row.id, decided);
     }
-    keep(state, Adjustment { status: AdjustmentStatus::Reversed, ..undone });
-    Ok(keep(state, Adjustment { status: AdjustmentStatus::Posted, ..row }))
+    store(state, Adjustment { status: AdjustmentStatus::Reversed, ..undone });
+    Ok(store(state, Adjustment { status: AdjustmentStatus::Posted, ..row }))
 }
 
-/// Proposes to undo an adjustment; gives the new adjustment that would.
+/// Proposes to reverse an adjustment, and returns the new, reversing adjustment.
 ///
 /// # Errors
 /// In this order: [`Refusal::AdjustmentNotFound`], [`Refusal::AdjustmentOver`], [`Refusal::AdjustmentPaidOut`].
-pub(crate) fn reverse_adjustment(state: &mut State, ask: &ReverseAdjustment) -> Result<Outcome, Refusal> {
-    let mut posted = state.adjustment(ask.adjustment).ok_or(Refusal::AdjustmentNotFound)?.clone();
-    let is_asked =
+pub(crate) fn reverse_adjustment(state: &mut State, command: &ReverseAdjustment) -> Result<Outcome, Refusal> {
+    let mut posted = state.adjustment(command.adjustment).ok_or(Refusal::AdjustmentNotFound)?.clone();
+    let is_proposed =
         posted.reversal.and_then(|id| state.adjustment(id)).is_some_and(|row| row.status == AdjustmentStatus::Proposed);
-    if posted.status != AdjustmentStatus::Posted || posted.reverses.is_some() || is_asked {
+    if posted.status != AdjustmentStatus::Posted || posted.reverses.is_some() || is_proposed {
         return Err(Refusal::AdjustmentOver);
     }
     ways::check_undoing(state, posted.id, &posted.decisions)?;
-    // From here it must succeed.
+    // No refusal is possible after this point.
     let opposite =
-        |(decision, item): &(Decision, Money)| (Decision { note: ask.note.clone(), ..decision.clone() }, -*item);
+        |(decision, item): &(Decision, Money)| (Decision { note: command.note.clone(), ..decision.clone() }, -*item);
     let decisions = posted.decisions.iter().map(opposite).collect();
-    let row = Adjustment { decisions, reverses: Some(posted.id), ..new_adjustment(state, &[], &ask.by) };
+    let row = Adjustment { decisions, reverses: Some(posted.id), ..new_adjustment(state, &[], &command.by) };
     posted.reversal = Some(row.id);
     state.accounting.balancing.adjustments.insert(posted.id, posted);
-    Ok(keep(state, row))
+    Ok(store(state, row))
 }
 
-/// Decides a difference that a file of `day` has just spoken of, where the agreement says how.
+/// Resolves a difference just reported by the file of `day`, if the agreement has an automatic resolution for it.
 pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay) {
     let row = state.difference(id).expect("the caller has found it");
     let Some(terms) = state.agreement_on(&row.counterparty, day) else { return };
-    // What a person has touched is left to people.
+    // A difference that staff have already handled is left to staff.
     if row.status != DifferenceStatus::Open || row.adjustment.is_some() && row.claim_due.is_none() {
         return;
     }
@@ -202,7 +204,8 @@ pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay
         .map(|(_, way)| *way)
         .filter(|_| row.item.abs() <= terms.auto_max);
     let way = match (row.class, call) {
-        // It is the subscriber's money whatever its amount; but while the peer may still undo it, it would go back twice.
+        // The subscriber is owed the money regardless of amount, but a refund while the peer may still void it could
+        // pay twice.
         (Class::UndoneHere, Some((call, _))) => {
             let undoing = state.undoing_of(call.id).map(|undo| undo.phase);
             undoing.is_none_or(|phase| phase.is_final() && phase != Phase::Approved).then_some(Way::GiveBack)
@@ -223,8 +226,8 @@ pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay
     }
 }
 
-/// Writes off what the matched lines of a run differ by within the tolerance, whenever a file has changed it: the
-/// counterparty pays by its file, and nobody is to look at it. Any other difference is left alone.
+/// Writes off the total by which a run's matched lines differ within the tolerance, whenever a file changes it. The
+/// counterparty pays according to its file, and no review is needed. Does nothing for other differences.
 pub(crate) fn write_off_tolerated(state: &mut State, id: DifferenceId) {
     if state.difference(id).is_some_and(|row| row.class == Class::Matched && row.item != Money::ZERO) {
         let decision =
@@ -252,11 +255,11 @@ fn post(state: &mut State, row: Adjustment) -> Outcome {
     for (decision, _) in &row.decisions {
         ways::post(state, row.id, decision);
     }
-    keep(state, Adjustment { status: AdjustmentStatus::Posted, ..row })
+    store(state, Adjustment { status: AdjustmentStatus::Posted, ..row })
 }
 
-/// Keeps an adjustment as it stands now, in the state and in the journal.
-fn keep(state: &mut State, row: Adjustment) -> Outcome {
+/// Stores an adjustment in the state and the journal.
+fn store(state: &mut State, row: Adjustment) -> Outcome {
     let row = Adjustment { at: state.now, ..row };
     state.entry.record(None, JournalBody::Adjusted(Box::new(row.clone())));
     let id = row.id;

@@ -1,4 +1,4 @@
-//! Money that an adjustment gives back by the original channel: a subject of the rail engine.
+//! Rail engine callbacks for the refunds that adjustments make through the original channel.
 
 use crate::accounting::balancing::{CallCase, suspense};
 use crate::accounting::cdrs::write as cdrs;
@@ -15,11 +15,11 @@ use crate::sms::templates::SmsText;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// The peer has given the money back.
+/// Handles a refund that the peer approved.
 pub(crate) fn approved(state: &mut State, id: DifferenceId, call: &Call) {
     let row = state.difference(id).expect("a difference is kept while it has calls");
-    let case = CallCase { call: call.clone(), ..*row.case.clone().expect("what is given back has a call") };
-    let (order, adjustment) = (row.order, row.adjustment.expect("what is given back was decided"));
+    let case = CallCase { call: call.clone(), ..*row.case.clone().expect("a refunded difference has a call") };
+    let (order, adjustment) = (row.order, row.adjustment.expect("a refunded difference has an adjustment"));
     let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::RailClearing(call.rail));
     payment_calls::post_line(
         state,
@@ -33,14 +33,15 @@ pub(crate) fn approved(state: &mut State, id: DifferenceId, call: &Call) {
     is_back(state, &case, order, adjustment);
 }
 
-/// The peer has declined, or nobody knows: the money is an item again.
+/// Handles a declined or abandoned refund: the money returns to suspense.
 pub(crate) fn failed(state: &mut State, _: DifferenceId, call: &Call) {
     let returning = LedgerAccount::RailReturning(call.rail);
     movement::post(state, PostingReason::Settled(call.id), returning, LedgerAccount::Suspense, call.amount);
     suspense::open_doubt(state, call, call.amount);
 }
 
-/// The subscriber has the money of a reversal, a refund or a correction back: its record, its text, its payment.
+/// Completes a reversal, refund or correction that reached the subscriber: writes the CDR, queues the SMS, updates the
+/// payment.
 pub(super) fn is_back(state: &mut State, case: &CallCase, order: Option<OrderId>, adjustment: AdjustmentId) {
     let (call, amount) = (&case.call, case.call.amount);
     cdrs::charge(state, |state| match case.is_correction {
@@ -57,7 +58,7 @@ pub(super) fn is_back(state: &mut State, case: &CallCase, order: Option<OrderId>
     end_reversal(state, case);
 }
 
-/// A payment whose reversal waited for this money is reversed.
+/// Marks the payment as reversed if its reversal was waiting for this money.
 pub(super) fn end_reversal(state: &mut State, case: &CallCase) {
     if let Subject::Payment(id) = case.subject
         && !case.is_correction
@@ -68,7 +69,7 @@ pub(super) fn end_reversal(state: &mut State, case: &CallCase) {
     }
 }
 
-/// A record of type 90 or 91 about stored value, for the amount of the case's call.
+/// Builds a stored-value CDR of type 90 or 91 for the amount of the case's call.
 pub(super) fn correction(
     state: &State,
     kind: CdrKind,

@@ -1,12 +1,12 @@
-//! Balancing (平账, accounting 4): differences, the items that they hold in `suspense`, and the adjustments that end them.
+//! Balancing (平账, accounting 4): differences, their items in `suspense`, and the adjustments that resolve them.
 //!
 //! ```text
-//!  a file differs ──▶ parked ─┐                  ┌─ by the agreement, or by one person ─────────▶ decided
-//!  a call is given up ▶ doubt ─┴─▶ open item ────┴─ proposed ─▶ a second person ────────────────▶ decided ─▶ reversed by two
-//!                                   └─ a later file explains it ─▶ gone
+//!  a file differs ───▶ parked ─┐                 ┌─ automatically, or by one user ─▶ decided
+//!  a call is abandoned ▶ doubt ─┴─▶ open item ────┴─ proposed ─▶ checker ───────────▶ decided ─▶ reversed (maker-checker)
+//!                                    └─ a later file explains it ─▶ gone
 //! ```
 //!
-//! The balance of `suspense` is the sum of the items, after every command. An adjustment is always a new posting.
+//! After every command, the balance of `suspense` equals the sum of the items. An adjustment is always a new posting.
 
 pub mod adjust;
 pub(crate) mod give_back;
@@ -26,33 +26,33 @@ use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, Subject};
 
-/// Most differences that one adjustment decides.
+/// Maximum number of differences in one adjustment.
 pub const DECISIONS_MAX: usize = 500;
-/// The last day of each band of ages (账龄); the fifth band is everything older.
+/// Inclusive upper limit of each aging band (账龄), in days. The fifth band has no limit.
 pub const AGE_BANDS: [u32; 4] = [1, 3, 7, 30];
 
 words! {
-    /// How a difference is decided (accounting 4.3).
+    /// The resolution of a difference (accounting 4.3).
     Way {
-        /// A call in doubt goes where its approval or refusal would have put it.
+        /// Accepts the counterparty's outcome for a call in doubt, and posts it as if it had been the response.
         TheirWord "their_word",
-        /// 退还: back to the subscriber by the original channel.
+        /// 退还: refunds the subscriber through the original channel.
         GiveBack "give_back",
-        /// Into the subscriber's stored value, after that channel has refused.
+        /// Credits the subscriber's stored value, after the original channel has declined.
         IntoWallet "into_wallet",
-        /// 追讨: claimed from the counterparty; the difference stays open.
+        /// 追讨: claims the amount from the counterparty; the difference stays open.
         Claim "claim",
-        /// To the SP's account.
+        /// Posts the amount to the SP's account.
         SpBears "sp_bears",
-        /// 核销: written off.
+        /// 核销: writes the amount off.
         WriteOff "write_off",
-        /// Closed with a note; for differences that hold no money.
+        /// Closes a difference that holds no money, with a note.
         Explain "explain",
     }
 }
 
 impl Way {
-    /// True when it takes a second person whatever the amount.
+    /// Returns `true` if the resolution requires a checker regardless of amount.
     #[must_use]
     pub const fn always_needs_two(self) -> bool {
         matches!(self, Self::IntoWallet | Self::SpBears)
@@ -62,21 +62,21 @@ impl Way {
 words! {
     /// Life cycle of a difference.
     DifferenceStatus {
-        /// Nobody has decided it.
+        /// Not yet resolved.
         Open "open",
-        /// A decision waits for its second person.
+        /// A resolution awaits its checker.
         Proposed "proposed",
-        /// Decided.
+        /// Resolved.
         Decided "decided",
-        /// Decided, and a corrected file has changed it since.
+        /// Resolved, but since changed by a corrected file; needs review.
         ToLookAt "to_look_at",
-        /// A later file has explained it.
+        /// Explained by a later file.
         Gone "gone",
     }
 }
 
 impl DifferenceStatus {
-    /// True when nobody has to do anything about it.
+    /// Returns `true` if no further action is needed.
     #[must_use]
     pub const fn is_over(self) -> bool {
         matches!(self, Self::Decided | Self::Gone)
@@ -84,43 +84,43 @@ impl DifferenceStatus {
 }
 
 words! {
-    /// The fate of a call in doubt, by the peer's files.
+    /// The outcome of a call in doubt, according to the peer's files.
     Verdict {
-        /// No file has said anything yet.
+        /// No file has settled the question yet.
         Unknown "unknown",
-        /// Their file has it.
+        /// The peer's file lists the call.
         Done "done",
-        /// Every file that could have had it is without it.
+        /// No file that could list the call does.
         NotDone "not_done",
-        /// The peer has declined it.
+        /// The peer declined the call.
         Declined "declined",
-        /// Their file has it with another amount.
+        /// The peer's file lists the call with a different amount.
         Disputed "disputed",
     }
 }
 
-/// One side's line, as it is shown beside the other's.
+/// One side of a difference: our clearing entry or their file line.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Side {
-    /// Its number among our lines, or in their file; 0 when it has none.
+    /// Number of our clearing entry or of their file line; 0 if there is none.
     pub line: u64,
-    /// Its kind as written.
+    /// The kind, as written.
     pub kind: String,
     /// Our id as written; may be empty.
     pub our_id: String,
     /// Their id; may be empty.
     pub their_id: String,
-    /// This side's time of it.
+    /// The time recorded by this side.
     pub time: Option<LogTime>,
-    /// In fen.
+    /// The amount, in fen.
     pub amount: Money,
-    /// In fen.
+    /// The fee, in fen.
     pub fee: Money,
     /// `done`, `failed`, `open`, or a call's phase.
     pub status: String,
-    /// This side's day of it.
+    /// The business day recorded by this side.
     pub day: Option<BusinessDay>,
-    /// Why it is unreadable or rejected, or a statement's remittance text; may be empty.
+    /// The reason it is unreadable or rejected, or a statement's remittance information; may be empty.
     pub note: String,
 }
 
@@ -129,73 +129,73 @@ impl Side {
         self.status == "done"
     }
 
-    /// Its amount in fen when it is done, else zero.
+    /// Returns the amount in fen if the status is `done`, otherwise zero.
     pub(crate) fn done_amount(&self) -> Money {
         if self.is_done() { self.amount } else { Money::ZERO }
     }
 }
 
-/// The call that a difference is about. A copy: an item may stay open for longer than calls are kept.
+/// The call that a difference concerns. It is a copy, because an item may stay open after the call is pruned.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CallCase {
-    /// The call as it ended.
+    /// The call in its final state.
     pub call: Call,
-    /// The payment, prize or top-up behind it, through however many attempts to give money back.
+    /// The underlying payment, prize or top-up, preserved across refund attempts.
     pub subject: Subject,
-    /// True when what goes back was never charged by a record of ours.
+    /// `true` if the money to refund was never charged by one of our CDRs.
     pub(crate) is_correction: bool,
-    /// True while a doubt is booked as done, on their word.
+    /// `true` while a call in doubt is booked as successful on the counterparty's evidence.
     pub(crate) booked: bool,
 }
 
-/// Something that two books do not agree on (差错).
+/// A discrepancy between our books and a counterparty's (差错).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
     /// Difference id.
     pub id: DifferenceId,
-    /// The other side.
+    /// The counterparty.
     pub counterparty: Counterparty,
-    /// The day of the file that showed it, or of the call.
+    /// The day of the file that revealed the difference, or of the call.
     pub day: BusinessDay,
-    /// The run that has spoken of it last.
+    /// The last run that reported the difference.
     pub run: Option<RunId>,
-    /// Its class by that run.
+    /// The class assigned by that run.
     pub class: Class,
-    /// Changed by adjustments and by later files.
+    /// The status, changed by adjustments and by later files.
     pub status: DifferenceStatus,
-    /// Our line.
+    /// Our clearing entry.
     pub ours: Option<Box<Side>>,
-    /// Their line.
+    /// Their file line.
     pub theirs: Option<Box<Side>>,
-    /// What they have more than our books, in fen.
+    /// Their amount minus ours, in fen.
     pub fen: Money,
-    /// What it holds in `suspense` now, in fen; positive in credit.
+    /// The amount currently held in `suspense`, in fen; credit is positive.
     pub item: Money,
-    /// What was parked for it, in fen; positive in credit.
+    /// The amount posted to `suspense` by reconciliation, in fen; credit is positive.
     pub parked: Money,
-    /// Log time at which it was found.
+    /// Log time at which the difference was found.
     pub since: LogTime,
-    /// Log time of its last change.
+    /// Log time of the last change.
     pub changed_at: LogTime,
     /// The order concerned.
     pub order: Option<OrderId>,
     /// The subscriber concerned.
     pub msisdn: Option<Msisdn>,
-    /// The SP concerned, when it is one of this province.
+    /// The SP concerned, if it belongs to this province.
     pub sp: Option<SpId>,
     /// The call concerned.
     pub case: Option<Box<CallCase>>,
-    /// Of a call in doubt.
+    /// The outcome, for a call in doubt.
     pub verdict: Verdict,
-    /// The newest adjustment about it.
+    /// The latest adjustment of this difference.
     pub adjustment: Option<AdjustmentId>,
-    /// The day by which a claim is to be paid.
+    /// The due date of a claim.
     pub claim_due: Option<BusinessDay>,
-    /// The account that it is parked against.
+    /// The contra account of the suspense posting.
     pub(crate) account: Option<LedgerAccount>,
-    /// Given by matching; the same across corrected files, so that the difference keeps its id.
+    /// Key assigned by matching. It is stable across corrected files, so that the difference keeps its id.
     pub(crate) key: u128,
-    /// Calls that give its money back.
+    /// Calls that refund the money.
     pub(crate) calls: Vec<CallId>,
 }
 
@@ -204,13 +204,13 @@ impl Difference {
         self.case.as_ref().is_some_and(|case| case.booked)
     }
 
-    /// Its age on `today`, in days.
+    /// Returns the age on `today`, in days.
     #[must_use]
     pub const fn age_days(&self, today: BusinessDay) -> u32 {
         today.0.saturating_sub(self.since.business_day().0)
     }
 
-    /// The place of its age among [`AGE_BANDS`], from 0 to 4.
+    /// Returns the index of the aging band, from 0 to 4, according to [`AGE_BANDS`].
     #[must_use]
     pub fn age_band(&self, today: BusinessDay) -> usize {
         AGE_BANDS.partition_point(|last| *last < self.age_days(today))
@@ -220,27 +220,27 @@ impl Difference {
 words! {
     /// Life cycle of an adjustment.
     AdjustmentStatus {
-        /// Waits for its second person.
+        /// Awaiting its checker.
         Proposed "proposed",
-        /// In the books.
+        /// Posted to the ledger.
         Posted "posted",
-        /// Refused by the second person, or withdrawn.
+        /// Rejected by the checker, or withdrawn.
         Refused "refused",
-        /// Undone by another adjustment.
+        /// Reversed by another adjustment.
         Reversed "reversed",
     }
 }
 
-/// The decision of one difference.
+/// The resolution chosen for one difference.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Decision {
     /// The difference.
     pub difference: DifferenceId,
-    /// The way.
+    /// The resolution.
     pub way: Way,
-    /// The reason, for the record.
+    /// The reason, for the audit trail.
     pub note: String,
-    /// For `sp_bears`: the SP, when the difference names none, as with money that an SP pays in.
+    /// The SP for `sp_bears` if the difference names none, such as for money that an SP pays in.
     pub sp: Option<SpId>,
 }
 
@@ -249,24 +249,24 @@ pub struct Decision {
 pub struct Adjustment {
     /// Adjustment id.
     pub id: AdjustmentId,
-    /// Each decision with the item that it was made about, in fen.
+    /// Each decision with the amount of its suspense item, in fen.
     pub decisions: Vec<(Decision, Money)>,
-    /// `Proposed` while it waits for a second person.
+    /// The status; `Proposed` while awaiting a checker.
     pub status: AdjustmentStatus,
-    /// The adjustment that this one undoes.
+    /// The adjustment that this one reverses.
     pub reverses: Option<AdjustmentId>,
-    /// The newest adjustment that is to undo this one.
+    /// The latest adjustment proposed to reverse this one.
     pub reversal: Option<AdjustmentId>,
-    /// Its maker; empty when the agreement has decided.
+    /// The maker; empty for an automatic adjustment.
     pub by: String,
-    /// Its second person; empty without one.
+    /// The checker; empty if there is none.
     pub decided_by: String,
-    /// Log time of its last change.
+    /// Log time of the last change.
     pub at: LogTime,
 }
 
 impl Adjustment {
-    /// Sum of its items, whatever their side; in fen.
+    /// Returns the sum of the items' absolute amounts, in fen.
     #[must_use]
     pub fn fen(&self) -> Money {
         self.decisions.iter().map(|(_, item)| item.abs()).sum()
@@ -276,7 +276,7 @@ impl Adjustment {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct BalancingRows {
     pub(crate) differences: Table<DifferenceId, Difference, 16>,
-    /// Those that are not over.
+    /// Index of the differences that are not final.
     pub(crate) open: Table<DifferenceId, (), 128>,
     pub(crate) by_run: Table<(RunId, u128), DifferenceId, 64>,
     pub(crate) doubts: Table<CallId, DifferenceId, 64>,

@@ -1,4 +1,4 @@
-//! The rows of differences and their items: the one place where an item changes.
+//! Storage of differences and their suspense items. Items change only through this module.
 
 use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, Side, Verdict};
 use crate::accounting::counterparty::Counterparty;
@@ -13,7 +13,7 @@ use crate::rails::call::{Call, Phase, Subject};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// An open difference without money that says no more than this.
+/// Returns an open difference with a new id, zero amounts and no details.
 pub(crate) fn new_difference(
     state: &mut State,
     counterparty: Counterparty,
@@ -47,7 +47,7 @@ pub(crate) fn new_difference(
     }
 }
 
-/// The difference with its call, and with the order and subscriber behind that.
+/// Returns `row` with the call, order and subscriber of `case` filled in.
 pub(crate) fn about_call(state: &State, row: Difference, case: CallCase) -> Difference {
     let order = match case.subject {
         Subject::Award(award) => state.prize(award).map(|prize| prize.order),
@@ -57,7 +57,7 @@ pub(crate) fn about_call(state: &State, row: Difference, case: CallCase) -> Diff
     Difference { order, sp, msisdn: Some(case.call.msisdn), case: Some(Box::new(case)), ..row }
 }
 
-/// Adds a row; its item is in the books already.
+/// Inserts a difference whose item is already posted to the ledger.
 pub(crate) fn keep(state: &mut State, row: Difference) -> DifferenceId {
     pins::pin_difference(state, &row);
     let (id, rows) = (row.id, &mut state.accounting.balancing);
@@ -69,7 +69,7 @@ pub(crate) fn keep(state: &mut State, row: Difference) -> DifferenceId {
     id
 }
 
-/// Changes a row. What it does to the item is in the books already, or will be before the command ends.
+/// Updates a difference. The caller must post any change of the item to the ledger within the same command.
 pub(crate) fn change<R>(state: &mut State, id: DifferenceId, change: impl FnOnce(&mut Difference) -> R) -> R {
     let rows = &mut state.accounting.balancing;
     let row = rows.differences.get_mut(&id).expect("the caller has found it");
@@ -88,7 +88,7 @@ pub(crate) fn change<R>(state: &mut State, id: DifferenceId, change: impl FnOnce
     result
 }
 
-/// Brings what is parked for a difference to `credit`, by one more posting. Nobody's money moves by it.
+/// Posts the change that brings a difference's parked amount to `credit`. No subscriber balance changes.
 pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
     let row = state.difference(id).expect("the caller has found it");
     let (more, counterparty) = (credit - row.parked, row.counterparty.clone());
@@ -102,13 +102,13 @@ pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
                 DifferenceStatus::Decided
             }
             DifferenceStatus::Decided | DifferenceStatus::ToLookAt => DifferenceStatus::ToLookAt,
-            // What was proposed was proposed about another amount.
+            // A pending proposal referred to the old amount.
             _ => DifferenceStatus::Open,
         };
     });
 }
 
-/// A call that had to be done was declined or is past its bound, and its money was posted to `suspense`: `credit` fen.
+/// Opens an item for a mandatory call that was declined or timed out. `credit` (fen) is already posted to `suspense`.
 pub(crate) fn open_doubt(state: &mut State, call: &Call, credit: Money) {
     let (counterparty, day) = (Counterparty::of_rail(call.rail), call.keys.at.business_day());
     let ours = Side {
@@ -133,17 +133,17 @@ pub(crate) fn open_doubt(state: &mut State, call: &Call, credit: Money) {
     let id =
         keep(state, about_call(state, row, CallCase { call: call.clone(), subject, is_correction, booked: false }));
     state.accounting.balancing.doubts.insert(call.id, id);
-    // The files that decide it may be in already.
+    // The files that resolve it may have arrived already.
     let (_, last) = call.days_at_peer(state.terms_on(&counterparty, day).files_to_wait());
     if let Some(run) = state.run_of(&counterparty, last).map(|run| run.id) {
         take::match_anew(state, run);
     }
 }
 
-/// Checks that `suspense` is the sum of its items.
+/// Asserts that `suspense` equals the sum of its items.
 ///
 /// # Panics
-/// When it is not: the replica must not go on.
+/// Panics on a mismatch, because the replica must not continue.
 pub(crate) fn check(state: &State) {
     let (books, items) = (-state.balance(LedgerAccount::Suspense), state.accounting.balancing.items.as_fen());
     assert!(books == i128::from(items), "broken invariant: suspense is {books} fen and its items are {items}");

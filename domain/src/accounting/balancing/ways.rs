@@ -1,4 +1,4 @@
-//! The ways of deciding a difference (accounting 4.3, 4.4): when each is possible, what it posts, and how it is undone.
+//! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
 
 use crate::accounting::balancing::{
     CallCase, Decision, Difference, DifferenceStatus, Verdict, Way, give_back, suspense,
@@ -23,10 +23,10 @@ use crate::sms::templates::SmsText;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// The effect of a decision on an item of suspense.
+/// The effect of a decision on a suspense item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Move {
-    /// A call in doubt was done.
+    /// A call in doubt succeeded.
     Book,
     /// A prize in doubt was not paid.
     PayAgain,
@@ -42,7 +42,7 @@ fn move_of(state: &State, row: &Difference, way: Way, sp: Option<SpId>) -> Optio
     let case = row.case.as_deref();
     let is_doubt = row.class == Class::InDoubt && !row.is_booked();
     let is_undone = is_doubt && matches!(row.verdict, Verdict::NotDone | Verdict::Declined);
-    // Money of a subscriber's that the peer has, and that nothing of ours was given for.
+    // The peer holds a subscriber's money for which we delivered nothing.
     let is_owed_back = case.is_some_and(|case| {
         let is_back = match case.call.step {
             CallStep::Void | CallStep::Refund => is_undone,
@@ -72,36 +72,37 @@ fn move_of(state: &State, row: &Difference, way: Way, sp: Option<SpId>) -> Optio
 }
 
 impl State {
-    /// True when a difference, as it stands, can be decided this way; `sp` as in [`Decision::sp`].
+    /// Returns `true` if `way` is a valid resolution of the difference in its current state. `sp` is as in
+    /// [`Decision::sp`].
     #[must_use]
     pub fn is_possible(&self, row: &Difference, way: Way, sp: Option<SpId>) -> bool {
         move_of(self, row, way, sp).is_some()
     }
 }
 
-/// Carries out a decision that is possible.
+/// Posts a validated decision.
 pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision) {
-    let row = state.difference(decision.difference).expect("the verb has found it").clone();
-    let what = move_of(state, &row, decision.way, decision.sp).expect("the verb has checked the way");
+    let row = state.difference(decision.difference).expect("the command has found it").clone();
+    let effect = move_of(state, &row, decision.way, decision.sp).expect("the command has validated the resolution");
     let claim_due =
         BusinessDay(state.open_day().0 + u32::from(state.terms_on(&row.counterparty, row.day).suspense_days));
     suspense::change(state, row.id, |row| {
         row.adjustment = Some(id);
-        if what == Move::Claim {
+        if effect == Move::Claim {
             (row.status, row.claim_due) = (DifferenceStatus::Open, Some(claim_due));
         } else {
             (row.status, row.item) = (DifferenceStatus::Decided, Money::ZERO);
-            row.case.iter_mut().for_each(|case| case.booked |= what == Move::Book);
+            row.case.iter_mut().for_each(|case| case.booked |= effect == Move::Book);
         }
     });
     #[cfg(feature = "mutants")]
-    if what == Move::WriteOff && state.is_mutant(crate::base::mutant::Mutant::ItemClosedWithoutPosting) {
+    if effect == Move::WriteOff && state.is_mutant(crate::base::mutant::Mutant::ItemClosedWithoutPosting) {
         return;
     }
-    move_item(state, id, &row, what, row.item);
+    move_item(state, id, &row, effect, row.item);
     let Some(case) = row.case.as_deref() else { return };
     let call = &case.call;
-    match (what, case.subject) {
+    match (effect, case.subject) {
         (Move::Book, Subject::Award(award)) if call.step == CallStep::Credit => {
             payment_calls::tell_line(state, call.account, PostingReason::Adjustment(id), Vec::new(), call.amount);
             credit::prize_is_paid(state, award, call);
@@ -110,7 +111,7 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision) {
             payment_calls::tell_line(state, call.account, PostingReason::Adjustment(id), Vec::new(), call.amount);
             give_back::is_back(state, case, row.order, id);
         }
-        // A top-up in doubt was credited, with its record, when it was given up.
+        // A top-up in doubt was already credited, with its CDR, when its call was abandoned.
         (Move::Book, Subject::Payment(_)) => events::call_charged(state, call),
         (Move::PayAgain, Subject::Award(award)) => credit::prize_waits_again(state, award),
         (Move::GiveBack, _) => {
@@ -127,10 +128,10 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision) {
     }
 }
 
-/// Moves `item` out of `suspense`; a negative of it moves it back.
-fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, what: Move, item: Money) {
-    let rail = || row.case.as_ref().expect("the way was possible").call.rail;
-    let (account, party) = match what {
+/// Moves `item` out of `suspense`; the negated amount moves it back.
+fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move, item: Money) {
+    let rail = || row.case.as_ref().expect("the resolution was validated").call.rail;
+    let (account, party) = match effect {
         Move::Book => (LedgerAccount::RailClearing(rail()), Some(row.counterparty.clone())),
         Move::PayAgain => (LedgerAccount::AwardsWaiting, None),
         Move::GiveBack => (LedgerAccount::RailReturning(rail()), None),
@@ -146,7 +147,7 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, what: Move, 
 }
 
 fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: AccountId, item: Money) {
-    let case = row.case.as_deref().expect("the way was possible");
+    let case = row.case.as_deref().expect("the resolution was validated");
     let (step, kind) = if item.is_positive() {
         (Step::Credit, CdrKind::CorrectionGiven)
     } else {
@@ -162,10 +163,11 @@ fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: A
     tell::tell(state, case.call.msisdn, SmsText::Corrected { amount: item, balance });
 }
 
-/// What a posted decision has done, if it can still be undone; `taken` is what the same undoing takes from wallets before it.
+/// Returns the effect of a posted decision if it is still reversible. `taken` is the amount that earlier decisions of
+/// the same reversal debit from the wallet.
 ///
 /// # Errors
-/// [`Refusal::AdjustmentPaidOut`] once the money has left.
+/// [`Refusal::AdjustmentPaidOut`] if the money has been paid out.
 fn posted_move(
     state: &State,
     posted: AdjustmentId,
@@ -180,7 +182,7 @@ fn posted_move(
     let is_settled = |party: &Counterparty| {
         state.party(party).and_then(|party| party.last_settlement).is_some_and(|id| id.issued_at() >= at)
     };
-    let what = match decision.way {
+    let effect = match decision.way {
         Way::TheirWord if row.is_booked() && !is_settled(&row.counterparty) => Some(Move::Book),
         Way::TheirWord | Way::GiveBack => None,
         Way::IntoWallet => {
@@ -194,10 +196,10 @@ fn posted_move(
         Way::Claim => Some(Move::Claim),
         Way::Explain => Some(Move::Nothing),
     };
-    what.ok_or(Refusal::AdjustmentPaidOut)
+    effect.ok_or(Refusal::AdjustmentPaidOut)
 }
 
-/// Checks that every decision of a posted adjustment can be undone; see [`posted_move`].
+/// Checks with [`posted_move`] that every decision of a posted adjustment is reversible.
 pub(super) fn check_undoing(
     state: &State,
     posted: AdjustmentId,
@@ -214,12 +216,12 @@ pub(super) fn check_undoing(
     })
 }
 
-/// Posts the opposite of a decision of `posted` under `id`, and opens its difference again.
+/// Reverses one decision of `posted` under the adjustment `id`, and reopens its difference.
 pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, decided: &(Decision, Money)) {
-    let what = posted_move(state, posted, decided, Money::ZERO).expect("the verb has checked it");
-    let row = state.difference(decided.0.difference).expect("the verb has found it").clone();
-    let item = if what == Move::Claim { Money::ZERO } else { decided.1 };
-    move_item(state, id, &row, what, -item);
+    let effect = posted_move(state, posted, decided, Money::ZERO).expect("the command has validated it");
+    let row = state.difference(decided.0.difference).expect("the command has found it").clone();
+    let item = if effect == Move::Claim { Money::ZERO } else { decided.1 };
+    move_item(state, id, &row, effect, -item);
     suspense::change(state, row.id, |row| {
         (row.item, row.adjustment, row.claim_due) = (row.item + item, Some(id), None);
         row.status = if (row.item, row.fen) == (Money::ZERO, Money::ZERO) && item != Money::ZERO {
@@ -227,14 +229,14 @@ pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, de
         } else {
             DifferenceStatus::Open
         };
-        row.case.iter_mut().for_each(|case| case.booked &= what != Move::Book);
+        row.case.iter_mut().for_each(|case| case.booked &= effect != Move::Book);
     });
-    if let Some(case) = row.case.as_deref().filter(|_| what == Move::Book) {
+    if let Some(case) = row.case.as_deref().filter(|_| effect == Move::Book) {
         unbook(state, id, &row, case);
     }
 }
 
-/// A record is never changed: the one that `their_word` wrote is answered by a correction.
+/// Writes a correction that offsets the CDR written by `their_word`, since CDRs are immutable.
 fn unbook(state: &mut State, id: AdjustmentId, row: &Difference, case: &CallCase) {
     let kind = match (case.call.step.takes(), case.subject) {
         (true, Subject::Payment(_)) => CdrKind::CorrectionGiven,

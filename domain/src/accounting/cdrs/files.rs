@@ -1,4 +1,4 @@
-//! Where CDR files end (accounting 1.4), and what is recorded of them afterwards.
+//! Closing of CDR files (accounting 1.4), and their status afterwards.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,37 +11,37 @@ use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
 
 impl State {
-    /// Number of the last charging record; 0 before the first.
+    /// Returns the number of the last CDR, or 0 if there is none.
     #[must_use]
     pub fn last_cdr(&self) -> u64 {
         self.accounting.cdrs.last
     }
 
-    /// Number of the last closed CDR file; 0 before the first.
+    /// Returns the number of the last closed CDR file, or 0 if there is none.
     #[must_use]
     pub fn last_cdr_file(&self) -> u64 {
         self.accounting.cdrs.last_file.0
     }
 
-    /// Number of the last CDR file that was pushed to billing.
+    /// Returns the number of the last CDR file pushed to billing.
     #[must_use]
     pub fn last_cdr_file_pushed(&self) -> u64 {
         self.accounting.cdrs.pushed
     }
 
-    /// A CDR file of the last 400 days.
+    /// Returns a CDR file of the last 400 days.
     #[must_use]
     pub fn cdr_file(&self, number: u64) -> Option<&CdrFileRow> {
         self.accounting.cdrs.files.get(&number)
     }
 
-    /// The CDR files behind number `after`, ascending.
+    /// Returns the CDR files with numbers greater than `after`, in ascending order.
     pub fn cdr_files_after(&self, after: u64) -> impl Iterator<Item = &CdrFileRow> {
         self.accounting.cdrs.files.iter_from(after.saturating_add(1)).map(|(_, row)| row)
     }
 }
 
-/// Log time at which the open file ends by its age.
+/// Returns the log time at which the open file reaches its age limit.
 pub(crate) fn file_due(state: &State) -> Option<LogTime> {
     let (rows, policy) = (&state.accounting.cdrs, state.accounting_policy());
     match rows.open {
@@ -51,7 +51,7 @@ pub(crate) fn file_due(state: &State) -> Option<LogTime> {
     }
 }
 
-/// Ends the open file when it is full.
+/// Closes the open file if it is full.
 pub(crate) fn end_if_full(state: &mut State) {
     let (records, policy) = (state.accounting.cdrs.last - state.accounting.cdrs.filed, state.accounting_policy());
     if records >= u64::from(policy.records_max) {
@@ -61,7 +61,7 @@ pub(crate) fn end_if_full(state: &mut State) {
     }
 }
 
-/// Ends the open file, also an empty one.
+/// Closes the open file, even if it is empty, and returns its number.
 pub(crate) fn end_file(state: &mut State, reason: EndReason) -> u64 {
     let rows = &mut state.accounting.cdrs;
     let number = rows.last_file.0 + 1;
@@ -88,10 +88,10 @@ pub(crate) fn end_file(state: &mut State, reason: EndReason) -> u64 {
     number
 }
 
-/// Ends the open CDR file now.
+/// Closes the open CDR file on request.
 ///
 /// # Errors
-/// [`Refusal::CdrFileNotFound`] at the national platform, which writes none.
+/// [`Refusal::CdrFileNotFound`] on the national platform, which writes no CDR files.
 pub(crate) fn close_by_hand(state: &mut State) -> Result<Outcome, Refusal> {
     if state.province.is_national() {
         return Err(Refusal::CdrFileNotFound);
@@ -99,25 +99,25 @@ pub(crate) fn close_by_hand(state: &mut State) -> Result<Outcome, Refusal> {
     Ok(Outcome::CdrFile(end_file(state, EndReason::ByHand)))
 }
 
-/// What the leader has done with CDR files.
+/// Command that records the leader's progress with CDR files.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordCdrFiles {
-    /// Files that it has rendered, by number.
+    /// The rendered files, by number.
     pub rendered: Vec<(u64, Rendered)>,
-    /// Number of the last file that billing has acknowledged by HTTP; 0 says nothing.
+    /// Number of the last file that billing acknowledged by HTTP; 0 means no update.
     pub pushed: u64,
 }
 
-/// Harmless when repeated. The first digest of a file stands; another one raises an alarm.
-pub(crate) fn record_files(state: &mut State, told: &RecordCdrFiles) -> Outcome {
-    state.entry.digest.feed(told);
-    for &(number, rendered) in &told.rendered {
+/// Records the progress; idempotent. The first digest of a file is kept, and a different one raises an alarm.
+pub(crate) fn record_files(state: &mut State, command: &RecordCdrFiles) -> Outcome {
+    state.entry.digest.feed(command);
+    for &(number, rendered) in &command.rendered {
         let Some(row) = state.accounting.cdrs.files.get_mut(&number) else { continue };
         if *row.rendered.get_or_insert(rendered) != rendered {
             alarms::raised::raise(state, AlarmCode::ResultDiffers, format!("CDR file {number}"));
         }
     }
     let rows = &mut state.accounting.cdrs;
-    rows.pushed = rows.pushed.max(told.pushed.min(rows.last_file.0));
+    rows.pushed = rows.pushed.max(command.pushed.min(rows.last_file.0));
     Outcome::Done
 }

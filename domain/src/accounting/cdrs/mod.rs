@@ -1,6 +1,6 @@
-//! Charging records (话单, CDR; accounting 1): one for each event that charges or pays a subscriber, written in the subscriber's
-//! home province by the command that moves the money. Where a file ends is decided in the log, so every replica renders the
-//! same files.
+//! Charging data records (话单, CDR; accounting 1): one per event that charges or pays a subscriber, written in the
+//! home province by the command that moves the money. File boundaries are decided in the log, so every replica renders
+//! identical files.
 
 pub mod files;
 pub mod receipt;
@@ -22,23 +22,23 @@ use crate::orders::Channel;
 use crate::products::Application;
 use crate::rails::funding::Billing;
 
-/// Most bytes of one record in a file, with its line feed.
+/// Maximum size of one record in a file, in bytes, including the line feed.
 pub const RECORD_BYTES_MAX: usize = 512;
-/// The layout version of files that end now.
+/// The layout version of newly closed files.
 pub const LAYOUT: u16 = 1;
 
 words! {
-    /// The event of a charging record; its word is the type's two digits (accounting 1.1).
+    /// The event type of a CDR. Its name is the two-digit type code (accounting 1.1).
     CdrKind {
-        /// 扣费: money was taken for a purchase.
+        /// 扣费: a purchase was charged.
         Charge "10",
-        /// 冲正: it is back as if it had never been, whole or the part that was not charged.
+        /// 冲正: a charge was reversed, in full or for the unused part.
         Reversal "20",
         /// 转帐退回: the payee's side refused a transfer.
         TransferReturned "21",
-        /// 退款: a refund is back with the subscriber.
+        /// 退款: a refund reached the subscriber.
         Refund "30",
-        /// 派奖: the winner's account has a prize.
+        /// 派奖: a prize was credited to the winner.
         Prize "40",
         /// 转出: a transfer was debited.
         TransferOut "50",
@@ -50,25 +50,25 @@ words! {
         PayOut "70",
         /// 免费: an order of price 0 was delivered.
         Free "80",
-        /// 调账: an adjustment took money.
+        /// 调账: an adjustment debited the subscriber.
         CorrectionTaken "90",
-        /// 调账: an adjustment gave money.
+        /// 调账: an adjustment credited the subscriber.
         CorrectionGiven "91",
     }
 }
 
 impl CdrKind {
-    /// True when the subscriber has less money afterwards.
+    /// Returns `true` if the event debits the subscriber.
     #[must_use]
     pub const fn takes(self) -> bool {
         matches!(self, Self::Charge | Self::TransferOut | Self::PayOut | Self::CorrectionTaken)
     }
 }
 
-/// Where the money of a record comes from or goes to.
+/// The source or destination of a CDR's money.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Source {
-    /// Stored value that is kept here.
+    /// Stored value held by this platform.
     Wallet,
     /// Cash at an agent.
     Agent,
@@ -77,7 +77,7 @@ pub enum Source {
 }
 
 impl Source {
-    /// Its word in a file.
+    /// Returns the name used in CDR files.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -88,14 +88,14 @@ impl Source {
     }
 }
 
-/// What a payment buys, and how it was ordered.
+/// The product and order details of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Goods {
     /// The seller.
     pub sp: SpId,
     /// The product.
     pub product: ProductId,
-    /// Number of pieces.
+    /// Number of units.
     pub quantity: u32,
     /// The application that the product is sold under.
     pub application: Application,
@@ -107,14 +107,14 @@ pub struct Goods {
     pub location: ProvinceId,
 }
 
-/// A charging record (accounting 1.2). Its time and day are those of its journal record.
+/// A charging data record (accounting 1.2). Its time and day are those of its journal record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cdr {
-    /// From 1 on without a gap, for the province.
+    /// Gapless sequence number within the province, from 1.
     pub number: u64,
-    /// The event.
+    /// The event type.
     pub kind: CdrKind,
-    /// Log time at which the order, transfer or top-up was taken.
+    /// Log time at which the order, transfer or top-up was accepted.
     pub asked_at: LogTime,
     /// The subscriber whose money moved.
     pub msisdn: Msisdn,
@@ -124,36 +124,36 @@ pub struct Cdr {
     pub account: AccountKind,
     /// The other side of the movement.
     pub source: Source,
-    /// In fen; never negative.
+    /// The amount, in fen; never negative.
     pub amount: Money,
     /// Tax withheld from a prize, in fen.
     pub tax: Money,
     /// The order.
     pub order: Option<OrderId>,
-    /// The payment; it stands in exactly one record of type 10.
+    /// The payment. Its id appears in exactly one record of type 10.
     pub payment: Option<PaymentId>,
     /// The reversal, refund, transfer, top-up, prize or adjustment.
     pub event: Option<AnyId>,
-    /// `None` when nothing was bought, or the serving province did not say what.
+    /// Product details; `None` if nothing was bought or the serving province did not send them.
     pub goods: Option<Goods>,
-    /// True for an order of the UPP.
+    /// `true` for a UPP order.
     pub of_upp: bool,
-    /// The province that took the order or the request.
+    /// The province that accepted the order or request.
     pub serving: ProvinceId,
     /// Billing mode of a phone bill.
     pub billing: Option<Billing>,
     /// The call that moved the money.
     pub call: Option<CallId>,
-    /// What the ISMP or the bank calls it; may be empty.
+    /// The ISMP's or the bank's reference; may be empty.
     pub reference: String,
-    /// The UPP's order number, or the bank's of a pushed top-up; may be empty.
+    /// The UPP's order number, or the bank's number for a pushed top-up; may be empty.
     pub outside: String,
-    /// Why it was reversed, returned or corrected; the agent of cash; may be empty.
+    /// The reason for a reversal, return or correction, or the agent of a cash top-up; may be empty.
     pub reason: String,
 }
 
 impl Cdr {
-    /// Change of the ledger's `wallets` by this record, in fen (accounting 1.2).
+    /// Returns this record's effect on the ledger account `wallets`, in fen (accounting 1.2).
     #[must_use]
     pub fn wallet_change(&self) -> Money {
         match self {
@@ -166,52 +166,52 @@ impl Cdr {
 }
 
 words! {
-    /// Why a file ended; its word is the number of 3GPP TS 32.297.
+    /// The reason a file was closed. Its name is the code from 3GPP TS 32.297.
     EndReason {
         /// The day was cut.
         DayCut "0",
-        /// It has its size.
+        /// The size limit was reached.
         Size "1",
-        /// It was open for too long.
+        /// The age limit was reached.
         Age "2",
-        /// It has its number of records.
+        /// The record limit was reached.
         Records "3",
-        /// Somebody asked for it.
+        /// A staff user requested it.
         ByHand "4",
-        /// Another layout came into force.
+        /// The layout version changed.
         Layout "5",
     }
 }
 
-/// A closed file: all that its header says (accounting 1.3).
+/// The header fields of a closed CDR file (accounting 1.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CdrFile {
-    /// From 1 on without a gap, never reset.
+    /// Gapless sequence number from 1; never reset.
     pub number: u64,
-    /// The province that writes it.
+    /// The province that writes the file.
     pub province: ProvinceId,
-    /// The day of all its records.
+    /// The business day of all records in the file.
     pub day: BusinessDay,
-    /// Number of its first record; of the next record when it is empty.
+    /// Number of the first record, or of the next record if the file is empty.
     pub first: u64,
-    /// Number of its records.
+    /// The record count.
     pub records: u64,
     /// The header's closing reason, numbered as in 3GPP TS 32.297.
     pub reason: EndReason,
-    /// Log times of its first and last record; `None` when it is empty.
+    /// Log times of the first and last record; `None` if the file is empty.
     pub times: Option<(LogTime, LogTime)>,
     /// The version of the renderer.
     pub layout: u16,
 }
 
 impl CdrFile {
-    /// Number of its last record; one less than `first` when it is empty.
+    /// Returns the number of the last record; `first - 1` if the file is empty.
     #[must_use]
     pub const fn last(&self) -> u64 {
         self.first + self.records - 1
     }
 
-    /// Its name, which sorts by number: `CDR-44-20261123-0000000057.txt`.
+    /// Returns the file name, which sorts by number: `CDR-44-20261123-0000000057.txt`.
     #[must_use]
     pub fn name(&self) -> String {
         format!("CDR-{}-{}-{:010}.txt", self.province, self.day.to_string().replace('-', ""), self.number)
@@ -221,34 +221,34 @@ impl CdrFile {
 /// Digest and size of a rendered file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rendered {
-    /// SHA-256 of all its bytes.
+    /// SHA-256 of the whole file.
     pub sha256: [u8; 32],
-    /// Its length in bytes.
+    /// File size, in bytes.
     pub bytes: u64,
 }
 
-/// Billing's answer to a file (回执): records accepted and rejected.
+/// Billing's receipt for a file (回执).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
-    /// Records accepted.
+    /// Number of records accepted.
     pub accepted: u64,
     /// Numbers of the rejected records, ascending, each with its difference.
     pub rejected: Vec<(u64, DifferenceId)>,
-    /// Log time at which it was recorded.
+    /// Log time at which the receipt was recorded.
     pub at: LogTime,
     pub(crate) digest: u128,
 }
 
-/// A file's row; kept for 400 days. The journal has the file for longer.
+/// The table row of a CDR file. It is retained for 400 days; the journal keeps the file longer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CdrFileRow {
-    /// Its header.
+    /// The header fields.
     pub file: CdrFile,
-    /// Log time at which it ended.
+    /// Log time at which the file was closed.
     pub closed_at: LogTime,
-    /// `None` until the leader has rendered it.
+    /// Digest and size; `None` until the leader has rendered the file.
     pub rendered: Option<Rendered>,
-    /// `None` until billing has answered.
+    /// Billing's receipt; `None` until it arrives.
     pub receipt: Option<Receipt>,
 }
 
@@ -256,18 +256,18 @@ pub struct CdrFileRow {
 pub(crate) struct CdrRows {
     /// Number of the last record.
     pub(crate) last: u64,
-    /// What stored value holds by all records and its opening balance, in fen.
+    /// Total stored value according to the opening balance and all CDRs, in fen.
     pub(crate) wallets: i128,
     /// Number of the last record that is in a closed file.
     pub(crate) filed: u64,
     /// Log times of the first and last record of the open file.
     pub(crate) open: Option<(LogTime, LogTime)>,
-    /// Number of the last file, and when it ended.
+    /// Number and closing time of the last file.
     pub(crate) last_file: (u64, LogTime),
     /// Number of the last file that billing's collector has acknowledged by HTTP.
     pub(crate) pushed: u64,
     pub(crate) files: Table<u64, CdrFileRow, 32>,
-    /// What other provinces' payments buy; kept as long as the payment.
+    /// Product details of other provinces' payments; retained as long as the payment.
     pub(crate) goods: Table<PaymentId, Goods, 64>,
     /// Tax on other provinces' prizes, in fen.
     pub(crate) taxes: Table<AwardId, Money, 64>,

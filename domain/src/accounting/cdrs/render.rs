@@ -1,5 +1,5 @@
-//! Renders CDR files (accounting 1.2, 1.3). A file is sent again by rendering it again, years later too: so a layout's renderer
-//! is never changed, and another layout is another version.
+//! Rendering of CDR files (accounting 1.2, 1.3). Files are resent by rendering them again, even years later, so the
+//! output of a layout version must never change. A new format needs a new version.
 
 use sha2::{Digest, Sha256};
 
@@ -10,24 +10,24 @@ use crate::base::time::{LogTime, push_digits};
 use crate::number_plan::visibility::Scope;
 use crate::rails::funding::Billing;
 
-/// Most bytes of the peer's reference, and of the outside number, as they are written.
-const GIVEN_BYTES_MAX: usize = 64;
+/// Maximum size of the peer's reference and of the external number after escaping, in bytes.
+const EXTERNAL_BYTES_MAX: usize = 64;
 
-/// A file that can not be rendered from the records given.
+/// An error from rendering a CDR file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RenderError {
-    /// A newer program has ended the file.
+    /// The file was closed by a newer release with an unknown layout.
     #[error("layout version {0} of CDR files is not known to this program")]
     Layout(u16),
-    /// The records that were given are not the file's, in their order.
+    /// The record with this number was not supplied in sequence.
     #[error("charging record {0} is missing")]
     Missing(u64),
 }
 
-/// The bytes of `file`, from its records with their log times.
+/// Renders `file` from its records and their log times.
 ///
 /// # Errors
-/// See [`RenderError`].
+/// [`RenderError::Layout`] for an unknown layout version; [`RenderError::Missing`] if a record is missing.
 pub fn render<'a>(
     file: &CdrFile,
     records: impl IntoIterator<Item = (LogTime, &'a Cdr)>,
@@ -39,40 +39,40 @@ pub fn render<'a>(
     renderer.finish().map(|(bytes, _)| bytes)
 }
 
-/// Renders a file record by record, so that nobody has to hold them all.
+/// An incremental CDR file renderer, which avoids holding all records in memory.
 #[derive(Debug)]
 pub struct Renderer {
     file: CdrFile,
-    out: Line,
-    /// Number of the record that has to come next.
+    out: FieldWriter,
+    /// Number of the next expected record.
     next: u64,
-    /// Sums in fen.
+    /// Debit and credit totals, in fen.
     taken: u64,
     given: u64,
 }
 
 impl Renderer {
-    /// Writes the header.
+    /// Creates a renderer and writes the header.
     ///
     /// # Errors
-    /// [`RenderError::Layout`].
+    /// [`RenderError::Layout`] for an unknown layout version.
     pub fn new(file: CdrFile) -> Result<Self, RenderError> {
         if file.layout != 1 {
             return Err(RenderError::Layout(file.layout));
         }
-        let mut out = Line(Vec::with_capacity(256 * (file.records as usize + 1)));
+        let mut out = FieldWriter(Vec::with_capacity(256 * (file.records as usize + 1)));
         out.0.extend_from_slice(b"H|MPSS-CDR|1");
         out.province(file.province).number(file.number).day(file.day.start());
-        out.number(file.first).number(file.last()).number(file.records).word(file.reason.name());
+        out.number(file.first).number(file.last()).number(file.records).field(file.reason.name());
         match file.times {
             Some((first, last)) => out.time(first).time(last),
-            None => out.word("").word(""),
+            None => out.field("").field(""),
         };
         out.0.extend_from_slice(b"|28\n");
         Ok(Self { file, out, next: file.first, taken: 0, given: 0 })
     }
 
-    /// Writes the next record, with its log time; any other is passed over.
+    /// Writes the next record, logged at `at`. Records out of sequence are skipped.
     pub fn record(&mut self, at: LogTime, cdr: &Cdr) {
         if cdr.number == self.next && self.next <= self.file.last() {
             self.next += 1;
@@ -81,19 +81,19 @@ impl Renderer {
         }
     }
 
-    /// Writes the trailer, and gives the bytes with their digest.
+    /// Writes the trailer, and returns the bytes with their digest.
     ///
     /// # Errors
-    /// [`RenderError::Missing`].
+    /// [`RenderError::Missing`] if a record was not written.
     pub fn finish(mut self) -> Result<(Vec<u8>, Rendered), RenderError> {
         if self.next <= self.file.last() {
             return Err(RenderError::Missing(self.next));
         }
-        // The digest in the trailer and that of the whole file share all their work but the last line.
+        // The trailer's digest covers a prefix of the file, so the whole-file digest reuses its hash state.
         let (hash, trailer) = (Sha256::new_with_prefix(&self.out.0), self.out.0.len());
         let digest = hex::encode(hash.clone().finalize());
         self.out.0.push(b'T');
-        self.out.number(self.file.records).number(self.taken).number(self.given).word(&digest).0.push(b'\n');
+        self.out.number(self.file.records).number(self.taken).number(self.given).field(&digest).0.push(b'\n');
         let bytes = self.out.0;
         let sha256 = hash.chain_update(&bytes[trailer..]).finalize().into();
         let rendered = Rendered { sha256, bytes: bytes.len() as u64 };
@@ -102,75 +102,75 @@ impl Renderer {
 }
 
 impl Rendered {
-    /// Digest and size of `bytes`.
+    /// Returns the digest and size of `bytes`.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         Self { sha256: Sha256::digest(bytes).into(), bytes: bytes.len() as u64 }
     }
 }
 
-/// Appends fields, each behind its `|`. Without `format!`, which would take most of the time.
+/// A buffer that appends fields, each preceded by `|`. It avoids `format!`, which would dominate the run time.
 #[derive(Debug)]
-struct Line(Vec<u8>);
+struct FieldWriter(Vec<u8>);
 
-impl Line {
+impl FieldWriter {
     fn record(&mut self, at: LogTime, cdr: &Cdr) {
         let begin = self.0.len();
         self.0.push(b'C');
-        self.number(cdr.number).word(cdr.kind.name()).day(at).time(at).time(cdr.asked_at).number(cdr.msisdn.number());
+        self.number(cdr.number).field(cdr.kind.name()).day(at).time(at).time(cdr.asked_at).number(cdr.msisdn.number());
         self.maybe(cdr.other, |line, other| line.number(other.number()));
-        self.word(match cdr.account {
+        self.field(match cdr.account {
             AccountKind::Communication => "1",
             AccountKind::StoredValue => "2",
             AccountKind::Bank => "3",
         });
-        self.word(cdr.source.name()).number(cdr.amount.as_fen().unsigned_abs()).number(cdr.tax.as_fen().unsigned_abs());
+        self.field(cdr.source.name()).number(cdr.amount.as_fen().unsigned_abs()).number(cdr.tax.as_fen().unsigned_abs());
         let goods = cdr.goods;
         self.id(cdr.order.map(AnyId::of)).id(cdr.payment.map(AnyId::of)).id(cdr.event);
         self.id(goods.map(|goods| AnyId::of(goods.sp))).id(goods.map(|goods| AnyId::of(goods.product)));
         self.maybe(goods, |line, goods| line.number(goods.quantity.into()));
-        self.word(goods.map_or("", |goods| goods.application.name()));
-        self.word(match goods.map(|goods| goods.scope) {
+        self.field(goods.map_or("", |goods| goods.application.name()));
+        self.field(match goods.map(|goods| goods.scope) {
             Some(Scope::Local) => "L",
             Some(Scope::Roaming) => "R",
             Some(Scope::National) => "N",
             None if cdr.of_upp => "U",
             None => "",
         });
-        // Where the buyer was is known from the order alone; everything else is asked for where it is served.
+        // Only the order has the buyer's location. For events without an order, it is the serving province.
         let location = goods.map(|goods| goods.location).or(cdr.order.is_none().then_some(cdr.serving));
-        self.province(cdr.serving).maybe(location, Self::province).word(goods.map_or("", |goods| goods.channel.name()));
-        self.word(cdr.billing.map_or("", |billing| if billing == Billing::Prepaid { "0" } else { "1" }));
-        self.id(cdr.call.map(AnyId::of)).given(&cdr.reference, GIVEN_BYTES_MAX).given(&cdr.outside, GIVEN_BYTES_MAX);
-        let room = (RECORD_BYTES_MAX - 2).saturating_sub(self.0.len() - begin);
-        self.given(&cdr.reason, room).0.push(b'\n');
+        self.province(cdr.serving).maybe(location, Self::province).field(goods.map_or("", |goods| goods.channel.name()));
+        self.field(cdr.billing.map_or("", |billing| if billing == Billing::Prepaid { "0" } else { "1" }));
+        self.id(cdr.call.map(AnyId::of)).escaped(&cdr.reference, EXTERNAL_BYTES_MAX).escaped(&cdr.outside, EXTERNAL_BYTES_MAX);
+        let capacity = (RECORD_BYTES_MAX - 2).saturating_sub(self.0.len() - begin);
+        self.escaped(&cdr.reason, capacity).0.push(b'\n');
     }
 
-    fn word(&mut self, word: &str) -> &mut Self {
+    fn field(&mut self, field: &str) -> &mut Self {
         self.0.push(b'|');
-        self.0.extend_from_slice(word.as_bytes());
+        self.0.extend_from_slice(field.as_bytes());
         self
     }
 
     fn maybe<T>(&mut self, value: Option<T>, write: impl FnOnce(&mut Self, T) -> &mut Self) -> &mut Self {
         match value {
             Some(value) => write(self, value),
-            None => self.word(""),
+            None => self.field(""),
         }
     }
 
     fn number(&mut self, number: u64) -> &mut Self {
-        push_digits(&mut self.word("").0, number, number.checked_ilog10().unwrap_or(0) as usize + 1);
+        push_digits(&mut self.field("").0, number, number.checked_ilog10().unwrap_or(0) as usize + 1);
         self
     }
 
     fn province(&mut self, province: ProvinceId) -> &mut Self {
-        push_digits(&mut self.word("").0, province.code().into(), 2);
+        push_digits(&mut self.field("").0, province.code().into(), 2);
         self
     }
 
     fn id(&mut self, id: Option<AnyId>) -> &mut Self {
-        self.word("");
+        self.field("");
         if let Some(id) = id {
             id.push_to(&mut self.0);
         }
@@ -178,19 +178,19 @@ impl Line {
     }
 
     fn day(&mut self, at: LogTime) -> &mut Self {
-        push_digits(&mut self.word("").0, at.digits_in_china() / 1_000_000, 8);
+        push_digits(&mut self.field("").0, at.digits_in_china() / 1_000_000, 8);
         self
     }
 
     fn time(&mut self, at: LogTime) -> &mut Self {
-        push_digits(&mut self.word("").0, at.digits_in_china(), 14);
+        push_digits(&mut self.field("").0, at.digits_in_china(), 14);
         self.0.extend_from_slice(b"+0800");
         self
     }
 
-    /// What others gave us, in ASCII, cut behind the last character that fits into `room` bytes.
-    fn given(&mut self, text: &str, room: usize) -> &mut Self {
-        let end = self.word("").0.len() + room;
+    /// Appends an external string, escaped to ASCII and truncated to `capacity` bytes at a character boundary.
+    fn escaped(&mut self, text: &str, capacity: usize) -> &mut Self {
+        let end = self.field("").0.len() + capacity;
         for letter in text.chars() {
             let before = self.0.len();
             for byte in letter.encode_utf8(&mut [0; 4]).bytes() {

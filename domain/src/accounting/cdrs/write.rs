@@ -1,4 +1,4 @@
-//! Writes charging records: the one place where they are numbered.
+//! Construction and writing of CDRs. CDR numbers are assigned only here.
 
 use crate::accounting::cdrs::{Cdr, CdrKind, Goods, Source, files};
 use crate::accounts::AccountKind;
@@ -11,7 +11,7 @@ use crate::state::State;
 use crate::state::journal::JournalBody;
 
 impl State {
-    /// What an order taken here buys, as its charging records name it.
+    /// Returns the product details for the CDRs of an order accepted by this province.
     #[must_use]
     pub fn goods_of(&self, order: &Order) -> Option<Goods> {
         let &Order { sp, quantity, channel, scope, location, .. } = order;
@@ -20,7 +20,7 @@ impl State {
     }
 }
 
-/// A record about stored value that says no more than this.
+/// Returns a stored-value CDR with all optional fields empty.
 pub(crate) fn plain(state: &State, kind: CdrKind, msisdn: Msisdn, amount: Money) -> Cdr {
     Cdr {
         number: 0,
@@ -47,13 +47,13 @@ pub(crate) fn plain(state: &State, kind: CdrKind, msisdn: Msisdn, amount: Money)
 }
 
 impl Cdr {
-    /// The record for a transfer, a top-up or a prize: asked for when and where its id was issued.
+    /// Sets the transfer, top-up or prize, and derives the request time and serving province from its id.
     pub(crate) fn about(self, id: impl IssuedId) -> Self {
         let serving = id.province().unwrap_or(self.serving);
         Self { event: Some(AnyId::of(id)), asked_at: id.issued_at(), serving, ..self }
     }
 
-    /// The record for a payment, or for its reversal or refund.
+    /// Fills in the details of a payment, or of its reversal or refund.
     pub(crate) fn for_payment(mut self, state: &State, id: PaymentId) -> Self {
         let notes = &state.entry.notes;
         (self.payment, self.asked_at) = (Some(id), id.issued_at());
@@ -78,7 +78,7 @@ impl Cdr {
         self
     }
 
-    /// The record for a prize, with the tax that was withheld from it.
+    /// Fills in the details of a prize, including the withheld tax.
     pub(crate) fn for_prize(self, state: &State, id: AwardId) -> Self {
         let noted = state.entry.notes.tax.filter(|(award, _)| *award == id).map(|(_, tax)| tax);
         let tax =
@@ -88,12 +88,12 @@ impl Cdr {
         Self { tax: tax.unwrap_or_default(), order, goods, ..self.about(id) }
     }
 
-    /// The record for money that a call has moved into or out of stored value.
+    /// Fills in the call that moved money into or out of stored value.
     pub(crate) fn through(self, call: &Call) -> Self {
         Self { source: Source::Rail(call.rail), call: Some(call.id), reference: call.reference.clone(), ..self }
     }
 
-    /// The record for money that a call has moved on an account outside.
+    /// Fills in the call and the external account on which it moved money.
     pub(crate) fn outside_by(self, state: &State, call: &Call) -> Self {
         let account = state.account(call.account).map_or(self.account, |account| account.kind);
         let billing = match state.link(call.account).map(|link| &link.means) {
@@ -104,7 +104,7 @@ impl Cdr {
     }
 }
 
-/// Writes the record that `make` gives.
+/// Numbers and journals the CDR that `make` returns.
 pub(crate) fn charge(state: &mut State, make: impl FnOnce(&State) -> Cdr) {
     let cdr = make(state);
     let rows = &mut state.accounting.cdrs;

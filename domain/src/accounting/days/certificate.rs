@@ -1,4 +1,4 @@
-//! What a day's certificate says (轧账证书, accounting 6.4). Signing it is the node's work.
+//! The payload of a day-end certificate (轧账证书, accounting 6.4). The node signs it.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,15 @@ use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::state::State;
 
-/// Corrections that a certificate names at most.
+/// Maximum number of corrections listed in a certificate.
 const CORRECTS_MAX: usize = 1_000;
 
 impl State {
-    /// The payload of the certificate of `day`, as canonical JSON; `None` unless it is the netted day whose turn it is.
+    /// Returns the certificate payload of `day` as canonical JSON, or `None` unless `day` is netted and next to be
+    /// certified.
     ///
-    /// Accounts that each SP has stand as one line, `sp_payable:*`; `books_sha256` covers them one by one. Sums since the
-    /// beginning are given as balances, so that every number is exact in any JSON library.
+    /// Per-SP accounts are aggregated, as in `sp_payable:*`; `books_sha256` covers them individually. Cumulative totals
+    /// are given as balances, so that any JSON library represents every number exactly.
     #[must_use]
     pub fn certificate_payload(&self, day: BusinessDay) -> Option<String> {
         let row = self
@@ -68,7 +69,7 @@ impl State {
             "corrects": corrects.take(CORRECTS_MAX).collect::<Vec<_>>(),
             "previous_sha256": self.accounting.days.last_certificate.map(hex::encode),
         });
-        // The order of keys would follow a Cargo feature otherwise.
+        // Key order would otherwise depend on a Cargo feature.
         payload.sort_all_objects();
         Some(payload.to_string())
     }

@@ -1,8 +1,8 @@
-//! K1 to K9 (accounting 6.2): the books at a cut against the day's records, lines and rows. A pure function of the state and the
-//! journal; it runs outside `apply`.
+//! Day-end checks K1 to K9 (accounting 6.2), which compare the ledger at a cut with the day's CDRs, clearing entries
+//! and rows. They are a pure function of the state and the journal, and run outside `apply`.
 //!
-//! K1 to K6 and K8 go by what was kept at the cut. K7 and K9 need all rows, which no cut keeps: they hold at every moment, and go
-//! by the state that they are given.
+//! K1 to K6 and K8 use the snapshot taken at the cut. K7 and K9 need all rows, which the snapshot lacks; they hold at
+//! all times, so they use the given state.
 
 use std::collections::BTreeMap;
 
@@ -23,17 +23,17 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::timer::TimerKind;
 
-/// Things that a check names at most.
-const NAMED_MAX: usize = 10;
+/// Maximum number of items listed in a check's detail.
+const LISTED_MAX: usize = 10;
 
-/// One day being checked: give it every charging record and every line that the day's entries wrote, in the journal's order.
+/// Runs the checks of one day. Pass it every CDR and clearing entry written on that day, in journal order.
 #[derive(Debug)]
 pub struct DayChecker<'a> {
     state: &'a State,
     row: &'a Day,
     books: &'a Books,
     workings: &'a Workings,
-    /// Number of the next record, and the first that came in its place.
+    /// The next expected CDR number, and the first expected number that was missing.
     next_cdr: (u64, Option<u64>),
     wallets: i128,
     rails: BTreeMap<RailName, i128>,
@@ -42,7 +42,7 @@ pub struct DayChecker<'a> {
 }
 
 impl<'a> DayChecker<'a> {
-    /// Begins; `None` for a day that is not cut, or checked already.
+    /// Creates a checker. Returns `None` if the day is not cut or has already passed its checks.
     #[must_use]
     pub fn new(state: &'a State, day: BusinessDay) -> Option<Self> {
         let row = state.day(day)?;
@@ -61,7 +61,7 @@ impl<'a> DayChecker<'a> {
         })
     }
 
-    /// The next charging record.
+    /// Adds the next CDR.
     pub fn cdr(&mut self, cdr: &Cdr) {
         if cdr.number != self.next_cdr.0 {
             self.next_cdr.1.get_or_insert(self.next_cdr.0);
@@ -70,13 +70,13 @@ impl<'a> DayChecker<'a> {
         self.wallets += i128::from(cdr.wallet_change().as_fen());
     }
 
-    /// The next line.
+    /// Adds the next clearing entry.
     pub fn line(&mut self, line: &ClearingLine) {
         self.lines.add(Tally::of(line));
         if line.counterparty.is_settled() {
             self.sums.entry(line.counterparty.key()).or_default().count(line);
         }
-        // An opening line is the balance that the first day begins with, and names no rail.
+        // An opening entry carries the initial balance of the first day and belongs to no rail.
         if let Detail::Call { rail, .. } = line.detail
             && line.ours.is_some()
         {
@@ -84,7 +84,7 @@ impl<'a> DayChecker<'a> {
         }
     }
 
-    /// The report, as a command.
+    /// Returns the command that records the report.
     #[must_use]
     pub fn finish(self) -> RecordDayCheck {
         let Self { state, row, books, workings, .. } = self;
@@ -103,21 +103,21 @@ impl<'a> DayChecker<'a> {
                 self.rails.get(&rail).unwrap_or(&0) + moved,
             )
         });
-        let flying: Vec<_> =
-            lines.in_flight.iter().take(NAMED_MAX).map(|(id, row)| format!("{id} {}", row.amount)).collect();
-        let mut provinces = judge(5, check::provinces(books, lines));
-        if provinces.ok && !flying.is_empty() {
-            provinces.detail = format!("{} in flight: {}", lines.in_flight.len(), flying.join(", "));
+        let listed: Vec<_> =
+            lines.in_flight.iter().take(LISTED_MAX).map(|(id, row)| format!("{id} {}", row.amount)).collect();
+        let mut provinces = evaluate(5, check::provinces(books, lines));
+        if provinces.ok && !listed.is_empty() {
+            provinces.detail = format!("{} in flight: {}", lines.in_flight.len(), listed.join(", "));
         }
         let checks = vec![
-            judge(1, self.turnovers()),
-            judge(2, [wallets]),
-            judge(3, rails),
-            judge(4, check::parties(books, lines).into_iter().chain(self.day_sums())),
+            evaluate(1, self.turnovers()),
+            evaluate(2, [wallets]),
+            evaluate(3, rails),
+            evaluate(4, check::parties(books, lines).into_iter().chain(self.day_sums())),
             provinces,
-            judge(6, check::items(books, workings.items, workings.under_way)),
-            judge(7, check::pools(state)),
-            judge(8, self.files()),
+            evaluate(6, check::items(books, workings.items, workings.under_way)),
+            evaluate(7, check::pools(state)),
+            evaluate(8, self.files()),
             overdue(state, row),
         ];
         let mut digest = Sha256::new();
@@ -129,7 +129,7 @@ impl<'a> DayChecker<'a> {
         }
     }
 
-    /// K1: the day's debits are its credits, and they are those of the single accounts.
+    /// K1: the day's debits equal its credits, and the per-account totals add up to the overall total.
     fn turnovers(&self) -> [Compared; 2] {
         let sums = |books: &Books| {
             books.lines().iter().fold((0, 0), |(debit, credit), line| (debit + line.debit, credit + line.credit))
@@ -143,7 +143,7 @@ impl<'a> DayChecker<'a> {
         ]
     }
 
-    /// Of K4: the sums that settlement goes by are those of the journal's lines.
+    /// Part of K4: the totals that settlement uses equal those of the journaled clearing entries.
     fn day_sums(&self) -> Vec<Compared> {
         let (rows, day) = (&self.workings.lines, self.row.cut.day);
         let net = |sums: &Sums| i128::from((sums.sales - sums.back - sums.fees).as_fen());
@@ -172,7 +172,7 @@ impl<'a> DayChecker<'a> {
             .collect()
     }
 
-    /// K8: the journal has every record of the day, and its files follow each other and hold each once.
+    /// K8: the journal has every CDR of the day, and the day's files are consecutive and contain each CDR once.
     fn files(&self) -> Vec<Compared> {
         let (cut, mut next) = (&self.row.cut, self.row.cut.cdrs.0);
         let mut all = Vec::new();
@@ -197,16 +197,16 @@ impl<'a> DayChecker<'a> {
     }
 }
 
-/// The sums when all agree, else the first that does not.
-fn judge(number: u8, compared: impl IntoIterator<Item = Compared>) -> Check {
-    let (good, bad): (Vec<_>, Vec<_>) = compared.into_iter().partition(|one| one.holds);
-    let named: Vec<_> = bad.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-    let sum = good.iter().map(|one| one.books).sum();
-    let (books, other) = bad.first().map_or((sum, sum), |first| (first.books, first.other));
-    Check { number, ok: bad.is_empty(), books, other, detail: named.join("; ") }
+/// Builds a check result, with the totals if all comparisons hold, or else the figures of the first mismatch.
+fn evaluate(number: u8, compared: impl IntoIterator<Item = Compared>) -> Check {
+    let (passed, failed): (Vec<_>, Vec<_>) = compared.into_iter().partition(|one| one.holds);
+    let named: Vec<_> = failed.iter().take(LISTED_MAX).map(ToString::to_string).collect();
+    let sum = passed.iter().map(|one| one.books).sum();
+    let (books, other) = failed.first().map_or((sum, sum), |first| (first.books, first.other));
+    Check { number, ok: failed.is_empty(), books, other, detail: named.join("; ") }
 }
 
-/// K9: what should have ended by itself before the day did, and is still open.
+/// K9: finds holds, calls and transfers that should have expired before the end of the day but are still open.
 fn overdue(state: &State, row: &Day) -> Check {
     let end = row.cut.day.next().start();
     let holds =
@@ -231,6 +231,6 @@ fn overdue(state: &State, row: &Day) -> Check {
         ok: all.is_empty(),
         books: all.len() as i128,
         other: 0,
-        detail: all[..all.len().min(NAMED_MAX)].join(", "),
+        detail: all[..all.len().min(LISTED_MAX)].join(", "),
     }
 }

@@ -1,4 +1,4 @@
-//! The steps of a day's close as commands (accounting 6.1). Each is harmless when repeated, and a day takes each once.
+//! Commands for the steps of the day-end close (accounting 6.1). Each is idempotent.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,30 +21,30 @@ use crate::state::outcome::Outcome;
 pub struct RecordDayCheck {
     /// The day.
     pub day: BusinessDay,
-    /// K1 to K9, and what the certificate says of the books.
+    /// The results of K1 to K9, and the ledger figures for the certificate.
     pub report: DayReport,
 }
 
-/// The day is checked when all checks hold; else it stays cut, and may be checked again.
+/// Records a check report. The day becomes `Checked` if all checks pass; otherwise it stays `Cut` and can be rechecked.
 ///
 /// # Errors
-/// [`Refusal::DayOpen`].
-pub(crate) fn record_check(state: &mut State, told: &RecordDayCheck) -> Result<Outcome, Refusal> {
-    let row = state.accounting.days.days.get_mut(&told.day).ok_or(Refusal::DayOpen)?;
+/// [`Refusal::DayOpen`] if the day is not cut.
+pub(crate) fn record_check(state: &mut State, command: &RecordDayCheck) -> Result<Outcome, Refusal> {
+    let row = state.accounting.days.days.get_mut(&command.day).ok_or(Refusal::DayOpen)?;
     if row.status == DayStatus::Cut {
-        state.entry.digest.feed(told);
-        row.report = Some(told.report.clone());
-        if told.report.checks.len() == 9 && told.report.checks.iter().all(|check| check.ok) {
+        state.entry.digest.feed(command);
+        row.report = Some(command.report.clone());
+        if command.report.checks.len() == 9 && command.report.checks.iter().all(|check| check.ok) {
             (row.status, row.workings) = (DayStatus::Checked, None);
         }
     }
     Ok(Outcome::Done)
 }
 
-/// At the national platform: keeps a netting. The first one of a day stands.
+/// National platform: stores a netting. Only the first netting of a day is kept.
 ///
 /// # Errors
-/// [`Refusal::DayOpen`] for a day that is not cut here; [`Refusal::DayOutOfOrder`] when a later one is netted.
+/// [`Refusal::DayOpen`] if the day is not cut here; [`Refusal::DayOutOfOrder`] if a later day is netted.
 pub(crate) fn record_netting(state: &mut State, netting: &Netting) -> Result<Outcome, Refusal> {
     state.day(netting.day).ok_or(Refusal::DayOpen)?;
     let rows = &mut state.accounting.days;
@@ -63,18 +63,18 @@ pub(crate) fn record_netting(state: &mut State, netting: &Netting) -> Result<Out
     Ok(Outcome::Done)
 }
 
-/// A province's part of a netting.
+/// Command that posts a province's part of a netting.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostPositions {
     /// The day.
     pub day: BusinessDay,
-    /// The provinces that it is netted with; none when its part comes with a later day.
+    /// The provinces netted with this one; empty if its part is deferred to a later day.
     pub peers: Vec<ProvinceId>,
-    /// Its positions with those that it had lines with.
+    /// The positions with the provinces with which it has clearing entries.
     pub positions: Vec<Position>,
 }
 
-/// The day that is to reach `status` next, when that is `day`; `None` when it has reached it already.
+/// Returns the row of `day` if it is the next to advance from status `before`, or `None` if it has already advanced.
 fn in_turn(state: &State, day: BusinessDay, before: DayStatus) -> Result<Option<&Day>, Refusal> {
     let row = state.day(day).ok_or(Refusal::DayOpen)?;
     if row.status > before {
@@ -84,35 +84,35 @@ fn in_turn(state: &State, day: BusinessDay, before: DayStatus) -> Result<Option<
     if row.status == before && is_first { Ok(Some(row)) } else { Err(Refusal::DayOutOfOrder) }
 }
 
-/// Clears `due_to` and `due_from` by the day's lines; the net goes to `settlement_account`.
+/// Clears the day's amounts from `due_to` and `due_from`, and posts the net to `settlement_account`.
 ///
 /// # Errors
-/// In this order: [`Refusal::DayOpen`]; [`Refusal::DayOutOfOrder`] unless it is checked and all earlier days are netted;
-/// [`Refusal::PositionsDiffer`] when an amount is not that of our own lines.
-pub(crate) fn post_positions(state: &mut State, told: &PostPositions) -> Result<Outcome, Refusal> {
-    if in_turn(state, told.day, DayStatus::Checked)?.is_none() {
+/// In this order: [`Refusal::DayOpen`]; [`Refusal::DayOutOfOrder`] unless the day is checked and all earlier days are
+/// netted; [`Refusal::PositionsDiffer`] if an amount disagrees with our clearing entries.
+pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Result<Outcome, Refusal> {
+    if in_turn(state, command.day, DayStatus::Checked)?.is_none() {
         return Ok(Outcome::Done);
     }
     let here = state.province;
     let mut pairs = Vec::new();
-    for peer in told.peers.iter().copied().filter(|peer| *peer != here).collect::<std::collections::BTreeSet<_>>() {
+    for peer in command.peers.iter().copied().filter(|peer| *peer != here).collect::<std::collections::BTreeSet<_>>() {
         let mut ours = PairDay::default();
         let days: Vec<_> = state
             .pair_days()
-            .filter(|(of, day, _)| *of == peer && *day <= told.day)
+            .filter(|(of, day, _)| *of == peer && *day <= command.day)
             .inspect(|(.., sums)| ours.add(sums))
             .map(|(_, day, _)| day)
             .collect();
-        let theirs = told.positions.iter().filter_map(|pair| pair.seen_by(here)).find(|(of, ..)| *of == peer);
+        let theirs = command.positions.iter().filter_map(|pair| pair.seen_by(here)).find(|(of, ..)| *of == peer);
         let (owes, is_owed) = theirs.map_or((Money::ZERO, Money::ZERO), |(_, owes, is_owed)| (owes, is_owed));
-        // Around an upgrade the two sides agree on the net alone, and a line may have come since they did.
+        // Around an upgrade, the two sides agree only on the net, and an entry may have been added since.
         if !ours.by_sums && owes - is_owed != ours.due_to - ours.due_from {
             return Err(Refusal::PositionsDiffer);
         }
         pairs.push((peer, days, (owes, is_owed), ours));
     }
-    // From here it must succeed.
-    let (reason, mut net) = (PostingReason::Positions(told.day), Money::ZERO);
+    // No refusal is possible after this point.
+    let (reason, mut net) = (PostingReason::Positions(command.day), Money::ZERO);
     for (peer, days, (owes, is_owed), ours) in pairs {
         posting::post(state, reason.clone(), LedgerAccount::DueTo(peer), LedgerAccount::SettlementAccount, owes);
         posting::post(state, reason.clone(), LedgerAccount::SettlementAccount, LedgerAccount::DueFrom(peer), is_owed);
@@ -120,49 +120,50 @@ pub(crate) fn post_positions(state: &mut State, told: &PostPositions) -> Result<
         for day in days {
             state.accounting.lines.pairs.remove(&(peer, day));
         }
-        state.accounting.days.posted_upto.insert(peer, told.day);
+        state.accounting.days.posted_upto.insert(peer, command.day);
         let rest = PairDay { due_to: ours.due_to - owes, due_from: ours.due_from - is_owed, ..PairDay::default() };
         if rest != PairDay::default() {
-            provinces::add_to_day(state, peer, told.day, rest);
+            provinces::add_to_day(state, peer, command.day, rest);
         }
     }
     awaited::expect(state, Counterparty::Province(ProvinceId::NATIONAL), net, None);
     let mut deferred: Vec<_> =
-        state.pair_days().filter(|(_, day, _)| *day <= told.day).map(|(peer, ..)| peer).collect();
+        state.pair_days().filter(|(_, day, _)| *day <= command.day).map(|(peer, ..)| peer).collect();
     deferred.dedup();
-    state.entry.digest.feed(told);
-    let row = state.accounting.days.days.get_mut(&told.day).expect("just found");
-    row.positions = told
+    state.entry.digest.feed(command);
+    let row = state.accounting.days.days.get_mut(&command.day).expect("just found");
+    row.positions = command
         .positions
         .iter()
-        .filter(|pair| pair.seen_by(here).is_some_and(|(peer, ..)| told.peers.contains(&peer)))
+        .filter(|pair| pair.seen_by(here).is_some_and(|(peer, ..)| command.peers.contains(&peer)))
         .copied()
         .collect();
     (row.status, row.deferred) = (DayStatus::Netted, deferred);
     Ok(Outcome::Done)
 }
 
-/// A day's signed certificate (轧账证书).
+/// Command that stores a day's signed certificate (轧账证书).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertifyDay {
     /// The day.
     pub day: BusinessDay,
-    /// SHA-256 of the payload, which the next certificate names.
+    /// SHA-256 of the payload, to which the next certificate refers.
     pub sha256: [u8; 32],
     /// The JWS in its general JSON serialisation.
     pub jws: String,
 }
 
-/// Keeps a certificate in the journal. It is never made anew: the first one stands.
+/// Journals a certificate. Only the first certificate of a day is kept.
 ///
 /// # Errors
-/// In this order: [`Refusal::DayOpen`]; [`Refusal::DayOutOfOrder`] unless it is netted and all earlier days are certified.
-pub(crate) fn certify_day(state: &mut State, told: &CertifyDay) -> Result<Outcome, Refusal> {
-    if in_turn(state, told.day, DayStatus::Netted)?.is_some() {
-        let row = state.accounting.days.days.get_mut(&told.day).expect("just found");
-        (row.status, row.certificate) = (DayStatus::Certified, Some(told.sha256));
-        state.accounting.days.last_certificate = Some(told.sha256);
-        state.entry.record(None, JournalBody::DayCertified(told.day, told.jws.clone()));
+/// In this order: [`Refusal::DayOpen`]; [`Refusal::DayOutOfOrder`] unless the day is netted and all earlier days are
+/// certified.
+pub(crate) fn certify_day(state: &mut State, command: &CertifyDay) -> Result<Outcome, Refusal> {
+    if in_turn(state, command.day, DayStatus::Netted)?.is_some() {
+        let row = state.accounting.days.days.get_mut(&command.day).expect("just found");
+        (row.status, row.certificate) = (DayStatus::Certified, Some(command.sha256));
+        state.accounting.days.last_certificate = Some(command.sha256);
+        state.entry.record(None, JournalBody::DayCertified(command.day, command.jws.clone()));
     }
     Ok(Outcome::Done)
 }

@@ -1,4 +1,4 @@
-//! Client money against the custody account (备付金, accounting 6.5).
+//! Coverage of client money by the custody account (备付金, accounting 6.5).
 
 use std::collections::BTreeMap;
 
@@ -11,36 +11,36 @@ use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 
-/// Receivables that a day keeps by name.
+/// Maximum number of receivables listed for a day.
 const LISTED_MAX: usize = 50;
 
 words! {
     /// The result of comparing client money with a balance.
     Cover {
-        /// It is covered.
+        /// The balance covers client money.
         Passed "passed",
         /// At least one fen is missing.
         Failed "failed",
-        /// There is no statement of the day.
+        /// There is no statement for the day.
         Unknown "unknown",
     }
 }
 
-/// Client money and its cover at a cut.
+/// Client money and its coverage at a day cut.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Custody {
-    /// By the books at the cut.
+    /// Client money according to the ledger at the cut.
     pub money: ClientMoney,
     /// Closing balance of the day's statement, in fen.
     pub balance: Option<Money>,
-    /// By the balance alone.
+    /// Coverage by the balance alone.
     pub strict: Cover,
-    /// By the balance and what is not overdue yet.
+    /// Coverage by the balance plus receivables that are not overdue.
     pub with_due: Cover,
 }
 
 impl State {
-    /// The custody figures of a day that is cut.
+    /// Returns the custody figures of a day that is cut.
     #[must_use]
     pub fn custody(&self, day: BusinessDay) -> Option<Custody> {
         let row = self.day(day)?;
@@ -57,7 +57,7 @@ impl State {
     }
 }
 
-/// Client money at a cut; `None` once its workings are dropped.
+/// Computes client money at a cut. Returns `None` once the day's snapshot is dropped.
 pub(super) fn client_money(state: &State, row: &Day) -> Option<ClientMoney> {
     let (day, books, lines) = (row.cut.day, row.books.as_ref()?, &row.workings.as_ref()?.lines);
     let (mut client, mut provinces) = (books.wallets_hold(), BTreeMap::new());
@@ -103,7 +103,7 @@ pub(super) fn client_money(state: &State, row: &Day) -> Option<ClientMoney> {
     Some(ClientMoney { client: fen(client), due, receivables })
 }
 
-/// What a counterparty was to pay by settlements at the cut of `day`: since when, by when, how much.
+/// Returns the start day, due day and amount of each settlement that a counterparty had not paid at the cut of `day`.
 fn awaited_of(state: &State, party: &Party, day: BusinessDay) -> Vec<(BusinessDay, BusinessDay, Money)> {
     let settled = state
         .settlements_of(&party.counterparty)
@@ -115,7 +115,7 @@ fn awaited_of(state: &State, party: &Party, day: BusinessDay) -> Vec<(BusinessDa
     unpaid.map(|row| (row.from_day, row.due_on, row.expected)).collect()
 }
 
-/// One receivable for what is overdue on `day`, and one for the rest; what is carried counts with the rest.
+/// Returns up to two receivables: the amount overdue on `day`, and the rest, which includes the carried amount.
 fn owed_by(
     party: &Party,
     day: BusinessDay,

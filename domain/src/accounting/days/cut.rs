@@ -1,5 +1,5 @@
-//! The day cut (日切, accounting 2): made by the first log entry at or after midnight, before its first command. No command asks
-//! for it, so none can be lost or raced.
+//! The day cut (日切, accounting 2). The first log entry at or after midnight performs it before its first command. It
+//! is not a command itself, so it cannot be lost or raced.
 
 use std::sync::Arc;
 
@@ -13,12 +13,12 @@ use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Days for which the rows of days and CDR files are kept. A clock that jumps further skips the empty days before these.
+/// Retention of day and CDR file rows, in days. After a longer clock jump, empty days older than this are skipped.
 pub(crate) const DAYS_KEPT: u32 = 400;
-/// More midnights at once raise an alarm.
+/// Maximum number of days that one log entry can cut without raising an alarm.
 const MIDNIGHTS_USUAL: u32 = 3;
 
-/// Log time at which an entry has something to end by its mere time.
+/// Returns the next log time at which the day or the open CDR file must be closed.
 pub(crate) fn next_due(state: &State) -> Option<LogTime> {
     if state.now == LogTime(0) {
         return None;
@@ -33,7 +33,7 @@ pub(crate) fn open_first_day(state: &mut State) {
     state.accounting.cdrs.last_file.1 = state.now;
 }
 
-/// Cuts every day that has ended, and ends a CDR file that is open for too long.
+/// Cuts every day that has ended, and closes the open CDR file if it has reached its age limit.
 pub(crate) fn begin_entry(state: &mut State) {
     if next_due(state).is_none_or(|due| due > state.now) {
         return;
@@ -87,7 +87,7 @@ fn cut(state: &mut State) {
     };
     state.accounting.days.days.insert(cut.day, day);
     state.entry.record(None, JournalBody::DayCut(Box::new(cut)));
-    // What takes longer with more counterparties waits for the next tick.
+    // Work that grows with the number of counterparties is deferred to the next tick.
     state.timers.insert(Timer::new(state.now, TimerKind::DayWasCut(cut.day)), ());
 }
 

@@ -1,11 +1,11 @@
-//! The accounting day (会计日) and its close (轧账; accounting 2, 6).
+//! The accounting day (会计日) and the day-end close (轧账; accounting 2, 6).
 //!
 //! ```text
 //!  open ─first entry after midnight─▶ cut ─K1 to K9─▶ checked ─positions of the national platform─▶ netted ─signed─▶ certified
 //! ```
 //!
-//! The cut keeps pointers to the books as they stand, and sums nothing. Everything after it is the leader's work beside trade,
-//! and nothing of it waits for a counterparty's file.
+//! The cut takes a copy-on-write snapshot of the ledger and computes nothing. The leader runs the later steps in the
+//! background, and none of them waits for a counterparty's file.
 
 pub mod certificate;
 pub mod checks;
@@ -30,46 +30,46 @@ use crate::ledger::books::Books;
 words! {
     /// Life cycle of a day.
     DayStatus {
-        /// Its entries are still being written.
+        /// The current day.
         Open "open",
-        /// Midnight is over; it is not checked yet, or a check does not hold.
+        /// The day has ended, but its checks have not run or have failed.
         Cut "cut",
-        /// K1 to K9 hold.
+        /// K1 to K9 passed.
         Checked "checked",
-        /// Its positions with other provinces are posted.
+        /// The inter-province positions are posted.
         Netted "netted",
-        /// Its certificate is signed.
+        /// The certificate is signed.
         Certified "certified",
     }
 }
 
-/// The journal record of a cut: the day's ranges of entries, records and files.
+/// The journal record of a cut: the day's ranges of log entries, CDRs and CDR files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DayCut {
     /// The day that has ended.
     pub day: BusinessDay,
-    /// Index of its first and last log entry; the last is below the first for a day without any.
+    /// Indexes of the first and last log entry; last is less than first if there are none.
     pub entries: (u64, u64),
-    /// Numbers of its first and last charging record, likewise.
+    /// Numbers of the first and last CDR; last is less than first if there are none.
     pub cdrs: (u64, u64),
-    /// Numbers of its first and last CDR file, likewise.
+    /// Numbers of the first and last CDR file; last is less than first if there are none.
     pub files: (u64, u64),
-    /// The state's running digest after its last entry, which covers every posting.
+    /// The state's running digest after the day's last log entry, which covers every posting.
     pub digest: u128,
 }
 
-/// One of K1 to K9 (accounting 6.2).
+/// The result of one of the checks K1 to K9 (accounting 6.2).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Check {
-    /// From 1 to 9.
+    /// The check number, from 1 to 9.
     pub number: u8,
-    /// True when it holds for every account.
+    /// `true` if the check passed for every account.
     pub ok: bool,
-    /// The figure by the books, in fen (records for K8, things overdue for K9); of the first account that fails, if any does.
+    /// The ledger figure, in fen (records for K8, overdue items for K9). On failure, that of the first failing account.
     pub books: i128,
-    /// The figure that it is compared with.
+    /// The figure that `books` is compared with.
     pub other: i128,
-    /// What fails, or what is listed; may be empty.
+    /// A list of failures or informational items; may be empty.
     pub detail: String,
 }
 
@@ -78,20 +78,20 @@ pub struct Check {
 pub struct Receivable {
     /// The party that has collected the money and not paid it in yet.
     pub counterparty: Counterparty,
-    /// In fen.
+    /// The amount, in fen.
     pub amount: Money,
-    /// The oldest day of it.
+    /// The oldest day included in the amount.
     pub since: BusinessDay,
-    /// True when its day of payment is over.
+    /// `true` if the due date has passed.
     pub overdue: bool,
 }
 
-/// Client money (备付金) at a cut, and what is on its way to cover it (accounting 6.5).
+/// Client money (备付金) at a cut, and the receivables that will cover it (accounting 6.5).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientMoney {
-    /// What we hold for others, in fen.
+    /// The amount held on behalf of others, in fen.
     pub client: Money,
-    /// Of all that is receivable, what is not overdue; in fen.
+    /// Total of the receivables that are not overdue, in fen.
     pub due: Money,
     /// The largest receivables.
     pub receivables: Vec<Receivable>,
@@ -100,33 +100,34 @@ pub struct ClientMoney {
 /// The result of checking a day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DayReport {
-    /// K1 to K9.
+    /// The results of K1 to K9.
     pub checks: Vec<Check>,
-    /// All lines that the day's entries wrote.
+    /// Tally of all clearing entries written on the day.
     pub lines: Tally,
-    /// SHA-256 of the trial balance at the cut, one `name|debit|credit` a line.
+    /// SHA-256 of the trial balance at the cut, formatted as one `name|debit|credit` per line.
     pub books_sha256: [u8; 32],
     /// Client money at the cut.
     pub client_money: ClientMoney,
 }
 
-/// What two provinces owe each other for the days up to a netting, in fen.
+/// The amounts that two provinces owe each other for the days up to a netting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
-    /// The one with the lower code.
+    /// The province with the lower code.
     pub one: ProvinceId,
-    /// The other.
+    /// The province with the higher code.
     pub other: ProvinceId,
-    /// `due_to` of the one, `due_from` of the other.
+    /// The amount that `one` owes `other`, in fen.
     pub one_owes: Money,
-    /// The reverse.
+    /// The amount that `other` owes `one`, in fen.
     pub other_owes: Money,
-    /// The first day that it covers: an earlier one than the netting's after a province was down.
+    /// The first day covered. It precedes the netting's day after a province outage.
     pub from_day: BusinessDay,
 }
 
 impl Position {
-    /// The other province, what `province` owes it and what it is owed; `None` when it is neither of the two.
+    /// Returns the peer, the amount that `province` owes it and the amount that it is owed; `None` if not part of this
+    /// pair.
     #[must_use]
     pub fn seen_by(&self, province: ProvinceId) -> Option<(ProvinceId, Money, Money)> {
         match province {
@@ -142,18 +143,18 @@ impl Position {
 pub struct Netting {
     /// The day.
     pub day: BusinessDay,
-    /// Pairs of netted provinces that had lines.
+    /// Positions of the netted pairs that have clearing entries.
     pub pairs: Vec<Position>,
     /// Provinces that are netted.
     pub netted: Vec<ProvinceId>,
-    /// Provinces that had not reported a checked day; their part comes with a later one.
+    /// Provinces that had not reported a checked day; their part is deferred to a later netting.
     pub absent: Vec<ProvinceId>,
-    /// Pairs whose lines disagree; both are held back like absent ones.
+    /// Pairs whose clearing entries disagree; both provinces are deferred like absent ones.
     pub differing: Vec<(ProvinceId, ProvinceId)>,
 }
 
 impl Netting {
-    /// What each netted province is owed by all others, in fen; negative when it owes. They sum to zero.
+    /// Returns each netted province's net receivable, in fen; negative for a net debt. The amounts sum to zero.
     #[must_use]
     pub fn nets(&self) -> Vec<(ProvinceId, Money)> {
         let net = |province| {
@@ -163,50 +164,51 @@ impl Netting {
     }
 }
 
-/// The books at a moment, by pointers.
+/// A copy-on-write snapshot of the ledger.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct BooksThen {
     pub(crate) books: Books,
     pub(crate) moved: Books,
 }
 
-/// What the checks of a day need; dropped once they hold.
+/// The inputs of a day's checks; dropped once the checks pass.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Workings {
     pub(crate) before: BooksThen,
     pub(crate) moved: Books,
-    /// Without the named days.
+    /// Clearing tables at the cut, without `named_days`.
     pub(crate) lines: LineRows,
     pub(crate) items: Money,
     pub(crate) under_way: Money,
 }
 
-/// A day that is cut; kept for 400 days, its books for 40. The journal has its certificate for longer.
+/// A day that is cut. The row is retained for 400 days and its ledger snapshot for 40; the journal keeps the
+/// certificate longer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Day {
-    /// Its bounds.
+    /// The day's ranges of log entries, CDRs and CDR files.
     pub cut: DayCut,
-    /// Log time of the entry that cut it.
+    /// Log time of the log entry that cut the day.
     pub cut_at: LogTime,
-    /// Stays `Cut` while a check fails.
+    /// The status; stays `Cut` while a check fails.
     pub status: DayStatus,
-    /// The newest result of its checks.
+    /// The latest result of the checks.
     pub report: Option<DayReport>,
-    /// This province's positions that were posted with it.
+    /// This province's positions that were posted for the day.
     pub positions: Vec<Position>,
-    /// Provinces whose lines up to it were left for a later day.
+    /// Provinces whose clearing entries up to this day were deferred to a later day.
     pub deferred: Vec<ProvinceId>,
-    /// Ids on which another province and this one have disagreed, the first thousand, each with what was done about it.
+    /// The first 1,000 events on which this province disagreed with another, each with the action taken.
     pub disagreements: Vec<(ProvinceId, String)>,
-    /// SHA-256 of its certificate's payload.
+    /// SHA-256 of the certificate's payload.
     pub certificate: Option<[u8; 32]>,
-    /// Balance of `suspense` at the cut, in fen; positive in credit.
+    /// Balance of `suspense` at the cut, in fen; credit is positive.
     pub suspense: Money,
     pub(crate) books: Option<Books>,
     pub(crate) workings: Option<std::sync::Arc<Workings>>,
 }
 
-/// The day whose entries are being written.
+/// The current accounting day.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct OpenDay {
     pub(crate) day: BusinessDay,
@@ -224,7 +226,7 @@ pub(crate) struct DayRows {
     pub(crate) posted_upto: Table<ProvinceId, BusinessDay, 32>,
     /// SHA-256 of the newest certificate's payload.
     pub(crate) last_certificate: Option<[u8; 32]>,
-    /// At the national platform.
+    /// National platform only: the nettings, by day.
     pub(crate) nettings: Table<BusinessDay, Netting, 4>,
     /// At the national platform: the last day netted for each pair, the lower code first.
     pub(crate) netted_upto: Table<(ProvinceId, ProvinceId), BusinessDay, 64>,

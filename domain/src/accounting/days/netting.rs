@@ -11,19 +11,19 @@ use crate::base::ids::ProvinceId;
 use crate::base::time::BusinessDay;
 use crate::state::State;
 
-/// What a province tells the national platform of a day.
+/// A province's report to the national platform for the netting of a day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PositionReport {
     /// The province that reports.
     pub province: ProvinceId,
-    /// True when that day and all before it are checked, or it began later.
+    /// `true` if that day and all earlier days are checked, or the province started later.
     pub is_ready: bool,
-    /// Its days with each other province that are not posted, up to that day.
+    /// Unposted totals for each peer province and day, up to that day.
     pub pairs: Vec<(ProvinceId, BusinessDay, PairDay)>,
 }
 
 impl State {
-    /// This province's report for the netting of `day`.
+    /// Returns this province's report for the netting of `day`.
     #[must_use]
     pub fn position_report(&self, day: BusinessDay) -> PositionReport {
         let is_ready =
@@ -33,21 +33,21 @@ impl State {
         PositionReport { province: self.province, is_ready, pairs }
     }
 
-    /// At the national platform: the oldest day that is cut and not netted.
+    /// National platform: returns the oldest day that is cut but not netted.
     #[must_use]
     pub fn next_to_net(&self) -> Option<BusinessDay> {
         let last = self.nettings().last().map(|netting| netting.day);
         self.days().map(|day| day.cut.day).find(|day| Some(*day) > last)
     }
 
-    /// At the national platform: the netting of `day` among `provinces`, by the reports that have come; its own is one of them.
+    /// National platform: computes the netting of `day` among `provinces` from the received reports, including its own.
     #[must_use]
     pub fn net(&self, day: BusinessDay, provinces: &[ProvinceId], reports: &[PositionReport]) -> Netting {
         let ready: BTreeMap<_, _> =
             reports.iter().filter(|report| report.is_ready).map(|report| (report.province, report)).collect();
         let (mut pairs, mut differing) = (Vec::new(), Vec::new());
-        for (&one, one_says) in &ready {
-            for (&other, other_says) in ready.range(one..).skip(1) {
+        for (&one, one_report) in &ready {
+            for (&other, other_report) in ready.range(one..).skip(1) {
                 // A province that has not posted the last netting yet still reports its days.
                 let after = self.accounting.days.netted_upto.get(&(one, other)).copied();
                 let mut from_day = None::<BusinessDay>;
@@ -63,7 +63,7 @@ impl State {
                     }
                     sum
                 };
-                let (ours, theirs) = (sum(one_says, other), sum(other_says, one));
+                let (ours, theirs) = (sum(one_report, other), sum(other_report, one));
                 let by_lines =
                     ours.by_sums || theirs.by_sums || (ours.asked, ours.asking) == (theirs.asking, theirs.asked);
                 if !by_lines || ours.due_to - ours.due_from != theirs.due_from - theirs.due_to {
@@ -85,8 +85,8 @@ impl State {
         }
     }
 
-    /// At the national platform: what `province` is to post for `day`. `None` while the day is not netted, and while a province
-    /// that was held back has not been netted since: nothing of it is signed until then.
+    /// National platform: returns the positions that `province` must post for `day`. Returns `None` until the day is
+    /// netted, or until a deferred province is included in a later netting; the province certifies nothing until then.
     #[must_use]
     pub fn positions_for(&self, province: ProvinceId, day: BusinessDay) -> Option<PostPositions> {
         let netting = self.nettings().find(|netting| netting.day >= day && netting.netted.contains(&province))?;

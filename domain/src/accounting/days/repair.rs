@@ -1,5 +1,6 @@
-//! Repair between provinces (accounting 3.6): the asked side is right. The asking province has compared its lines of a day
-//! with the asked one's, and books the difference against `suspense`, where a person finds it under the event's id.
+//! Repair of inter-province clearing (accounting 3.6). The responding province is authoritative. The requesting
+//! province compares a day's clearing entries with it and posts each mismatch to `suspense`, under the event's id, for
+//! staff to resolve.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,37 +18,38 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 
-/// Most events in one command, and most ids that a day keeps.
+/// Maximum number of events per command, and of disagreements stored per day.
 pub const REPAIRS_MAX: usize = 1_000;
 
-/// An event that only one of two provinces has a line of.
+/// An event for which only one of two provinces has a clearing entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Unpaired {
-    /// Kind of the line.
+    /// Kind of the clearing entry.
     pub kind: LineKind,
     /// The payment, reversal, refund, transfer or award; issued by this province.
     pub id: AnyId,
-    /// In fen.
+    /// The amount, in fen.
     pub amount: Money,
-    /// True when the asked province has it; false when this one has it alone.
+    /// `true` if only the responding province has the entry; `false` if only this province has it.
     pub is_theirs: bool,
 }
 
-/// What a comparison of the lines that this province asked `peer` for has found.
+/// Command that records the mismatches among the clearing entries for this province's requests to `peer`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RepairClearing {
-    /// The asked province.
+    /// The responding province.
     pub peer: ProvinceId,
     /// The day, which both have cut.
     pub day: BusinessDay,
-    /// Our tally that was compared; nothing is done when it is another by now.
+    /// Our tally at the time of the comparison. The command has no effect if the tally has changed.
     pub compared: Tally,
-    /// At most [`REPAIRS_MAX`].
+    /// The mismatches; at most [`REPAIRS_MAX`].
     pub events: Vec<Unpaired>,
 }
 
 impl State {
-    /// True while this province still waits for the answer that writes an event's line: it is waited for, not repaired.
+    /// Returns `true` while the response that writes an event's clearing entry is outstanding. Such an event is not
+    /// repaired.
     #[must_use]
     pub fn is_being_driven(&self, id: AnyId) -> bool {
         let is_reversing = |order: OrderId| {
@@ -68,27 +70,27 @@ impl State {
     }
 }
 
-/// The order of a payment id: it was issued just before it.
+/// Returns the order of a payment, whose id was issued immediately before the payment's.
 fn order_of(state: &State, id: AnyId) -> Option<&Order> {
     let payment = id.as_id::<PaymentId>()?;
     state.order(OrderId::from_bits(payment.bits().wrapping_sub(1))).filter(|order| order.payment == payment)
 }
 
-/// See [`RepairClearing`].
+/// Posts each mismatch to `suspense` and lists it in the day's disagreements.
 ///
 /// # Errors
-/// In this order: [`Refusal::DayOpen`]; [`Refusal::AmountOutOfRange`] for too many events, or an amount that none can have.
-pub(crate) fn repair_clearing(state: &mut State, told: &RepairClearing) -> Result<Outcome, Refusal> {
-    let &RepairClearing { peer, day, compared, .. } = told;
+/// In this order: [`Refusal::DayOpen`]; [`Refusal::AmountOutOfRange`] for too many events or an invalid amount.
+pub(crate) fn repair_clearing(state: &mut State, command: &RepairClearing) -> Result<Outcome, Refusal> {
+    let &RepairClearing { peer, day, compared, .. } = command;
     state.day(day).ok_or(Refusal::DayOpen)?;
-    if told.events.len() > REPAIRS_MAX || told.events.iter().any(|event| event.amount.check_request().is_err()) {
+    if command.events.len() > REPAIRS_MAX || command.events.iter().any(|event| event.amount.check_request().is_err()) {
         return Err(Refusal::AmountOutOfRange);
     }
     let is_posted = state.accounting.days.posted_upto.get(&peer).is_some_and(|posted| *posted >= day);
     if is_posted || state.pair_day(peer, day).map_or(Tally::default(), |sums| sums.asking) != compared {
         return Ok(Outcome::Done);
     }
-    for event in &told.events {
+    for event in &command.events {
         if state.is_being_driven(event.id) {
             continue;
         }
@@ -98,8 +100,8 @@ pub(crate) fn repair_clearing(state: &mut State, told: &RepairClearing) -> Resul
         let is_booked = true;
         let done =
             if is_booked { format!("parked as {}", repair(state, peer, day, event)) } else { "not booked".to_owned() };
-        let whose = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly };
-        let named = (peer, format!("{} {} {} {}: {done}", whose.name(), event.kind.name(), event.id, event.amount));
+        let class = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly };
+        let named = (peer, format!("{} {} {} {}: {done}", class.name(), event.kind.name(), event.id, event.amount));
         state.entry.digest.feed(&named);
         let list = &mut state.accounting.days.days.get_mut(&day).expect("just found").disagreements;
         if list.len() < REPAIRS_MAX && !list.contains(&named) {
@@ -119,7 +121,7 @@ fn repair(
     if is_theirs {
         provinces::line(state, peer, false, Some(day), (kind, Some(id), amount));
     } else {
-        // A line is never taken out of the journal: it is taken out of the day's sums.
+        // The journal is append-only, so the entry is only subtracted from the day's totals.
         more = -more;
         let sums = state.accounting.lines.pairs.get_or_insert_with((peer, day), PairDay::default);
         let digest = sums.asking.digest.wrapping_sub(line_digest(kind, Some(id), amount));

@@ -1,4 +1,4 @@
-//! An SP's lines with their fees and shares: a sale at the delivery, and what goes back of it.
+//! Accrual of an SP's clearing entries, fees and revenue shares on delivery, reversal and refund.
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::fees::{FeePlan, Priced, RefundFee, part_of};
@@ -15,34 +15,34 @@ use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 
 impl State {
-    /// Every fee plan of an SP, in the order of their approval.
+    /// Returns all fee plans of an SP, in order of approval.
     #[must_use]
     pub fn fee_plans(&self, sp: SpId) -> &[FeePlan] {
         self.accounting.fees.plans.get(&sp).map_or(&[], Vec::as_slice)
     }
 
-    /// The plan that prices an SP's deliveries of `day`.
+    /// Returns the plan that applies to an SP's deliveries on `day`.
     #[must_use]
     pub fn fee_plan_on(&self, sp: SpId, day: BusinessDay) -> Option<&FeePlan> {
-        in_force(self.fee_plans(sp), day).map(|(_, plan)| plan)
+        active_plan(self.fee_plans(sp), day).map(|(_, plan)| plan)
     }
 
-    /// The fee that was charged when an order was delivered, in fen.
+    /// Returns the fee charged when an order was delivered, in fen.
     #[must_use]
     pub fn fee_of(&self, order: OrderId) -> Money {
         self.accounting.fees.priced.get(&order).map_or(Money::ZERO, |priced| priced.fee)
     }
 }
 
-/// The plan with the latest beginning up to `day`; of two, the one approved last.
-fn in_force(plans: &[FeePlan], day: BusinessDay) -> Option<(usize, &FeePlan)> {
+/// Returns the plan with the latest start on or before `day`, and its index. On a tie, the last approved plan wins.
+fn active_plan(plans: &[FeePlan], day: BusinessDay) -> Option<(usize, &FeePlan)> {
     plans.iter().enumerate().filter(|(_, plan)| plan.valid_from <= day).max_by_key(|(_, plan)| plan.valid_from)
 }
 
 /// Adds a fee plan.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpNotFound`] for the seller or somebody who shares; [`Refusal::PlanInPast`];
+/// In this order: [`Refusal::SpNotFound`] for the seller or a share recipient; [`Refusal::PlanInPast`];
 /// [`Refusal::PlanUnsound`].
 pub(crate) fn set_fee_plan(state: &mut State, new: &FeePlan) -> Result<Outcome, Refusal> {
     if new.shares.iter().map(|(sp, _)| *sp).chain([new.sp]).any(|sp| state.sp(sp).is_none()) {
@@ -59,7 +59,7 @@ pub(crate) fn set_fee_plan(state: &mut State, new: &FeePlan) -> Result<Outcome, 
     Ok(Outcome::Done)
 }
 
-/// An order was delivered: prices it, and writes the sale.
+/// Computes the fee of a delivered order and writes its `sale` entry.
 pub(crate) fn sold(state: &mut State, order: &Order) {
     let (today, month) = (state.open_day(), state.open_day().month());
     let party = write::party_mut(state, &Counterparty::Sp(order.sp));
@@ -68,11 +68,11 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
     party.pending -= order.amount;
     #[cfg(feature = "mutants")]
     let today = if state.is_mutant(crate::base::mutant::Mutant::FeeByTomorrowsPlan) { today.next() } else { today };
-    let priced = in_force(state.fee_plans(order.sp), today).map(|(place, plan)| {
+    let priced = active_plan(state.fee_plans(order.sp), today).map(|(index, plan)| {
         let rule = state.terms_of(order).and_then(|terms| plan.rule_for(order.product.id, terms.application));
         Priced {
             fee: rule.map_or(Money::ZERO, |rule| rule.fee(order.amount, before)),
-            plan: place as u32,
+            plan: index as u32,
             refund_fee: rule.and_then(|rule| rule.refund_fee).unwrap_or(plan.refund_fee),
         }
     });
@@ -85,12 +85,13 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
     }
 }
 
-/// `amount` of a delivered order has gone back, by its reversal or by the refund `id`; the order's row has it already.
+/// Records that `amount` of a delivered order was reversed, or refunded by the refund `id`. `order` already reflects
+/// it.
 pub(crate) fn given_back(state: &mut State, order: &Order, kind: LineKind, id: AnyId, amount: Money) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending += amount;
     let left = if kind == LineKind::Reversal { Money::ZERO } else { order.amount - order.refunded };
     let priced = state.accounting.fees.priced.get(&order.id).copied();
-    // A reversal is as if the order had never been, whatever the plan says of refunds.
+    // A reversal always returns the whole fee, regardless of the plan's rule for refunds.
     let kept = |left: Money| match priced {
         Some(Priced { fee, refund_fee: RefundFee::Kept, .. }) if kind == LineKind::Refund => fee,
         Some(Priced { fee, .. }) => part_of(fee, left.as_fen().into(), order.amount.as_fen().into()),
@@ -104,7 +105,7 @@ pub(crate) fn given_back(state: &mut State, order: &Order, kind: LineKind, id: A
     }
 }
 
-/// Brings each SP's share from what it has of `before` to what it has of `after`.
+/// Changes each SP's revenue share from its part of `before` to its part of `after`.
 fn share(state: &mut State, order: &Order, priced: Priced, id: AnyId, (before, after): (Money, Money)) {
     let plan = &state.fee_plans(order.sp)[priced.plan as usize];
     let parts = plan.divide(before).into_iter().zip(plan.divide(after));

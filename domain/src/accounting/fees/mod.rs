@@ -1,4 +1,5 @@
-//! Fees (手续费) and revenue shares (分成) of SPs (accounting 5.1). An order is priced once, when it is delivered, in integers.
+//! Fees (手续费) and revenue shares (分成) of SPs (accounting 5.1). The fee is computed once, on delivery, in integer
+//! arithmetic.
 
 pub mod accrue;
 
@@ -11,16 +12,16 @@ use crate::base::table::Table;
 use crate::base::time::BusinessDay;
 use crate::products::Application;
 
-/// Most SPs that share in one order.
+/// Maximum number of SPs that share the revenue of one order.
 pub const SHARES_MAX: usize = 8;
-/// Most rules in one plan.
+/// Maximum number of rules in one plan.
 pub const RULES_MAX: usize = 1_000;
 const MILLION: i128 = 1_000_000;
 
-/// `amount` × `times` / `by`, half a fen and more rounded up: the one rounding rule. Nothing of it is negative.
+/// Returns `amount` × `times` / `by`, rounded half up to the fen, as all fees are. No argument may be negative.
 ///
 /// # Panics
-/// When `by` is zero, or the result is past 64 bits.
+/// Panics if `by` is zero or the result overflows 64 bits.
 #[must_use]
 pub fn part_of(amount: Money, times: i128, by: i128) -> Money {
     rounded(i128::from(amount.as_fen()) * times, by)
@@ -31,47 +32,47 @@ fn rounded(parts: i128, by: i128) -> Money {
 }
 
 words! {
-    /// What becomes of the fee of an order that is refunded.
+    /// The treatment of the fee when an order is refunded.
     RefundFee {
-        /// It is given back in proportion.
+        /// The fee is returned pro rata.
         Returned "returned",
-        /// It stays ours.
+        /// The platform keeps the fee.
         Kept "kept",
     }
 }
 
-/// A rate for the part of a month's sales up to an amount.
+/// A fee rate for the part of a month's sales up to a threshold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tier {
-    /// In fen; `None` for the last tier, and for no other.
+    /// The threshold, in fen; `None` for the last tier only.
     pub upto: Option<Money>,
-    /// In parts per million.
+    /// The rate, in parts per million.
     pub ppm: u32,
 }
 
-/// The fee of a product, of an application, or of all.
+/// The fee rule for a product, an application, or all sales.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeeRule {
-    /// The one product that it is for.
+    /// The product that the rule is restricted to.
     pub product: Option<ProductId>,
-    /// The one application that it is for; not together with a product.
+    /// The application that the rule is restricted to; mutually exclusive with `product`.
     pub application: Option<Application>,
     /// Rate in parts per million; zero with tiers.
     pub ppm: u32,
-    /// Rates by what the SP has delivered in the calendar month, ascending.
+    /// Rates by the SP's delivered volume in the calendar month, in ascending order.
     pub tiers: Vec<Tier>,
-    /// Added for each order, in fen.
+    /// Fixed fee per order, in fen.
     pub fixed: Money,
-    /// Least fee of an order, in fen.
+    /// Minimum fee per order, in fen.
     pub min: Money,
-    /// Highest fee of an order, in fen.
+    /// Maximum fee per order, in fen.
     pub max: Option<Money>,
-    /// `None`: as the plan says.
+    /// The treatment of the fee on refund; `None` uses the plan's default.
     pub refund_fee: Option<RefundFee>,
 }
 
 impl FeeRule {
-    /// The fee of an order of `amount`, when `before` was delivered in the month already; never more than the amount.
+    /// Returns the fee for an order of `amount`, given the month's earlier volume `before`. It never exceeds `amount`.
     #[must_use]
     pub fn fee(&self, amount: Money, before: Money) -> Money {
         let mut parts = i128::from(amount.as_fen()) * i128::from(self.ppm);
@@ -98,23 +99,23 @@ impl FeeRule {
     }
 }
 
-/// What an SP pays, and with whom it shares, from a day on.
+/// An SP's fees and revenue shares, effective from a given day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeePlan {
     /// The seller.
     pub sp: SpId,
-    /// First day that it counts for; tomorrow at the earliest when it is approved.
+    /// First effective day; must be later than the day of approval.
     pub valid_from: BusinessDay,
-    /// For rules that do not say it.
+    /// The default for rules without their own `refund_fee`.
     pub refund_fee: RefundFee,
-    /// The most special one that fits is taken; without one there is no fee.
+    /// The rules. The most specific match applies; without a match there is no fee.
     pub rules: Vec<FeeRule>,
-    /// Who has how much of what the fee leaves, in parts that sum to a million; empty when the seller has all.
+    /// Each recipient's share of the revenue after fees, in ppm, summing to 1,000,000; empty if the seller keeps all.
     pub shares: Vec<(SpId, u32)>,
 }
 
 impl FeePlan {
-    /// The rule for a product.
+    /// Returns the most specific rule for a product.
     #[must_use]
     pub fn rule_for(&self, product: ProductId, application: Application) -> Option<&FeeRule> {
         let covering = |wanted| self.rules.iter().find(|rule| (rule.product, rule.application) == wanted);
@@ -123,22 +124,22 @@ impl FeePlan {
             .or_else(|| covering((None, None)))
     }
 
-    /// The shares of `whole`, in the plan's order. Each is rounded down; the fen that remain go to the largest remainders,
-    /// ties to the first named. They sum to `whole`.
+    /// Splits `whole` into shares, in plan order, by the largest remainder method. Ties go to the first recipient. The
+    /// shares sum to `whole`.
     #[must_use]
     pub fn divide(&self, whole: Money) -> Vec<Money> {
         let exact: Vec<i64> = self.shares.iter().map(|(_, ppm)| whole.as_fen() * i64::from(*ppm)).collect();
         let mut parts: Vec<Money> = exact.iter().map(|part| Money::fen(part / 1_000_000)).collect();
         let left = (whole - parts.iter().copied().sum()).as_fen();
-        let mut places: Vec<usize> = (0..parts.len()).collect();
-        places.sort_by_key(|place| std::cmp::Reverse(exact[*place] % 1_000_000));
-        for place in places.into_iter().take(left as usize) {
-            parts[place] += Money::fen(1);
+        let mut indexes: Vec<usize> = (0..parts.len()).collect();
+        indexes.sort_by_key(|index| std::cmp::Reverse(exact[*index] % 1_000_000));
+        for index in indexes.into_iter().take(left as usize) {
+            parts[index] += Money::fen(1);
         }
         parts
     }
 
-    /// False when its rules or shares contradict themselves.
+    /// Returns `true` if the rules and shares are consistent and within their limits.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let scopes: std::collections::BTreeSet<_> =
@@ -153,18 +154,18 @@ impl FeePlan {
     }
 }
 
-/// How an order was priced; kept as long as the order, and only when a plan was in force.
+/// The fee terms applied to an order. Stored only if a plan was active, and retained as long as the order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Priced {
     pub(crate) fee: Money,
-    /// Place of the plan among its SP's.
+    /// Index of the plan among the SP's plans.
     pub(crate) plan: u32,
     pub(crate) refund_fee: RefundFee,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct FeeRows {
-    /// Every plan, in the order of their approval.
+    /// All plans of each SP, in order of approval.
     pub(crate) plans: Table<SpId, Vec<FeePlan>, 16>,
     pub(crate) priced: Table<OrderId, Priced, 128>,
 }

@@ -1,5 +1,6 @@
-//! Lines (往来流水, accounting 3.1): one for each thing that a counterparty must have in its own books, numbered for it without a
-//! gap. Reconciliation, statements, settlement and the digests between provinces all read the same lines.
+//! Clearing entries (往来流水, accounting 3.1): one per event that a counterparty must also have in its books, with
+//! gapless numbers per counterparty. Reconciliation, statements, settlement and inter-province digests all read the
+//! same entries.
 
 pub mod provinces;
 pub mod queries;
@@ -19,53 +20,53 @@ use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 
 words! {
-    /// The event of a line.
+    /// The event type of a clearing entry.
     LineKind {
         /// An SP's order was delivered.
         Sale "sale",
-        /// What had a line was reversed.
+        /// An earlier entry's event was reversed.
         Reversal "reversal",
-        /// It was refunded, whole or in part.
+        /// An earlier entry's event was refunded, in full or in part.
         Refund "refund",
         /// A prize left an SP's pool, or went to another province.
         Prize "prize",
         /// An SP's prize pool was funded.
         PoolIn "pool_in",
-        /// Money was taken out of the pool.
+        /// Money was withdrawn from an SP's prize pool.
         PoolOut "pool_out",
-        /// A revenue share (分成) came to this SP, or came back to the seller.
+        /// A revenue share (分成) was credited to this SP, or returned to the seller.
         ShareIn "share_in",
-        /// A revenue share went to other SPs, or went back.
+        /// A revenue share was paid to other SPs, or returned by its recipient.
         ShareOut "share_out",
-        /// A rail has taken money at once.
+        /// A rail debited money in one step.
         Take "take",
-        /// A rail has captured what it held.
+        /// A rail captured a hold.
         Capture "capture",
-        /// A rail has voided what it took.
+        /// A rail voided a debit.
         Void "void",
         /// A rail has credited a prize.
         Credit "credit",
         /// The bank has pushed a top-up (划账充值).
         Push "push",
-        /// A home province has debited for a serving one.
+        /// A home province debited a subscriber for a serving province.
         Purchase "purchase",
         /// A payee's province has credited a transfer.
         Transfer "transfer",
         /// An order of the UPP was paid.
         Payment "payment",
-        /// An agent has taken cash.
+        /// An agent accepted cash.
         CashIn "cash_in",
         /// An agent has paid cash out.
         CashOut "cash_out",
         /// Money is to leave the custody account.
         Payout "payout",
-        /// Money is to arrive there.
+        /// Money is expected in the custody account.
         ExpectedIn "expected_in",
     }
 }
 
 impl LineKind {
-    /// `amount`, negative when this kind goes against the usual direction of trade with a counterparty.
+    /// Returns `amount`, negated if this kind runs against the usual direction of trade with a counterparty.
     #[must_use]
     pub fn signed(self, amount: Money) -> Money {
         use LineKind::*;
@@ -75,28 +76,28 @@ impl LineKind {
         }
     }
 
-    /// True when it concerns an SP's prize pool: it is on the statement, and not in the payout.
+    /// Returns `true` for prize pool entries, which appear on the SP's statement but not in its payout.
     #[must_use]
     pub const fn is_of_pool(self) -> bool {
         matches!(self, Self::Prize | Self::PoolIn | Self::PoolOut)
     }
 }
 
-/// What a line says beside its fields in a file.
+/// Details of a clearing entry beyond the fields exported to files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Detail {
-    /// Nothing.
+    /// No details.
     Plain,
-    /// Of an SP's order.
+    /// Details of an SP's order.
     Order {
         /// The order.
         order: OrderId,
-        /// Its product.
+        /// The ordered product.
         product: ProductId,
-        /// The day of its delivery, which says by which settlement it was paid.
+        /// The delivery day, which identifies the settlement that paid the order.
         sold_on: BusinessDay,
     },
-    /// Of a call to a rail.
+    /// Details of a call to a rail.
     Call {
         /// The rail.
         rail: RailName,
@@ -104,42 +105,42 @@ pub enum Detail {
         serial: u64,
         /// Id and serial of the call that it completes or undoes.
         original: Option<(CallId, u64)>,
-        /// The settlement day that the peer's answer named.
+        /// The settlement day in the peer's response.
         their_day: Option<BusinessDay>,
     },
-    /// Between provinces.
+    /// Details of an inter-province event.
     Province {
-        /// True when this province was the one that was asked.
+        /// `true` if this province was the responding one.
         asked: bool,
-        /// True when the asked province named no day, so that the day is our own.
+        /// `true` if the response contained no day, so that this province used its own.
         day_unnamed: bool,
     },
 }
 
-/// One line. Its time is that of its journal record.
+/// A clearing entry. Its time is that of its journal record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClearingLine {
-    /// Whose it is.
+    /// The counterparty.
     pub counterparty: Counterparty,
-    /// From 1 on without a gap, for the counterparty.
+    /// Gapless sequence number for the counterparty, from 1.
     pub number: u64,
-    /// The event.
+    /// The event type.
     pub kind: LineKind,
-    /// Our id of the event; `None` for one that has none.
+    /// Our id of the event, if it has one.
     pub ours: Option<AnyId>,
-    /// Their id of it, or a payout's reference; may be empty.
+    /// Their id of the event, or a payout's reference; may be empty.
     pub theirs: String,
-    /// In fen; never negative.
+    /// The amount, in fen; never negative.
     pub amount: Money,
-    /// Our fee that is charged or given back with it, in fen; never negative.
+    /// Our fee charged or returned with the entry, in fen; never negative.
     pub fee: Money,
-    /// The day of its log entry; between provinces, the asked one's (accounting 2).
+    /// The day of the log entry; between provinces, the responding province's day (accounting 2).
     pub day: BusinessDay,
-    /// What else is known of it.
+    /// Further details.
     pub detail: Detail,
 }
 
-/// The first 16 bytes of the SHA-256 of `kind|id|amount_fen` (accounting 3.6).
+/// Returns the first 16 bytes of the SHA-256 of `kind|id|amount_fen` (accounting 3.6).
 #[must_use]
 pub fn line_digest(kind: LineKind, id: Option<AnyId>, amount: Money) -> u128 {
     let mut text = Vec::with_capacity(64);
@@ -149,12 +150,12 @@ pub fn line_digest(kind: LineKind, id: Option<AnyId>, amount: Money) -> u128 {
     text.push(b'|');
     text.extend_from_slice(amount.as_fen().to_string().as_bytes());
     let digest = Sha256::digest(&text);
-    u128::from_be_bytes(std::array::from_fn(|place| digest[place]))
+    u128::from_be_bytes(std::array::from_fn(|index| digest[index]))
 }
 
 impl ClearingLine {
-    /// The counterparty's id of it; may be empty. A bank knows a call by field 37, its serial: the authorisation code that
-    /// it answers with has six digits, and comes again.
+    /// Returns the counterparty's id of the event; may be empty. For the bank this is the call's serial (field 37),
+    /// because its six-digit authorisation code is not unique.
     #[must_use]
     pub fn their_id(&self) -> Cow<'_, str> {
         match (&self.counterparty, self.detail) {
@@ -163,55 +164,55 @@ impl ClearingLine {
         }
     }
 
-    /// See [`line_digest`].
+    /// Returns the [`line_digest`] of this entry.
     #[must_use]
     pub fn digest(&self) -> u128 {
         line_digest(self.kind, self.ours, self.amount)
     }
 }
 
-/// Count, sum and digest of a set of lines, in whatever order.
+/// Order-independent count, sum and digest of a set of clearing entries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
-    /// Number of lines.
+    /// Number of entries.
     pub count: u64,
-    /// Plain sum of their amounts, in fen.
+    /// Sum of the unsigned amounts, in fen.
     pub sum: Money,
-    /// Sum of their digests, modulo 2¹²⁸.
+    /// Sum of the digests, modulo 2¹²⁸.
     pub digest: u128,
 }
 
 impl Tally {
-    /// The tally of one line.
+    /// Returns the tally of a single entry.
     #[must_use]
     pub fn of(line: &ClearingLine) -> Self {
         Self { count: 1, sum: line.amount, digest: line.digest() }
     }
 
-    /// Adds the lines of another.
+    /// Adds another tally.
     pub fn add(&mut self, other: Self) {
         (self.count, self.sum) = (self.count + other.count, self.sum + other.sum);
         self.digest = self.digest.wrapping_add(other.digest);
     }
 }
 
-/// Sums of a counterparty's lines, in fen.
+/// Totals of a counterparty's clearing entries, in fen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sums {
-    /// Numbers of the first and the last line; zero without any.
+    /// Numbers of the first and last entry; zero if there are none.
     pub lines: (u64, u64),
-    /// What was sold, taken or paid in.
+    /// Total sold, debited or paid in.
     pub sales: Money,
-    /// What went back.
+    /// Total reversed, refunded or paid out.
     pub back: Money,
-    /// Our fees, less those given back.
+    /// Our fees, net of returned fees.
     pub fees: Money,
-    /// Of the net, what stands on the bank's pre-freeze account.
+    /// The part of the net that is on the bank's pre-freeze account.
     pub pre_freeze: Money,
 }
 
 impl Sums {
-    /// Adds a line, which follows those that are in it.
+    /// Adds an entry, which must be later than those already included.
     pub fn count(&mut self, line: &ClearingLine) {
         let mut one = Self { lines: (line.number, line.number), ..Self::default() };
         if !line.kind.is_of_pool() {
@@ -225,7 +226,7 @@ impl Sums {
         self.add(&one);
     }
 
-    /// Adds the sums of later lines.
+    /// Adds the totals of later entries.
     pub fn add(&mut self, later: &Self) {
         self.lines = (if self.lines.0 == 0 { later.lines.0 } else { self.lines.0 }, later.lines.1);
         self.sales += later.sales;
@@ -234,43 +235,43 @@ impl Sums {
         self.pre_freeze += later.pre_freeze;
     }
 
-    /// What we owe `party` for these lines before fees; negative when it owes us.
+    /// Returns the amount owed to `party` for these entries before fees; negative if it owes us.
     #[must_use]
     pub fn owed_to(&self, party: &Counterparty) -> Money {
         if party.is_seller() { self.sales - self.back } else { self.back - self.sales }
     }
 }
 
-/// The standing of a counterparty. Amounts are in fen, and positive when we owe them.
+/// The running balances of a counterparty. Amounts are in fen, and positive if we owe them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Party {
-    /// Whose it is.
+    /// The counterparty.
     pub counterparty: Counterparty,
-    /// Number of its last line.
+    /// Number of the last clearing entry.
     pub last_line: u64,
-    /// The day of the log entry that wrote its last line, and the number of the first line of that day.
+    /// The day on which the last clearing entry was written, and the number of that day's first entry.
     pub newest_day: (BusinessDay, u64),
     /// Credited to an SP for orders that are not delivered yet.
     pub pending: Money,
-    /// For its next settlement: a debt, a net below the minimum, parkings and adjustments.
+    /// Carried to the next settlement: debt, a net below the payout minimum, suspense postings and adjustments.
     pub carried: Money,
-    /// Of what the bank is carried with, the debit that stands on its pre-freeze account.
+    /// The part of the bank's carried debit that is on its pre-freeze account.
     pub carried_pre_freeze: Money,
     /// Payouts that the bank has returned, until they are instructed again.
     pub returned: Money,
-    /// What it is to pay by approved settlements; positive.
+    /// The amount that the counterparty must pay under approved settlements; positive.
     pub awaited: Money,
-    /// An SP's prize pool by its lines, with the awards under way.
+    /// An SP's prize pool according to its clearing entries, including awards in flight.
     pub pool: Money,
-    /// A calendar month as `yyyymm`, and what the SP has delivered in it.
+    /// A calendar month as `yyyymm`, and the SP's delivered volume in it.
     pub month: (u32, Money),
     /// The last day that is settled.
     pub settled_upto: Option<BusinessDay>,
-    /// Its newest settlement, unless that was rejected.
+    /// The latest settlement that was not rejected.
     pub last_settlement: Option<SettlementId>,
     /// The day since which an SP is in debt.
     pub debt_since: Option<BusinessDay>,
-    /// The parts of an SP's reserve with the days on which they return, the oldest first.
+    /// The tranches of an SP's reserve with their release days, oldest first.
     pub reserves: Vec<(BusinessDay, Money)>,
 }
 
@@ -295,32 +296,32 @@ impl Party {
         }
     }
 
-    /// Its whole reserve, in fen.
+    /// Returns the total reserve, in fen.
     #[must_use]
     pub fn reserve(&self) -> Money {
         self.reserves.iter().map(|(_, amount)| *amount).sum()
     }
 }
 
-/// The lines of one day with another province, until their position is posted.
+/// Totals of one day's clearing entries with another province, kept until their position is posted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PairDay {
-    /// Lines of events that the other province asked for.
+    /// Entries for the other province's requests.
     pub asked: Tally,
-    /// Lines of events that this province asked for.
+    /// Entries for this province's requests.
     pub asking: Tally,
-    /// What they put on `due_to`, in fen.
+    /// The entries' effect on `due_to`, in fen.
     pub due_to: Money,
-    /// What they put on `due_from`, in fen.
+    /// The entries' effect on `due_from`, in fen.
     pub due_from: Money,
-    /// True with an opening line or one whose day was not named: then the two sides can agree on sums only.
+    /// `true` if the two sides can compare only totals, because of an opening entry or an entry without an agreed day.
     pub by_sums: bool,
-    /// Lowest and highest number of its lines; lines of other days may stand between.
+    /// Lowest and highest entry number; the range may include entries of other days.
     pub lines: (u64, u64),
 }
 
 impl PairDay {
-    /// Adds another day, or line.
+    /// Adds the totals of another day or entry.
     pub fn add(&mut self, other: &Self) {
         self.asked.add(other.asked);
         self.asking.add(other.asking);
@@ -332,12 +333,12 @@ impl PairDay {
     }
 }
 
-/// Money that is posted to another province's account and has no line yet, since the event is not firm.
+/// Money posted to another province's account that has no clearing entry yet, because the event is not final.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InFlight {
     /// `due_to` or `due_from` of the other province.
     pub account: LedgerAccount,
-    /// In fen.
+    /// The amount, in fen.
     pub amount: Money,
 }
 
@@ -347,10 +348,10 @@ pub(crate) struct LineRows {
     /// Sums of the days that are not settled yet.
     pub(crate) unsettled: Table<(PartyKey, BusinessDay), Sums, 32>,
     pub(crate) pairs: Table<(ProvinceId, BusinessDay), PairDay, 32>,
-    /// By payment or transfer.
+    /// Keyed by payment or transfer id.
     pub(crate) in_flight: Table<AnyId, InFlight, 64>,
-    /// Days of the lines that other provinces asked for, by the bits of the event's id; kept as long as payments are.
+    /// Days of the entries for other provinces' requests, keyed by event id bits; retained as long as payments.
     pub(crate) named_days: Table<u64, BusinessDay, 128>,
-    /// Tax withheld from prizes by their rows, in fen.
+    /// Total tax withheld according to the award rows, in fen.
     pub(crate) tax_withheld: Money,
 }

@@ -1,6 +1,6 @@
-//! Lines between provinces (accounting 2, 3.6). The asked province writes its line when the event is firm there, and its
-//! answer names the day; the asking one writes its line under that day. So both have the same lines for each day, whatever
-//! their clocks say.
+//! Inter-province clearing entries (accounting 2, 3.6). The responding province writes its entry when the event is
+//! final there, and returns the day in its response. The requesting province writes its entry under that day, so both
+//! have the same entries for each day regardless of clock skew.
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::lines::{ClearingLine, Detail, InFlight, LineKind, PairDay, Tally, write};
@@ -10,23 +10,23 @@ use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 
-/// The account that a line stands on, and by how much it raises what is owed there; in fen.
+/// Returns the account that an entry affects, and the increase of the amount owed on it, in fen.
 #[must_use]
 pub fn effect_of(peer: ProvinceId, asked: bool, kind: LineKind, amount: Money) -> (LedgerAccount, Money) {
-    // Who is asked for a payment owes it; who is asked to credit is owed.
+    // The responding province owes the amount of a payment, and is owed the amount of a credit.
     let is_credit = matches!(kind, LineKind::Transfer | LineKind::Prize);
     let account = if asked != is_credit { LedgerAccount::DueTo(peer) } else { LedgerAccount::DueFrom(peer) };
     (account, if is_credit { amount } else { kind.signed(amount) })
 }
 
-/// Writes the line of an event that `peer` has asked for, and keeps its day for the answer.
+/// Writes the entry for an event that `peer` requested, and stores its day for the response.
 pub(crate) fn asked(state: &mut State, peer: ProvinceId, kind: LineKind, id: AnyId, amount: Money) {
     let today = state.accounting.days.open.day;
     state.accounting.lines.named_days.insert(id.bits(), today);
     line(state, peer, true, Some(today), (kind, Some(id), amount));
 }
 
-/// Writes the line of an event that `peer` has answered, under the day that it named.
+/// Writes the entry for an event to which `peer` responded, under the day in the response.
 pub(crate) fn answered(
     state: &mut State,
     peer: ProvinceId,
@@ -44,7 +44,7 @@ pub(crate) fn answered(
     line(state, peer, false, day, (kind, Some(id), amount));
 }
 
-/// Writes a line with `peer`; without a named day it is of today.
+/// Writes an entry with `peer`, under the day `named` or else the current day.
 pub(crate) fn line(
     state: &mut State,
     peer: ProvinceId,
@@ -66,19 +66,19 @@ pub(crate) fn line(
     add_to_day(state, peer, day, one);
 }
 
-/// Adds to a day's sums. What comes for a day whose position is posted counts for the first one that is not.
+/// Adds to a day's totals. If that day's position is already posted, adds to the first unposted day instead.
 pub(crate) fn add_to_day(state: &mut State, peer: ProvinceId, day: BusinessDay, mut sums: PairDay) {
     let first_open = state.accounting.days.posted_upto.get(&peer).map_or(day, |posted| day.max(posted.next()));
     sums.by_sums |= first_open != day;
     state.accounting.lines.pairs.get_or_insert_with((peer, first_open), PairDay::default).add(&sums);
 }
 
-/// Notes a posting whose event is not firm yet.
+/// Marks a posting as in flight until its event is final.
 pub(crate) fn take_off(state: &mut State, id: AnyId, account: LedgerAccount, amount: Money) {
     state.accounting.lines.in_flight.insert(id, InFlight { account, amount });
 }
 
-/// The event is firm, or undone; true when it was in flight.
+/// Clears the in-flight mark of an event that is final or undone. Returns `true` if it was in flight.
 pub(crate) fn land(state: &mut State, id: AnyId) -> bool {
     state.accounting.lines.in_flight.remove(&id).is_some()
 }

@@ -1,4 +1,4 @@
-//! Writes lines: the one place where they are numbered and summed.
+//! Writing of clearing entries. They are numbered and totalled only here.
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::lines::{ClearingLine, Detail, LineKind, Party, Sums};
@@ -7,7 +7,7 @@ use crate::base::money::Money;
 use crate::state::State;
 use crate::state::journal::JournalBody;
 
-/// A line of today that says no more than this.
+/// Returns an entry for the current day with all optional fields empty.
 pub(crate) fn plain(
     state: &State,
     counterparty: Counterparty,
@@ -29,12 +29,12 @@ pub(crate) fn plain(
     }
 }
 
-/// The standing of a counterparty, to be changed; made when it has none.
+/// Returns the mutable balances of a counterparty, creating them if necessary.
 pub(crate) fn party_mut<'a>(state: &'a mut State, counterparty: &Counterparty) -> &'a mut Party {
     state.accounting.lines.parties.get_or_insert_with(counterparty.key(), || Party::new(counterparty.clone()))
 }
 
-/// Numbers a line and adds it to its day; gives its number.
+/// Numbers and journals an entry, adds it to its day's totals, and returns its number.
 pub(crate) fn write(state: &mut State, mut line: ClearingLine) -> u64 {
     let today = state.accounting.days.open.day;
     let party = party_mut(state, &line.counterparty);

@@ -1,5 +1,5 @@
-//! Matching of the custody account's statement (accounting 5.7): payouts by their reference, other money by payer and amount.
-//! Nothing of ours is ever `ours_only` for being late: a payout waits until the bank pays or returns it.
+//! Matching of the custody account's statement (accounting 5.7): payouts by reference, other money by payer and amount.
+//! A late item never becomes `ours_only`: a payout waits until the bank pays or returns it.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::state::State;
 
 /// Matches the entries of a statement, each with its kind.
 pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind, Side)>, findings: &mut Findings) {
-    // Payouts before their returns; equal entries by the bank's reference, and by their place where they have none.
+    // Sort payouts before their returns, then by the bank's reference, then by position in the file.
     entries.sort_by(|(_, one), (_, other)| {
         (&one.status, &one.their_id, one.line).cmp(&(&other.status, &other.their_id, other.line))
     });
@@ -23,7 +23,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
     let debited: BTreeSet<_> =
         entries.iter().filter(|(_, entry)| entry.is_done()).map(|(_, entry)| entry.our_id.clone()).collect();
     for (kind, entry) in entries {
-        // A returned payout is money that comes in, a reversed credit money that goes out.
+        // A returned payout is an inflow, and a reversed credit is an outflow.
         let moved = match entry.status.as_str() {
             "done" => kind.signed(entry.amount),
             "failed" => -kind.signed(entry.amount),
@@ -44,7 +44,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
             } else {
                 (Met::Returned(payout.reference), payout.returned_in)
             };
-            // Declared returned by hand, and debited all the same: no account of ours has it.
+            // The payout was manually recorded as returned but was debited anyway, so our ledger lacks the debit.
             let is_unbooked = entry.is_done() && payout.is_returned && !payout.is_paid;
             let is_debited = payout.is_paid || debited.contains(&entry.our_id);
             let ours = payout_side(payout.reference, payout.amount);
@@ -61,7 +61,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
             let awaited = state
                 .awaited()
                 .filter(|row| row.amount == moved && is_free(row.met_in) && !met.contains(&Met::Moved(row.line)));
-            // By the id of its settlement first, then by its payer, and last one that anybody may pay.
+            // Prefer a match by settlement id, then by payer name, then an item with no payer name configured.
             let named = awaited.filter_map(|row| {
                 if row.settlement.is_some_and(|id| entry.our_id.parse() == Ok(id)) {
                     return Some((0, row.line));
@@ -87,13 +87,13 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
         }
         findings.add(&key, Found { key: 0, class, ours, theirs: Some(entry), fen, about: None });
     }
-    judge_ours(state, run, &met, findings);
+    classify_ours(state, run, &met, findings);
     findings.all.extend(met.into_iter().map(Finding::Met));
 }
 
-/// Counts what waits; what an earlier version of this statement had and this one has not is a difference.
-fn judge_ours(state: &State, run: &Run, met: &BTreeSet<Met>, findings: &mut Findings) {
-    let mut judge = |event: Met, by: Option<RunId>, waits: bool, side: &dyn Fn() -> Side, moved: Money| match by {
+/// Counts waiting items, and reports a difference for each item that only an earlier version of this statement had.
+fn classify_ours(state: &State, run: &Run, met: &BTreeSet<Met>, findings: &mut Findings) {
+    let mut classify = |event: Met, by: Option<RunId>, waits: bool, side: &dyn Fn() -> Side, moved: Money| match by {
         _ if met.contains(&event) => {}
         Some(by) if by == run.id => {
             findings.add(&event, Found { fen: -moved, ..Found::ours(LineKind::Payout, side(), None) })
@@ -104,8 +104,8 @@ fn judge_ours(state: &State, run: &Run, met: &BTreeSet<Met>, findings: &mut Find
     for payout in state.payouts() {
         let side = || payout_side(payout.reference, payout.amount);
         let waits = !payout.is_paid && !payout.is_returned && payout.day <= run.day;
-        judge(Met::Paid(payout.reference), payout.paid_in, waits, &side, -payout.amount);
-        judge(
+        classify(Met::Paid(payout.reference), payout.paid_in, waits, &side, -payout.amount);
+        classify(
             Met::Returned(payout.reference),
             payout.returned_in.filter(|_| payout.is_paid),
             false,
@@ -121,7 +121,7 @@ fn judge_ours(state: &State, run: &Run, met: &BTreeSet<Met>, findings: &mut Find
             note: row.payer.to_string(),
             ..payout_side(0, row.amount.abs())
         };
-        judge(Met::Moved(row.line), row.met_in, row.day <= run.day, &side, row.amount);
+        classify(Met::Moved(row.line), row.met_in, row.day <= run.day, &side, row.amount);
     }
 }
 

@@ -1,13 +1,13 @@
-//! Sets of line numbers as ranges: a day of a million lines of which fifty are missing is fifty-one of them.
+//! Sets of clearing entry numbers, stored as ranges: a million entries with 50 gaps need 51 ranges.
 
 use serde::{Deserialize, Serialize};
 
-/// Line numbers of one counterparty.
+/// A set of clearing entry numbers of one counterparty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LineSet(Vec<(u64, u64)>);
 
 impl LineSet {
-    /// The numbers of these ranges, each from its first to its last; in any order, overlapping or not.
+    /// Creates a set from inclusive ranges, which may overlap and be in any order.
     #[must_use]
     pub fn of_ranges(ranges: impl IntoIterator<Item = (u64, u64)>) -> Self {
         let mut ranges: Vec<_> = ranges.into_iter().collect();
@@ -17,7 +17,7 @@ impl LineSet {
         set
     }
 
-    /// These numbers, which ascend.
+    /// Creates a set from ascending numbers.
     pub(crate) fn of_ascending(numbers: impl IntoIterator<Item = u64>) -> Self {
         let mut set = Self::default();
         numbers.into_iter().for_each(|number| set.push((number, number)));
@@ -31,19 +31,19 @@ impl LineSet {
         }
     }
 
-    /// First and last number of each range, ascending; no two touch.
+    /// Returns the inclusive ranges in ascending order. No two are adjacent.
     #[must_use]
     pub fn ranges(&self) -> &[(u64, u64)] {
         &self.0
     }
 
-    /// True when `number` is in it.
+    /// Returns `true` if the set contains `number`.
     #[must_use]
     pub fn contains(&self, number: u64) -> bool {
         self.0.get(self.0.partition_point(|(_, last)| *last < number)).is_some_and(|(first, _)| *first <= number)
     }
 
-    /// The numbers that are not in `other`.
+    /// Returns the numbers that are not in `other`.
     #[must_use]
     pub fn without(&self, other: &Self) -> Self {
         let mut rest = Self::default();
@@ -73,7 +73,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn ranges_hold_what_single_numbers_do(one in prop::collection::vec((1..60_u64, 0..5_u64), 0..12), other in prop::collection::btree_set(1..70_u64, 0..50)) {
+        fn range_set_agrees_with_btree_set(one in prop::collection::vec((1..60_u64, 0..5_u64), 0..12), other in prop::collection::btree_set(1..70_u64, 0..50)) {
             let numbers: BTreeSet<u64> = one.iter().flat_map(|(first, more)| *first..=first + more).collect();
             let set = LineSet::of_ranges(one.iter().map(|(first, more)| (*first, first + more)));
             prop_assert!((0..80).all(|number| set.contains(number) == numbers.contains(&number)));

@@ -1,5 +1,5 @@
-//! Matching (accounting 3.5): a pure function of the state, our lines and their file. It runs outside `apply`, at the leader;
-//! the result depends neither on the order of their lines nor on who computes it.
+//! Matching (accounting 3.5): a pure function of the state, our clearing entries and their file. It runs on the leader,
+//! outside `apply`. The result depends neither on the order of the file's lines nor on the node that computes it.
 //!
 //! ```text
 //!  Matcher::new ─▶ our_line … ─▶ their_line … ─▶ finish ─▶ RecordMatch, part by part
@@ -27,53 +27,53 @@ use crate::base::time::{BusinessDay, LogTime};
 use crate::cold::Name;
 use crate::state::State;
 
-/// So many of a file's lines may always differ.
+/// Number of differing lines that is always allowed, regardless of the file's size.
 const DIFFERING_ALWAYS: u64 = 100;
-/// Most differences of one run, whatever the agreement says.
+/// Maximum number of differences per run, regardless of the agreement.
 const DIFFERENCES_MAX: usize = 100_000;
-/// Differences that are shown of a run that has too many.
+/// Maximum number of differences shown for a flooded run.
 const SHOWN_MAX: usize = 1_000;
-/// Most ranges of line numbers in a result, which has to fit into one command.
+/// Maximum number of ranges in a result, which must fit into one command.
 const RANGES_MAX: usize = 40_000;
-/// Findings in one command: each has up to 2 KiB of their words, and a few journal records.
+/// Maximum number of findings per command. Each has up to 2 KiB of file content and produces a few journal records.
 const PART_FINDINGS: usize = 400;
 
-/// What lines of theirs are grouped by, to find those that repeat.
+/// The key by which file lines are grouped to detect duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 enum Key {
-    /// The number of our line.
+    /// The number of our clearing entry.
     Line(u64),
-    /// Kind, our id, and their id when there is none of ours.
+    /// Kind, our id, and their id if ours is empty.
     Stranger(LineKind, String, String),
-    /// Kind and both ids as they stand.
+    /// Kind and both ids, verbatim.
     Unreadable(String, String, String),
-    /// All amounts that differ within the tolerance, together.
+    /// The total of all deviations within the tolerance.
     Tolerated,
 }
 
-/// One run being matched.
+/// The matching state of one run.
 #[derive(Debug)]
 pub struct Matcher<'a> {
     state: &'a State,
     run: &'a Run,
     terms: Cow<'a, Agreement>,
-    /// The counterparty's other runs whose results count.
+    /// The counterparty's other runs that have a trusted result.
     others: Vec<(BusinessDay, &'a MatchResult)>,
     ours: OurLines,
-    /// Number of their lines so far.
+    /// Number of file lines read so far.
     theirs: u64,
     fees: i128,
-    /// What their lines have more than ours within the tolerance, in the direction of trade.
+    /// Their amounts minus ours for lines within the tolerance, signed by the direction of trade.
     tolerated: Money,
-    /// Their lines that are not plainly matched, and how many these are.
-    odd: (BTreeMap<Key, Vec<Side>>, usize),
-    /// Of a custody statement, all entries.
+    /// File lines that did not match exactly, and their count.
+    unmatched: (BTreeMap<Key, Vec<Side>>, usize),
+    /// All entries, for a custody statement.
     entries: Vec<(LineKind, Side)>,
     findings: Findings,
 }
 
 impl<'a> Matcher<'a> {
-    /// Begins with the run as it stands in `state`.
+    /// Creates a matcher for `run` as of `state`.
     #[must_use]
     pub fn new(state: &'a State, run: &'a Run) -> Self {
         let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id);
@@ -86,20 +86,22 @@ impl<'a> Matcher<'a> {
             theirs: 0,
             fees: 0,
             tolerated: Money::ZERO,
-            odd: (BTreeMap::new(), 0),
+            unmatched: (BTreeMap::new(), 0),
             entries: Vec::new(),
             findings: Findings::default(),
         }
     }
 
-    /// The days whose lines are our side; `None` for a custody statement, whose side is in the state.
+    /// Returns the days whose clearing entries form our side; `None` for a custody statement, which is matched against
+    /// the state.
     #[must_use]
     pub fn days(&self) -> Option<RangeInclusive<BusinessDay>> {
         let first = BusinessDay(self.run.day.0.saturating_sub(self.terms.files_to_wait().max(1)));
         (self.run.counterparty != Counterparty::Custody).then_some(first..=self.run.day.next())
     }
 
-    /// Lines of earlier days that belong to our side too: those that their own day's file has not named.
+    /// Returns the entries of earlier days that also belong to our side, because their own day's file did not list
+    /// them.
     #[must_use]
     pub fn earlier_lines(&self) -> LineSet {
         let first = self.days().map_or(BusinessDay(0), |days| *days.start());
@@ -107,12 +109,12 @@ impl<'a> Matcher<'a> {
         LineSet::of_ranges(earlier.flat_map(|(_, result)| result.own.without(&result.named).ranges().to_vec()))
     }
 
-    /// The next line of our side, with the log time of its record. They come in the order of their numbers, before theirs.
+    /// Adds our next clearing entry, logged at `at`. Add all entries in ascending order before the first file line.
     pub fn our_line(&mut self, at: LogTime, line: &ClearingLine) {
         self.ours.add(at, line, &self.terms);
     }
 
-    /// The next line of their file.
+    /// Adds the next line of their file.
     pub fn their_line(&mut self, line: &TheirLine<'_>) {
         if self.theirs == 0 {
             self.ours.seal();
@@ -123,40 +125,41 @@ impl<'a> Matcher<'a> {
             return self.keep(Key::Unreadable(side.kind.clone(), side.our_id.clone(), side.their_id.clone()), side);
         };
         if line.status == "done" {
-            // Below the bound of a readable line.
+            // The cast is safe: a readable line's fee is at most `LINE_FEN_MAX`.
             self.fees += i128::from(kind.signed(Money::fen(line.fee_fen as i64)).as_fen());
         }
         if self.run.counterparty == Counterparty::Custody && self.entries.len() < DIFFERENCES_MAX {
             return self.entries.push((kind, line.side()));
         }
-        let Some(place) = self.ours.find(kind, line) else {
+        let Some(index) = self.ours.find(kind, line) else {
             let side = line.side();
             let their_id = if side.our_id.is_empty() { bare(&side.their_id) } else { "" };
             return self.keep(Key::Stranger(kind, bare(&side.our_id).to_owned(), their_id.to_owned()), side);
         };
-        let ours = self.ours.lines[place];
+        let ours = self.ours.lines[index];
         let is_equal = line.status == "done"
             && (line.amount_fen as i64, line.fee_fen as i64) == (ours.amount.as_fen(), ours.fee().as_fen());
         if is_equal && self.is_free(&ours) && ours.belongs_to(self.run.day) {
-            self.ours.lines[place].seen = true;
+            self.ours.lines[index].seen = true;
             self.findings.count(Class::Matched, ours.amount);
         } else {
             self.keep(Key::Line(ours.number), line.side());
         }
     }
 
-    /// Keeps a line for the end. Past the bound it is only counted: the run is flooded anyway.
+    /// Defers a line to [`Self::finish`]. Beyond the limit the run is flooded, so the line is only counted.
     fn keep(&mut self, key: Key, side: Side) {
-        self.odd.1 += 1;
-        if self.odd.1 <= DIFFERENCES_MAX {
-            return self.odd.0.entry(key).or_default().push(side);
+        self.unmatched.1 += 1;
+        if self.unmatched.1 <= DIFFERENCES_MAX {
+            return self.unmatched.0.entry(key).or_default().push(side);
         }
         let (kept, mut doubts) = (self.findings.all.len(), BTreeSet::new());
-        self.judge(&key, vec![side], &mut Halves::new(), &mut doubts);
+        self.classify(&key, vec![side], &mut Halves::new(), &mut doubts);
         self.findings.all.truncate(kept);
     }
 
-    /// True when no line stands for ours yet. Of two files that name it, the one of its own day has it, else the earlier one.
+    /// Returns `true` if no file line has matched `ours` yet. Between two files, that of its own day wins, else the
+    /// earlier.
     fn is_free(&self, ours: &Ours) -> bool {
         let has_it = |(day, result): &(BusinessDay, &MatchResult)| {
             (*day == ours.day() || *day < self.run.day) && result.named.contains(ours.number)
@@ -164,19 +167,20 @@ impl<'a> Matcher<'a> {
         !ours.seen && (ours.day() == self.run.day || !self.others.iter().any(has_it))
     }
 
-    /// Judges the lines with one key: the one that fits best stands for it, wherever it is in the file, and the others repeat it.
-    fn judge(
+    /// Classifies the lines that share a key. The closest match counts, regardless of position; the others are
+    /// duplicates.
+    fn classify(
         &mut self,
         key: &Key,
         mut sides: Vec<Side>,
         halves: &mut Halves,
         doubts: &mut BTreeSet<crate::base::ids::DifferenceId>,
     ) {
-        let place = match key {
+        let index = match key {
             Key::Line(number) => self.ours.lines.binary_search_by_key(number, |ours| ours.number).ok(),
             _ => None,
         };
-        let ours = place.map(|place| self.ours.lines[place]);
+        let ours = index.map(|index| self.ours.lines[index]);
         let apart = |side: &Side| ours.map(|ours| ((side.amount - ours.amount).abs(), (side.fee - ours.fee()).abs()));
         sides.sort_by_cached_key(|side| {
             (!side.is_done(), apart(side), side.amount, side.fee, side.time, side.their_id.clone(), side.line)
@@ -224,8 +228,8 @@ impl<'a> Matcher<'a> {
             };
             self.findings.add(&(key, ordinal), found);
         }
-        if let Some(place) = place.filter(|_| is_free) {
-            self.ours.lines[place].seen = true;
+        if let Some(index) = index.filter(|_| is_free) {
+            self.ours.lines[index].seen = true;
         }
     }
 
@@ -251,11 +255,12 @@ impl<'a> Matcher<'a> {
         }
     }
 
-    /// The days whose lines stop waiting with this file: their own and the next `wait_files` are all in, and this is the last.
+    /// Returns the days whose entries stop waiting with this file, which is the last of their own and the next
+    /// `wait_files`.
     fn expiring(&self) -> Vec<BusinessDay> {
         let (today, wait) = (self.run.day, self.terms.files_to_wait());
         let is_in = |day: u32| day == today.0 || self.others.iter().any(|(known, _)| known.0 == day);
-        // After `wait_files` was changed, the last file may have been matched without ending the wait.
+        // If `wait_files` was changed, the last file may have been matched without ending the wait.
         let is_left = |last: u32| {
             self.state.run_of(&self.run.counterparty, BusinessDay(last)).is_some_and(|run| !self.state.is_to_match(run))
         };
@@ -270,8 +275,8 @@ impl<'a> Matcher<'a> {
         .collect()
     }
 
-    /// Judges our lines that the file does not name, and says which it does.
-    fn judge_ours(&mut self, repeated: &[u64]) -> MatchResult {
+    /// Classifies our entries that the file does not list, and returns the sets of those that it does.
+    fn classify_ours(&mut self, repeated: &[u64]) -> MatchResult {
         let (today, expires) = (self.run.day, self.expiring());
         let mut took = BTreeMap::<BusinessDay, Count>::new();
         for ours in self.ours.lines.iter().filter(|ours| ours.is_expected()) {
@@ -293,14 +298,14 @@ impl<'a> Matcher<'a> {
                 }
             }
         }
-        let those = |wanted: &dyn Fn(&Ours) -> bool| {
+        let select = |wanted: &dyn Fn(&Ours) -> bool| {
             LineSet::of_ascending(self.ours.lines.iter().filter(|ours| wanted(ours)).map(|ours| ours.number))
         };
         let is_repeated = |ours: &Ours| repeated.binary_search(&ours.number).is_ok();
         MatchResult {
-            own: those(&|ours| ours.day() == today),
-            named: those(&|ours| ours.seen || ours.day() == today && !ours.is_expected()),
-            depends: those(&|ours| {
+            own: select(&|ours| ours.day() == today),
+            named: select(&|ours| ours.seen || ours.day() == today && !ours.is_expected()),
+            depends: select(&|ours| {
                 expires.contains(&ours.day()) || ours.day() != today && (ours.seen || is_repeated(ours))
             }),
             took: took.into_iter().collect(),
@@ -309,10 +314,10 @@ impl<'a> Matcher<'a> {
         }
     }
 
-    /// What their lines name that we have no line of, once all are in.
+    /// Returns the ids in file lines that have no clearing entry. Call it after the last line.
     #[must_use]
     pub fn strangers(&self) -> Vec<Name> {
-        let named = self.odd.0.iter().filter_map(|(key, sides)| {
+        let named = self.unmatched.0.iter().filter_map(|(key, sides)| {
             let (Key::Stranger(kind, ..), Some(side)) = (key, sides.first()) else { return None };
             let (id, serial, _) = strangers::named_by(self.run, *kind, side);
             id.map(Name::Id).or(serial.map(Name::Serial))
@@ -320,29 +325,29 @@ impl<'a> Matcher<'a> {
         named.collect()
     }
 
-    /// Goes on with a copy of its state that has the cold rows of [`Self::strangers`].
+    /// Switches to a copy of the state in which the cold rows of [`Self::strangers`] are loaded.
     #[must_use]
     pub fn seeing(self, state: &'a State) -> Self {
         Self { state, ..self }
     }
 
-    /// The result as commands, to be proposed in their order.
+    /// Returns the result as commands, which must be proposed in order.
     #[must_use]
     pub fn finish(mut self) -> Vec<RecordMatch> {
         let (state, run) = (self.state, self.run);
         let (mut halves, mut doubts) = (Halves::new(), BTreeSet::new());
-        let odd = std::mem::take(&mut self.odd.0);
+        let unmatched = std::mem::take(&mut self.unmatched.0);
         let repeated: Vec<u64> =
-            odd.keys().filter_map(|key| if let Key::Line(number) = key { Some(*number) } else { None }).collect();
-        for (key, sides) in odd {
-            self.judge(&key, sides, &mut halves, &mut doubts);
+            unmatched.keys().filter_map(|key| if let Key::Line(number) = key { Some(*number) } else { None }).collect();
+        for (key, sides) in unmatched {
+            self.classify(&key, sides, &mut halves, &mut doubts);
         }
         strangers::pair_halves(state, run, halves, &mut self.findings);
         strangers::judge_unnamed_doubts(state, run, self.terms.files_to_wait(), &doubts, &mut self.findings);
         if run.counterparty == Counterparty::Custody {
             custody::match_entries(state, run, std::mem::take(&mut self.entries), &mut self.findings);
         }
-        let ours = self.judge_ours(&repeated);
+        let ours = self.classify_ours(&repeated);
         if self.tolerated != Money::ZERO && self.terms.parks() {
             let fen = self.tolerated;
             let rest = Found { key: 0, class: Class::Matched, ours: None, theirs: None, fen, about: None };
@@ -357,7 +362,7 @@ impl<'a> Matcher<'a> {
             .sum();
         let flooded = differing > DIFFERING_ALWAYS
             && differing * 1_000_000 > u64::from(self.terms.differences_max_ppm) * self.theirs
-            || self.odd.1.max(all.len()) > DIFFERENCES_MAX
+            || self.unmatched.1.max(all.len()) > DIFFERENCES_MAX
             || ours.named.ranges().len() + ours.depends.ranges().len() + halves.len() > RANGES_MAX;
         open_calls.truncate(SHOWN_MAX);
         let fees = Money::fen(self.fees.clamp(-1 << 50, 1 << 50) as i64);
@@ -373,7 +378,7 @@ impl<'a> Matcher<'a> {
     }
 }
 
-/// Adds the run's differences that are gone, and cuts everything into commands.
+/// Adds findings for the run's differences that have disappeared, and splits the result into commands.
 fn in_parts(state: &State, run: &Run, mut all: Vec<Finding>, result: MatchResult) -> Vec<RecordMatch> {
     let keys: BTreeSet<u128> = all
         .iter()

@@ -1,4 +1,4 @@
-//! Reconciliation (对账, accounting 3): our lines against a counterparty's file of one day.
+//! Reconciliation (对账, accounting 3): compares our clearing entries with a counterparty's file for one day.
 //!
 //! ```text
 //!  file on a quorum's disks ─▶ TakeFile ─▶ the leader matches (`matching.rs`) ─▶ RecordMatch, in parts ─▶ differences, parked
@@ -6,8 +6,8 @@
 //!                                              └── a neighbouring run, a call or the terms changed ─┘
 //! ```
 //!
-//! A run keeps which of our lines its file names as ranges of line numbers, and a row for each difference alone. Whatever a
-//! result rests on can change, and then the run is matched again: so it does not matter in which order files come.
+//! A run stores the matched entries as ranges of numbers, and a row only for each difference. It is rematched whenever
+//! an input changes, so files may arrive in any order.
 
 mod custody;
 pub mod line_set;
@@ -30,43 +30,43 @@ use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
 words! {
-    /// What matching says of a line, in the order in which it is tried (accounting 3.5).
+    /// The classification of a line by matching, in order of precedence (accounting 3.5).
     Class {
-        /// A word of it means nothing here.
+        /// A field has an unrecognized value.
         Unreadable "unreadable",
-        /// 重复: the same key stands once more in this file, or in another day's.
+        /// 重复: the same key already occurs in this file or in another day's.
         RepeatedLine "repeated_line",
-        /// 无此单: an id of ours that we never gave, or another counterparty's.
+        /// 无此单: our id was never issued, or belongs to another counterparty.
         UnknownOrder "unknown_order",
-        /// 已撤销: a call that we had given up, and that they have not undone.
+        /// 已撤销: we abandoned the call, but they have not undone it.
         UndoneHere "undone_here",
-        /// 逾期受理: a sale that we reversed for lateness.
+        /// 逾期受理: we reversed the sale because the SP was late.
         LateAcceptance "late_acceptance",
         /// 长款: they have it, our books do not.
         TheirsOnly "theirs_only",
-        /// 状态不符: done on one side only.
+        /// 状态不符: successful on one side only.
         StatusDiffers "status_differs",
-        /// 金额不符: beyond the tolerance.
+        /// 金额不符: the amounts differ by more than the tolerance.
         AmountDiffers "amount_differs",
         /// 手续费不符: the amounts agree, the fees do not.
         FeeDiffers "fee_differs",
-        /// 跨日: agrees with a line of another day.
+        /// 跨日: matches an entry of another day.
         WrongDay "wrong_day",
-        /// 平: agrees.
+        /// 平: both sides agree.
         Matched "matched",
-        /// 待对: ours, and they still have time to say it.
+        /// 待对: only we have it, and a later file may still list it.
         Waiting "waiting",
-        /// 短款: ours, and they had their time.
+        /// 短款: only we have it, and the waiting period has ended.
         OursOnly "ours_only",
         /// 存疑: a call whose result is unknown.
         InDoubt "in_doubt",
-        /// A charging record that billing has rejected.
+        /// A CDR that billing rejected.
         BillingRejected "billing_rejected",
     }
 }
 
 impl Class {
-    /// True when the two books disagree on such a line.
+    /// Returns `true` if the class is a disagreement between the two sides.
     #[must_use]
     pub const fn differs(self) -> bool {
         !matches!(self, Self::Matched | Self::Waiting | Self::WrongDay | Self::InDoubt)
@@ -74,43 +74,43 @@ impl Class {
 }
 
 words! {
-    /// Where a run stands.
+    /// The status of a run.
     RunStatus {
-        /// No file has come.
+        /// No file has been received.
         WaitingForFile "waiting_for_file",
-        /// The leader reads our lines.
+        /// The leader is reading our clearing entries.
         Reading "reading",
         /// The file is being matched, for the first time or again.
         Matching "matching",
         /// Nothing differs.
         Matched "matched",
-        /// Some differences are not over.
+        /// Some differences are unresolved.
         Differs "differs",
-        /// It had differences, and all are over.
+        /// All differences are resolved.
         Closed "closed",
     }
 }
 
-/// A file that was taken; its bytes are a paper on the disks of a quorum.
+/// An imported file. Its contents are stored as a blob on a quorum of replicas.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TakenFile {
-    /// SHA-256 of its bytes, under which the paper is kept.
+    /// SHA-256 of the contents, which is the blob's key.
     pub sha256: [u8; 32],
-    /// Its layout.
+    /// The name of the file's layout.
     pub layout: LayoutName,
-    /// The version of a layout that was set at the door; 0 for one that comes with the program.
+    /// The version of a layout set through the API; 0 for a built-in layout.
     pub layout_version: u32,
-    /// Number of its lines, without the total.
+    /// Number of lines, excluding the total.
     pub lines: u64,
-    /// Plain sum of the amounts of its done lines, in fen.
+    /// Sum of the unsigned amounts of the `done` lines, in fen.
     pub sum: Money,
     /// Opening and closing balance of a custody statement, in fen.
     pub balances: Option<(Money, Money)>,
-    /// Who has sent it; may be empty.
+    /// The uploader; may be empty.
     pub by: String,
 }
 
-/// Number and plain sum of some lines.
+/// The count and unsigned total of a set of lines.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Count {
     /// Number of lines.
@@ -120,73 +120,73 @@ pub struct Count {
 }
 
 impl Count {
-    /// Adds one line. The sum stops at the end of 64 bits: a file may say anything.
+    /// Adds one line. The sum saturates, because file contents are untrusted.
     pub(crate) fn add(&mut self, amount: Money) {
         self.lines += 1;
         self.sum = Money::fen(self.sum.as_fen().saturating_add(amount.as_fen()));
     }
 }
 
-/// What matching has found, beside the differences.
+/// The result of matching, apart from the differences.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MatchResult {
-    /// By class, as they were then; later files take lines from those that wait.
+    /// Counts by class at the time of matching. Later files may match entries counted as waiting.
     pub(crate) counts: Vec<(Class, Count)>,
-    /// True when so much differs that the file or the layout is most likely the wrong one: nothing is posted.
+    /// `true` if so many lines differ that the file or layout is probably wrong. Nothing is posted.
     pub flooded: bool,
-    /// True when there was no agreement: nothing is posted.
+    /// `true` if there was no agreement. Nothing is posted.
     pub no_agreement: bool,
-    /// Fees that the file charges, less those that it gives back; in fen.
+    /// Fees charged in the file, net of returned fees, in fen.
     pub fees: Money,
-    /// Our lines of its own day.
+    /// Our entries of the run's own day.
     pub(crate) own: LineSet,
-    /// Our lines that the file accounts for.
+    /// Our entries that the file accounts for.
     pub(crate) named: LineSet,
-    /// Lines of other days whose being named by another file changes this result.
+    /// Entries that change this result if another file lists them.
     pub(crate) depends: LineSet,
-    /// Of `named`, those of other days.
+    /// Counts of the `named` entries that belong to other days.
     pub(crate) took: Vec<(BusinessDay, Count)>,
-    /// Days whose lines have stopped waiting with this file.
+    /// Days whose entries stopped waiting with this file.
     pub(crate) expires: Vec<BusinessDay>,
-    /// Calls that were given up, of which the file has the debit (`false`) or its undoing (`true`), and not both.
+    /// Abandoned calls for which the file has either the debit (`false`) or its void (`true`), but not both.
     pub(crate) halves: Vec<(CallId, bool)>,
-    /// Calls that were still under way; it is matched again when one has ended.
+    /// Calls that were still in flight. The run is rematched when one completes.
     pub(crate) open_calls: Vec<CallId>,
-    /// True when its day was not cut yet; it is matched again then.
+    /// `true` if the day was not cut yet. The run is rematched after the cut.
     pub(crate) day_was_open: bool,
 }
 
-/// The reconciliation (批次) of one counterparty and one day.
+/// A reconciliation run (批次) for one counterparty and one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
     /// Run id.
     pub id: RunId,
-    /// Whose file it is about.
+    /// The counterparty that sends the file.
     pub counterparty: Counterparty,
     /// The day of the file.
     pub day: BusinessDay,
-    /// Every version of the file with the log time at which it was taken; the last is in force.
+    /// Every version of the file with the log time of its import. The last is the active one.
     pub files: Vec<(TakenFile, LogTime)>,
-    /// Rises whenever it has to be matched anew; a result of an earlier pass is not taken.
+    /// Incremented whenever the run must be rematched. Results of earlier passes are ignored.
     pub pass: u32,
     /// The newest complete result.
     pub result: Option<std::sync::Arc<MatchResult>>,
-    /// True from then until the result of that pass is in.
+    /// `true` from a request to rematch until the result of that pass is recorded.
     pub(crate) stale: bool,
-    /// Digest of the result that is coming in, and the number of its next part.
+    /// Digest of the result being received, and the number of its next part.
     pub(crate) receiving: Option<(u128, u32)>,
-    /// Of the file's fees, what settlements have taken; in fen.
+    /// The part of the file's fees already included in settlements, in fen.
     pub(crate) fees_settled: Money,
 }
 
 impl Run {
-    /// The file in force.
+    /// Returns the active version of the file.
     #[must_use]
     pub fn file(&self) -> Option<&TakenFile> {
         self.files.last().map(|(file, _)| file)
     }
 
-    /// Its result, unless that says that the file is most likely the wrong one.
+    /// Returns the result, unless it is flooded.
     pub(crate) fn trusted(&self) -> Option<&MatchResult> {
         self.result.as_deref().filter(|result| !result.flooded)
     }
@@ -196,6 +196,6 @@ impl Run {
 pub(crate) struct RunRows {
     pub(crate) runs: Table<RunId, Run, 16>,
     pub(crate) by_day: Table<(PartyKey, BusinessDay), RunId, 64>,
-    /// Runs that are stale, or will be when a call or their day has ended.
+    /// Runs that are stale, or will be when a call completes or their day is cut.
     pub(crate) watched: Table<RunId, (), 64>,
 }

@@ -1,4 +1,4 @@
-//! Our side of a run, packed for a million lines, with an index by every key that a file may name a line by.
+//! Our side of a run: a compact store for a million clearing entries, indexed by every key that a file may use.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -10,10 +10,10 @@ use crate::base::ids::AnyId;
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// On average: they fill one cache line.
+/// Average number of keys per bucket; they fill one cache line.
 const KEYS_IN_BUCKET: usize = 4;
 
-/// One line of ours.
+/// One of our clearing entries, in compact form.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ours {
     pub(super) number: u64,
@@ -23,10 +23,10 @@ pub(super) struct Ours {
     at_s: u32,
     day: u16,
     their_day: u16,
-    /// 0 without an id.
+    /// The id's type letter; 0 if there is no id.
     id_letter: u8,
     pub(super) kind: LineKind,
-    /// True once a line of the file stands for it.
+    /// `true` once a file line has matched this entry.
     pub(super) seen: bool,
 }
 
@@ -43,12 +43,13 @@ impl Ours {
         BusinessDay(self.day.into())
     }
 
-    /// True when their file of `day` is where it belongs: by our day, by their cut, or by what their answer said.
+    /// Returns `true` if the entry belongs in their file of `day`, according to our day, their cut-off time or their
+    /// response.
     pub(super) fn belongs_to(&self, day: BusinessDay) -> bool {
         day.0 == u32::from(self.day) || day.0 == u32::from(self.their_day)
     }
 
-    /// False for what only our books know of: shares, and lines without an id.
+    /// Returns `false` for entries that exist only in our books: revenue shares, and entries without an id.
     pub(super) fn is_expected(&self) -> bool {
         self.id_letter != 0 && !matches!(self.kind, LineKind::ShareIn | LineKind::ShareOut)
     }
@@ -68,20 +69,20 @@ impl Ours {
     }
 }
 
-/// A way to name a line.
+/// A key by which a file may refer to an entry.
 #[derive(Clone, Copy)]
-enum Name<'a> {
+enum LookupKey<'a> {
     Id(Option<AnyId>),
     Serial(u64),
-    /// Some peers name a completion or a void by the call that it is about.
+    /// Some peers identify a capture or void by its original call.
     OriginalId(AnyId),
     OriginalSerial(u64),
     Theirs(&'a str),
 }
 
-impl Name<'_> {
+impl LookupKey<'_> {
     fn key(self, kind: LineKind) -> u64 {
-        let of = |way: u64, bytes: &[u8]| xxh3_64_with_seed(bytes, way << 8 | kind as u64);
+        let of = |tag: u64, bytes: &[u8]| xxh3_64_with_seed(bytes, tag << 8 | kind as u64);
         match self {
             Self::Id(id) => of(id.map_or(0, |id| id.letter().into()), &id.map_or(0, AnyId::bits).to_le_bytes()),
             Self::Serial(serial) => of(1, &serial.to_le_bytes()),
@@ -94,36 +95,36 @@ impl Name<'_> {
 
 #[derive(Debug, Default)]
 pub(super) struct OurLines {
-    /// Ascending by number.
+    /// The entries, in ascending order of number.
     pub(super) lines: Vec<Ours>,
     index: Vec<(u64, u32)>,
-    /// Keys are hashes, so their first bits say where in `index` they stand: for each value of those, the first place.
+    /// The start offset in `index` of each bucket. Keys are hashes, so their high bits select the bucket.
     buckets: Vec<u32>,
 }
 
 impl OurLines {
-    /// Adds the next line; one that does not ascend is there already.
+    /// Adds the next entry. An entry whose number does not ascend is a duplicate and is ignored.
     pub(super) fn add(&mut self, at: LogTime, line: &ClearingLine, terms: &Agreement) {
         if self.lines.last().is_some_and(|last| last.number >= line.number) {
             return;
         }
-        let place = self.lines.len() as u32;
-        let mut name = |name: Name<'_>| self.index.push((name.key(line.kind), place));
-        name(Name::Id(line.ours));
+        let position = self.lines.len() as u32;
+        let mut name = |name: LookupKey<'_>| self.index.push((name.key(line.kind), position));
+        name(LookupKey::Id(line.ours));
         let their_id = line.their_id();
         if !their_id.is_empty() {
-            name(Name::Theirs(&their_id));
+            name(LookupKey::Theirs(&their_id));
         }
         let mut their_day = terms.their_day(at);
         if let Detail::Call { serial, original, their_day: named, .. } = line.detail {
             their_day = named.unwrap_or(their_day);
-            name(Name::Serial(serial));
+            name(LookupKey::Serial(serial));
             if let Some((id, serial)) = original {
-                name(Name::OriginalId(AnyId::of(id)));
-                name(Name::OriginalSerial(serial));
+                name(LookupKey::OriginalId(AnyId::of(id)));
+                name(LookupKey::OriginalSerial(serial));
             }
         }
-        // Log time ends in 2089, and a fee is at most a request's amount.
+        // The casts are safe: log time ends in 2089, and a fee is at most the amount of one request.
         self.lines.push(Ours {
             number: line.number,
             amount: line.amount,
@@ -138,7 +139,7 @@ impl OurLines {
         });
     }
 
-    /// No more lines come.
+    /// Builds the index. No entries may be added afterwards.
     pub(super) fn seal(&mut self) {
         self.index.sort_unstable();
         self.buckets = vec![0; self.index.len() / KEYS_IN_BUCKET + 2];
@@ -155,7 +156,7 @@ impl OurLines {
         ((u128::from(key) * (self.buckets.len() as u128 - 1)) >> 64) as usize
     }
 
-    fn named(&self, kind: LineKind, name: Name<'_>) -> &[(u64, u32)] {
+    fn named(&self, kind: LineKind, name: LookupKey<'_>) -> &[(u64, u32)] {
         let key = name.key(kind);
         let bucket = self.bucket_of(key);
         let bucket = &self.index[self.buckets[bucket] as usize..self.buckets[bucket + 1] as usize];
@@ -163,27 +164,28 @@ impl OurLines {
         &from[..from.iter().take_while(|(known, _)| *known == key).count()]
     }
 
-    /// The place of the line that theirs names: by kind and our id, without that by kind and their id; never by amount alone.
+    /// Returns the position of the entry that `theirs` refers to: by kind and our id, else by kind and their id; never
+    /// by amount alone.
     pub(super) fn find(&self, kind: LineKind, theirs: &TheirLine<'_>) -> Option<usize> {
         let by_their_id =
-            || if theirs.their_id.is_empty() { &[] } else { self.named(kind, Name::Theirs(theirs.their_id)) };
+            || if theirs.their_id.is_empty() { &[] } else { self.named(kind, LookupKey::Theirs(theirs.their_id)) };
         let names = match (theirs.our_id.parse::<AnyId>(), theirs.our_id.parse::<u64>()) {
-            (Ok(id), _) => [Name::Id(Some(id)), Name::OriginalId(id)],
-            (_, Ok(serial)) if serial != 0 => [Name::Serial(serial), Name::OriginalSerial(serial)],
-            _ if theirs.our_id.is_empty() => [Name::Theirs(theirs.their_id), Name::Id(None)],
+            (Ok(id), _) => [LookupKey::Id(Some(id)), LookupKey::OriginalId(id)],
+            (_, Ok(serial)) if serial != 0 => [LookupKey::Serial(serial), LookupKey::OriginalSerial(serial)],
+            _ if theirs.our_id.is_empty() => [LookupKey::Theirs(theirs.their_id), LookupKey::Id(None)],
             _ => return None,
         };
         let found = names.into_iter().map(|name| self.named(kind, name)).find(|found| !found.is_empty())?;
-        let places = found.iter().map(|(_, place)| *place as usize);
+        let positions = found.iter().map(|(_, position)| *position as usize);
         if found.len() == 1 {
-            return places.min();
+            return positions.min();
         }
-        // Refunds of one order of the UPP share its payment id.
+        // The refunds of one UPP order share its payment id.
         let theirs_too = by_their_id();
-        places.min_by_key(|place| {
-            let ours = &self.lines[*place];
+        positions.min_by_key(|position| {
+            let ours = &self.lines[*position];
             (
-                !theirs_too.iter().any(|(_, known)| *known as usize == *place),
+                !theirs_too.iter().any(|(_, known)| *known as usize == *position),
                 ours.amount.as_fen().unsigned_abs() != theirs.amount_fen,
                 ours.seen,
             )

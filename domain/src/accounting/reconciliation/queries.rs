@@ -1,4 +1,4 @@
-//! Reads runs.
+//! Queries for reconciliation runs.
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::{Class, Count, Run, RunStatus};
@@ -8,32 +8,32 @@ use crate::base::time::BusinessDay;
 use crate::state::State;
 
 impl State {
-    /// A run.
+    /// Returns the run with this id.
     #[must_use]
     pub fn run(&self, id: RunId) -> Option<&Run> {
         self.accounting.runs.runs.get(&id)
     }
 
-    /// All runs kept, the oldest first.
+    /// Returns all retained runs, oldest first.
     pub fn runs(&self) -> impl Iterator<Item = &Run> {
         self.accounting.runs.runs.iter().map(|(_, run)| run)
     }
 
-    /// A counterparty's runs, by day.
+    /// Returns a counterparty's runs, in order of day.
     pub fn runs_of(&self, counterparty: &Counterparty) -> impl Iterator<Item = &Run> + use<'_> {
         let key = counterparty.key();
         let rows = self.accounting.runs.by_day.iter_from((key, BusinessDay(0)));
         rows.take_while(move |((of, _), _)| *of == key).filter_map(|(_, id)| self.run(*id))
     }
 
-    /// The run of a counterparty and a day.
+    /// Returns the run for a counterparty and day.
     #[must_use]
     pub fn run_of(&self, counterparty: &Counterparty, day: BusinessDay) -> Option<&Run> {
         let id = self.accounting.runs.by_day.get(&(counterparty.key(), day))?;
         self.run(*id).filter(|run| run.counterparty == *counterparty)
     }
 
-    /// True when a run has to be matched, for the first time or again.
+    /// Returns `true` if a run needs to be matched or rematched.
     #[must_use]
     pub fn is_to_match(&self, run: &Run) -> bool {
         let has_ended = |call: &_| self.call(*call).is_none_or(|call| call.phase.is_final());
@@ -43,14 +43,15 @@ impl State {
             })
     }
 
-    /// The run that the leader matches next: the one of the earliest day.
+    /// Returns the run that the leader should match next, which is the one with the earliest day.
     #[must_use]
     pub fn next_to_match(&self) -> Option<&Run> {
         let watched = self.accounting.runs.watched.iter().filter_map(|(id, ())| self.run(*id));
         watched.filter(|run| self.is_to_match(run)).min_by_key(|run| run.day)
     }
 
-    /// Where a run stands. [`RunStatus::Reading`] is known to the leader alone, and is `Matching` here.
+    /// Returns the status of a run. Only the leader knows of [`RunStatus::Reading`], which is reported as `Matching`
+    /// here.
     #[must_use]
     pub fn run_status(&self, run: &Run) -> RunStatus {
         match &run.result {
@@ -65,7 +66,8 @@ impl State {
         }
     }
 
-    /// Lines and sums of a run for every class. Those that wait are its own day's, less what other files have named since.
+    /// Returns a run's counts for every class. `Waiting` covers its own day's entries, less those since matched by
+    /// other files.
     #[must_use]
     pub fn run_counts(&self, run: &Run) -> Vec<(Class, Count)> {
         let counts = run.result.as_ref().map_or(&[][..], |result| &result.counts);
@@ -84,7 +86,8 @@ impl State {
         classes.map(|class| (class, if class == Class::Waiting { waiting } else { of(class) })).collect()
     }
 
-    /// The closing balance of the last custody statement before `day`, in fen: the opening balance of that day's.
+    /// Returns the closing balance of the last custody statement before `day`, in fen, which must be that day's opening
+    /// balance.
     #[must_use]
     pub fn custody_balance_before(&self, day: BusinessDay) -> Option<Money> {
         let earlier = self.runs_of(&Counterparty::Custody).take_while(|run| run.day < day);

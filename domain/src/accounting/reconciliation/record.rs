@@ -1,5 +1,5 @@
-//! Takes the result of matching into the state: differences are kept, parked (accounting 4.2) and, where the agreement says
-//! so, decided.
+//! Applies a matching result to the state: differences are stored, parked in suspense (accounting 4.2) and, if the
+//! agreement allows, resolved automatically.
 
 use std::sync::Arc;
 
@@ -24,42 +24,42 @@ pub struct RecordMatch {
     pub run: RunId,
     /// The run's pass that was matched.
     pub pass: u32,
-    /// Of the whole result.
+    /// Digest of the complete result.
     pub digest: u128,
-    /// From 0 on.
+    /// The part number, from 0.
     pub part: u32,
-    /// True when nothing of it is to be posted.
+    /// `true` if the run is flooded, so that nothing is posted.
     pub flooded: bool,
     /// This part's findings.
     pub findings: Vec<Finding>,
-    /// In the last part.
+    /// The summary; present only in the last part.
     pub result: Option<MatchResult>,
 }
 
-/// Takes the next part. One that was taken before, or is of an earlier pass, changes nothing; one of another result raises an
-/// alarm, and the run is matched anew.
+/// Applies the next part. A duplicate, or a part of an earlier pass, has no effect. A part with a different digest
+/// raises an alarm and causes a rematch.
 ///
 /// # Errors
 /// [`Refusal::RunNotFound`].
-pub(crate) fn record_match(state: &mut State, told: &RecordMatch) -> Result<Outcome, Refusal> {
-    let run = state.run(told.run).ok_or(Refusal::RunNotFound)?.clone();
-    let (digest, next) = run.receiving.unwrap_or((told.digest, 0));
-    if told.pass != run.pass || !state.is_to_match(&run) {
+pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<Outcome, Refusal> {
+    let run = state.run(command.run).ok_or(Refusal::RunNotFound)?.clone();
+    let (digest, next) = run.receiving.unwrap_or((command.digest, 0));
+    if command.pass != run.pass || !state.is_to_match(&run) {
         return Ok(Outcome::Done);
     }
-    if digest != told.digest {
+    if digest != command.digest {
         alarms::raised::raise(state, AlarmCode::ResultDiffers, run.id.to_string());
         take::match_anew(state, run.id);
         return Ok(Outcome::Done);
     }
-    if told.part != next {
+    if command.part != next {
         return Ok(Outcome::Done);
     }
-    let parks = !told.flooded && state.agreement_on(&run.counterparty, run.day).is_some_and(|terms| terms.parks());
-    for finding in &told.findings {
+    let parks = !command.flooded && state.agreement_on(&run.counterparty, run.day).is_some_and(|terms| terms.parks());
+    for finding in &command.findings {
         let changed = match finding {
             Finding::Differs(found) => Some(differs(state, &run, found, parks)),
-            Finding::Doubt(id, verdict, theirs) => doubt_judged(state, &run, *id, *verdict, theirs.clone()),
+            Finding::Doubt(id, verdict, theirs) => record_doubt_outcome(state, &run, *id, *verdict, theirs.clone()),
             Finding::Gone(id) => {
                 gone(state, *id);
                 adjust::write_off_tolerated(state, *id);
@@ -74,10 +74,10 @@ pub(crate) fn record_match(state: &mut State, told: &RecordMatch) -> Result<Outc
             adjust::by_agreement(state, id, run.day);
         }
     }
-    state.entry.digest.feed(&(told.digest, told.part));
+    state.entry.digest.feed(&(command.digest, command.part));
     let row = state.accounting.runs.runs.get_mut(&run.id).expect("just found");
     row.receiving = Some((digest, next + 1));
-    if let Some(result) = &told.result {
+    if let Some(result) = &command.result {
         finish(state, &run, result);
     }
     Ok(Outcome::Done)
@@ -102,14 +102,14 @@ fn differs(state: &mut State, run: &Run, found: &Found, parks: bool) -> Differen
             ours.their_id.clone_from(&case.call.reference);
         }
     });
-    // What a seller has more is more that we owe.
+    // A seller's surplus increases the amount that we owe.
     let credit = if run.counterparty.is_seller() { -found.fen } else { found.fen };
     suspense::park(state, id, if parks { credit } else { Money::ZERO });
     adjust::write_off_tolerated(state, id);
     id
 }
 
-/// Adds what the state knows of the order or call that a difference is about.
+/// Fills in the details of the order or call that a difference concerns.
 fn about(state: &State, mut row: Difference, id: Option<AnyId>) -> Difference {
     if let Some(call) = id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)) {
         let subject = state.purpose_of(call).0;
@@ -129,7 +129,8 @@ fn about(state: &State, mut row: Difference, id: Option<AnyId>) -> Difference {
     row
 }
 
-/// Undecided, it is over by itself; a decision stands, and the item holds what is left over.
+/// Handles a difference that has disappeared. An unresolved one closes; a resolution stays posted, and the item holds
+/// the remainder.
 fn gone(state: &mut State, id: DifferenceId) {
     if state.difference(id).is_none_or(|row| row.status == DifferenceStatus::Gone) {
         return;
@@ -143,7 +144,7 @@ fn gone(state: &mut State, id: DifferenceId) {
     });
 }
 
-fn doubt_judged(
+fn record_doubt_outcome(
     state: &mut State,
     run: &Run,
     id: DifferenceId,
@@ -162,33 +163,33 @@ fn doubt_judged(
         (row.run, row.verdict, row.theirs) = (Some(run.id), verdict, theirs);
     });
     if is_booked {
-        // Booked on their word, which they may have taken back since.
+        // The call was booked from their file, which they may have corrected since.
         suspense::park(state, id, if verdict == Verdict::Done { Money::ZERO } else { fen });
     }
     Some(id)
 }
 
-/// Keeps the result, and has the runs matched again that rest on what has changed.
+/// Stores the result, and schedules a rematch of the runs that depend on the changes.
 fn finish(state: &mut State, run: &Run, result: &MatchResult) {
     let nothing = MatchResult::default();
     let before = run.trusted().unwrap_or(&nothing);
-    let came_or_went = run.trusted().is_some() == result.flooded;
+    let trust_changed = run.trusted().is_some() == result.flooded;
     let later = run.day.next()
         ..=crate::base::time::BusinessDay(run.day.0 + 1 + state.terms_on(&run.counterparty, run.day).files_to_wait());
     let has_moved = |(call, half): &(CallId, bool)| {
         before.halves.contains(&(*call, !half)) != result.halves.contains(&(*call, !half))
     };
-    let rests_on_it = |other: &&Run| {
-        // One that is being matched has seen the result that is replaced here.
+    let is_dependent = |other: &&Run| {
+        // A run that is being matched has read the result that is replaced here.
         state.is_to_match(other)
-            || came_or_went && later.contains(&other.day)
+            || trust_changed && later.contains(&other.day)
             || other.trusted().is_some_and(|theirs| {
                 theirs.depends.without(&before.named) != theirs.depends.without(&result.named)
                     || theirs.halves.iter().any(has_moved)
             })
     };
     let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id);
-    for id in others.filter(rests_on_it).map(|other| other.id).collect::<Vec<_>>() {
+    for id in others.filter(is_dependent).map(|other| other.id).collect::<Vec<_>>() {
         take::match_anew(state, id);
     }
     let rows = &mut state.accounting.runs;

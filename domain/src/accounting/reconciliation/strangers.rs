@@ -1,4 +1,4 @@
-//! Lines of theirs for which we have no line: what the state knows of the order or the call that they name.
+//! Classification of file lines that have no clearing entry, using the state of the order or call that they refer to.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,27 +13,27 @@ use crate::orders::{OrderEvent, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase};
 use crate::state::State;
 
-/// What a line without one of ours is.
+/// The classification of a file line that has no clearing entry.
 pub(super) enum Stranger<'a> {
-    /// A difference of this class, or none when it is `matched`.
+    /// A difference of this class, or no difference if the class is `matched`.
     Plain(Class, Option<AnyId>),
-    /// It names a call that has no answer yet.
+    /// The line refers to a call that has no response yet.
     Open(CallId),
-    /// It is the debit (`false`) or the undoing (`true`) of a call that was given up.
+    /// The line is the debit (`false`) or the void (`true`) of an abandoned call.
     Half(CallId, bool),
-    /// It names a call in doubt.
+    /// The line refers to a call in doubt.
     Doubt(&'a Difference),
 }
 
-/// The id of ours or the call's serial that a line names, and whether by their own id.
+/// Returns our id and the call serial that a line refers to, and whether the serial came from their id field.
 pub(super) fn named_by(run: &Run, kind: LineKind, theirs: &Side) -> (Option<AnyId>, Option<u64>, bool) {
-    // Field 37 is a bank's id of a call as much as ours; a top-up that it pushes has a number of its own.
+    // Field 37 identifies a call for both the bank and us, but a pushed top-up has the bank's own number.
     let by_field_37 = theirs.our_id.is_empty() && run.counterparty == Counterparty::Bank && kind != LineKind::Push;
     let serial = if by_field_37 { &theirs.their_id } else { &theirs.our_id }.parse().ok();
     (theirs.our_id.parse().ok(), serial, by_field_37)
 }
 
-/// Judges a line by its id.
+/// Classifies a line by its id.
 pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Side) -> Stranger<'a> {
     let (id, serial, by_field_37) = named_by(run, kind, theirs);
     let call =
@@ -42,8 +42,8 @@ pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Si
         (Some(call), _) if Counterparty::of_rail(call.rail) != run.counterparty => {
             return Stranger::Plain(if by_field_37 { Class::TheirsOnly } else { Class::UnknownOrder }, None);
         }
-        (Some(call), _) if theirs.is_done() => return judge_call(state, run, kind, call),
-        (None, Some(id)) => judge_id(state, &run.counterparty, kind, id),
+        (Some(call), _) if theirs.is_done() => return classify_call(state, run, kind, call),
+        (None, Some(id)) => classify_id(state, &run.counterparty, kind, id),
         (None, None)
             if !theirs.our_id.is_empty()
                 && !serial.is_some_and(|serial| (1..=state.rails.last_serial).contains(&serial)) =>
@@ -52,12 +52,12 @@ pub(super) fn judge<'a>(state: &'a State, run: &Run, kind: LineKind, theirs: &Si
         }
         _ => Class::TheirsOnly,
     };
-    // A call or an order of ours that they have not done, and that we have no line of, both agree on.
+    // Both sides agree if they report our call or order as not done and we have no entry for it.
     let agreed = !theirs.is_done() && class != Class::UnknownOrder && (call.is_some() || !theirs.our_id.is_empty());
     Stranger::Plain(if agreed { Class::Matched } else { class }, id.filter(|_| class != Class::UnknownOrder))
 }
 
-fn judge_id(state: &State, party: &Counterparty, kind: LineKind, id: AnyId) -> Class {
+fn classify_id(state: &State, party: &Counterparty, kind: LineKind, id: AnyId) -> Class {
     let is_theirs = if let Some(order) = id.as_id::<OrderId>() {
         let order = state.order(order).filter(|order| *party == Counterparty::Sp(order.sp));
         let is_late = order.is_some_and(|order| {
@@ -73,19 +73,19 @@ fn judge_id(state: &State, party: &Counterparty, kind: LineKind, id: AnyId) -> C
     } else if let Some(payment) = id.as_id::<PaymentId>() {
         *party == Counterparty::Upp && state.rails.upp.numbers.get(&payment).is_some()
     } else {
-        // Refunds and cash top-ups have no row under their id: they are ours when we can have issued them.
+        // Refunds and cash top-ups have no row under their id, so any id that we could have issued is accepted.
         id.as_id::<CallId>().is_none() && id.issued_at() <= state.now
     };
     let is_ours = id.province() == Some(state.province) && (is_theirs || state.can_be_forgotten(id.issued_at()));
     if is_ours { Class::TheirsOnly } else { Class::UnknownOrder }
 }
 
-fn judge_call<'a>(state: &'a State, run: &Run, kind: LineKind, named: &'a Call) -> Stranger<'a> {
-    let given_up = match (named.step, &named.original) {
+fn classify_call<'a>(state: &'a State, run: &Run, kind: LineKind, named: &'a Call) -> Stranger<'a> {
+    let abandoned = match (named.step, &named.original) {
         (CallStep::Undo, Some(original)) => Some(original.call),
         _ => (named.phase == Phase::Superseded).then_some(named.id),
     };
-    if let Some(id) = given_up.filter(|_| matches!(kind, LineKind::Take | LineKind::Capture | LineKind::Void)) {
+    if let Some(id) = abandoned.filter(|_| matches!(kind, LineKind::Take | LineKind::Capture | LineKind::Void)) {
         return Stranger::Half(id, kind == LineKind::Void);
     }
     let follows = |call: &&Call| {
@@ -98,7 +98,7 @@ fn judge_call<'a>(state: &'a State, run: &Run, kind: LineKind, named: &'a Call) 
     let class = match (call.phase, state.doubt_of(call.id)) {
         (phase, _) if !phase.is_final() => return Stranger::Open(call.id),
         (Phase::Abandoned, Some(row)) if row.verdict == Verdict::Done && row.run != Some(run.id) => Class::RepeatedLine,
-        // Decided another way meanwhile, the money is on none of their accounts with us.
+        // If the item was resolved differently meanwhile, the money is on none of the counterparty's accounts.
         (Phase::Abandoned, Some(row)) if !row.status.is_over() || row.is_booked() => return Stranger::Doubt(row),
         (Phase::Declined(_) | Phase::RequestError, _) => Class::StatusDiffers,
         _ => Class::TheirsOnly,
@@ -106,10 +106,11 @@ fn judge_call<'a>(state: &'a State, run: &Run, kind: LineKind, named: &'a Call) 
     Stranger::Plain(class, Some(AnyId::of(call.id)))
 }
 
-/// The lines of a file about calls that were given up: by call, its debit and its undoing.
+/// A file's lines about abandoned calls: the debit and the void of each call.
 pub(super) type Halves = BTreeMap<CallId, [Option<Side>; 2]>;
 
-/// A debit with its undoing is matched, in this file or across two; a debit alone is the subscriber's money (accounting 4.5).
+/// Matches each debit with its void, in this file or another. A debit without a void is owed to the subscriber
+/// (accounting 4.5).
 pub(super) fn pair_halves(state: &State, run: &Run, halves: Halves, findings: &mut Findings) {
     let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id).filter_map(Run::trusted);
     let elsewhere: BTreeSet<_> = others.flat_map(|result| result.halves.iter().copied()).collect();
@@ -136,7 +137,8 @@ pub(super) fn pair_halves(state: &State, run: &Run, halves: Halves, findings: &m
     }
 }
 
-/// What a file says of the doubts that it does not name: not done, once every file that could have had them is in.
+/// Marks the calls in doubt that the file does not list as not done, once every file that could list them has been
+/// matched.
 pub(super) fn judge_unnamed_doubts(
     state: &State,
     run: &Run,
@@ -161,7 +163,7 @@ pub(super) fn judge_unnamed_doubts(
         let is_over = last <= run.day
             && run.day < state.open_day()
             && (first.0..=last.0).all(|day| day == run.day.0 || is_in(day));
-        // A decision that rests on this file's line is looked at again when a correction takes the line away.
+        // A resolution based on a line of this file is reviewed if a corrected file removes the line.
         let verdict = if is_over && !row.is_booked() { Verdict::NotDone } else { Verdict::Unknown };
         if run.day >= first && (row.status != DifferenceStatus::Gone) {
             findings.count(Class::InDoubt, call.amount);

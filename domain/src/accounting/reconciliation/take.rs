@@ -1,4 +1,4 @@
-//! Taking a counterparty's file (accounting 3.4), and saying that a run has to be matched.
+//! Import of a counterparty's file (accounting 3.4), and scheduling of runs for matching.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,34 +12,35 @@ use crate::base::time::BusinessDay;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// A counterparty's file of a day is on the disks of a quorum. Whoever proposes has read it whole.
+/// Command that imports a counterparty's file. The proposer has parsed the whole file and stored it on a quorum of
+/// replicas.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TakeFile {
-    /// Whose it is.
+    /// The counterparty that sent the file.
     pub counterparty: Counterparty,
-    /// Its day.
+    /// The day that the file covers.
     pub day: BusinessDay,
     /// The file.
     pub file: TakenFile,
 }
 
-/// Takes a file as the next version of its run. Bytes that were taken before change nothing.
+/// Imports a file as the next version of its run. Importing the same bytes with the same layout again has no effect.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpNotFound`]; [`Refusal::FileIncomplete`] for a custody statement whose opening balance is not
-/// the last closing one; [`Refusal::FileNotThisOne`] for a counterparty that has no files; [`Refusal::LayoutUnknown`];
-/// [`Refusal::DayOpen`] for a day that has not begun.
+/// In this order: [`Refusal::SpNotFound`]; [`Refusal::FileIncomplete`] for a custody statement whose opening balance is
+/// not the previous closing balance; [`Refusal::FileNotThisOne`] for a counterparty that sends no files;
+/// [`Refusal::LayoutUnknown`]; [`Refusal::DayOpen`] for a future day.
 pub(crate) fn take_file(
     state: &mut State,
     TakeFile { counterparty, day, file }: &TakeFile,
 ) -> Result<Outcome, Refusal> {
     state.check_counterparty(counterparty)?;
     if let Some(run) = state.run_of(counterparty, *day)
-        && let Some(place) = run.files.iter().position(|(known, _)| {
+        && let Some(index) = run.files.iter().position(|(known, _)| {
             (known.sha256, known.layout, known.layout_version) == (file.sha256, file.layout, file.layout_version)
         })
     {
-        return Ok(Outcome::FileTaken { run: run.id, version: place as u32 + 1, repeated: true });
+        return Ok(Outcome::FileTaken { run: run.id, version: index as u32 + 1, repeated: true });
     }
     let last_closing = state.custody_balance_before(*day).filter(|_| *counterparty == Counterparty::Custody);
     if file.balances.zip(last_closing).is_some_and(|((opening, _), closing)| opening != closing) {
@@ -54,7 +55,7 @@ pub(crate) fn take_file(
     if *day > state.open_day() {
         return Err(Refusal::DayOpen);
     }
-    // From here it must succeed.
+    // No refusal is possible after this point.
     let id = expect_file(state, counterparty, *day);
     state.entry.digest.feed(file);
     let files = &mut state.accounting.runs.runs.get_mut(&id).expect("just made").files;
@@ -64,7 +65,7 @@ pub(crate) fn take_file(
     Ok(Outcome::FileTaken { run: id, version, repeated: false })
 }
 
-/// The run of a counterparty and a day; made when there is none.
+/// Returns the run for a counterparty and day, creating it if necessary.
 fn expect_file(state: &mut State, counterparty: &Counterparty, day: BusinessDay) -> RunId {
     if let Some(run) = state.run_of(counterparty, day) {
         return run.id;
@@ -88,8 +89,8 @@ fn expect_file(state: &mut State, counterparty: &Counterparty, day: BusinessDay)
     id
 }
 
-/// Makes the runs of a day that was cut, for everybody who owes a file: no file is not no activity. Under the agreement of a
-/// class those owe one that had a line since.
+/// Creates the runs of a cut day for every counterparty that must send a file, since a missing file does not imply no
+/// activity. Under a class agreement, only counterparties with a clearing entry on or after that day must send one.
 pub(crate) fn expect_files(state: &mut State, day: BusinessDay) {
     let agreed = state.agreements().map(|terms| &terms.counterparty);
     let active = state.parties().filter(|party| party.newest_day.0 >= day).map(|party| &party.counterparty);
@@ -101,7 +102,7 @@ pub(crate) fn expect_files(state: &mut State, day: BusinessDay) {
     }
 }
 
-/// Has a run matched again, when it has a file.
+/// Schedules a run for rematching, if it has a file.
 pub(crate) fn match_anew(state: &mut State, id: RunId) {
     let rows = &mut state.accounting.runs;
     if let Some(run) = rows.runs.get_mut(&id).filter(|run| !run.files.is_empty()) {
@@ -111,7 +112,7 @@ pub(crate) fn match_anew(state: &mut State, id: RunId) {
     }
 }
 
-/// An agreement was approved: files that it covers and that were matched without one are matched again.
+/// Handles an approved agreement: rematches the runs it covers that are stale, flooded or were matched without one.
 pub(crate) fn agreement_changed(state: &mut State, new: &Agreement) {
     let covered = |run: &&Run| {
         (run.counterparty == new.counterparty || run.counterparty.class().as_ref() == Some(&new.counterparty))

@@ -1,4 +1,4 @@
-//! What goes into matching, and what comes out of it for each line that is not simply matched.
+//! Input lines and findings of matching.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,40 +10,40 @@ use crate::base::ids::{AnyId, CallId, DifferenceId};
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// A larger amount or fee of one line means nothing here, in fen: so no sum of differences comes near the end of 64 bits.
+/// Maximum amount or fee of a readable line, in fen. It keeps sums of differences far from 64-bit overflow.
 const LINE_FEN_MAX: u64 = 1_000_000_000_000;
-/// Most characters that are kept of a field.
+/// Maximum number of characters stored per field.
 const FIELD_CHARS_MAX: usize = 100;
 
-/// A line of a counterparty's file, in canonical form whatever its layout.
+/// A line of a counterparty's file, converted from its layout to canonical form.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TheirLine<'a> {
-    /// Its place in the file, from 1.
+    /// The position in the file, from 1.
     pub number: u64,
-    /// The word of a [`LineKind`].
+    /// The name of a [`LineKind`].
     pub kind: &'a str,
     /// Our id, a call's serial or a payout's reference; may be empty.
     pub our_id: &'a str,
     /// Their id; may be empty.
     pub their_id: &'a str,
-    /// Their time of it.
+    /// The time recorded by the counterparty.
     pub time: Option<LogTime>,
-    /// In fen.
+    /// The amount, in fen.
     pub amount_fen: u64,
-    /// In fen.
+    /// The fee, in fen.
     pub fee_fen: u64,
     /// `done`, `failed` or `open`.
     pub status: &'a str,
-    /// Their day of it.
+    /// The business day recorded by the counterparty.
     pub day: BusinessDay,
-    /// The other side's name and remittance text in a bank statement.
+    /// The other party's name and the remittance information, in a bank statement.
     pub party: &'a str,
-    /// Why the layout could not make sense of it.
+    /// The reason the layout could not interpret the line.
     pub unreadable: Option<&'a str>,
 }
 
 impl TheirLine<'_> {
-    /// Its kind; `None` when it is unreadable.
+    /// Returns the kind, or `None` if the line is unreadable.
     pub(super) fn readable_kind(&self) -> Option<LineKind> {
         let is_readable = self.unreadable.is_none()
             && self.amount_fen.max(self.fee_fen) <= LINE_FEN_MAX
@@ -51,7 +51,7 @@ impl TheirLine<'_> {
         LineKind::named(self.kind).filter(|_| is_readable)
     }
 
-    /// As it is kept in a difference.
+    /// Converts the line to the form stored in a difference.
     pub(super) fn side(&self) -> Side {
         let kept = |text: &str| text.chars().take(FIELD_CHARS_MAX).collect::<String>();
         let fen = |fen: u64| Money::fen(i64::try_from(fen).unwrap_or(i64::MAX));
@@ -70,53 +70,53 @@ impl TheirLine<'_> {
     }
 }
 
-/// An id as it is compared: a number is the same with and without its leading zeros.
+/// Normalizes an id for comparison by stripping the leading zeros of a number.
 pub(super) fn bare(id: &str) -> &str {
     if id.bytes().all(|byte| byte.is_ascii_digit()) { id.trim_start_matches('0') } else { id }
 }
 
-/// A difference as matching finds it.
+/// A difference found by matching.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Found {
-    /// The same in every version of the file, so that a difference that is still there keeps its id.
+    /// A key that is stable across versions of the file, so that a persisting difference keeps its id.
     pub key: u128,
-    /// Its class.
+    /// The classification.
     pub class: Class,
-    /// Our line.
+    /// Our clearing entry.
     pub ours: Option<Side>,
-    /// Their line.
+    /// Their file line.
     pub theirs: Option<Side>,
-    /// What they have more than we, in the direction of trade; in fen.
+    /// Their amount minus ours, in fen, signed by the direction of trade.
     pub fen: Money,
-    /// The order or call of ours that it is about.
+    /// Our order or call that the difference concerns.
     pub about: Option<AnyId>,
 }
 
-/// An entry of a custody statement that was expected.
+/// An expected entry found in a custody statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Met {
     /// The payout with this reference has left the account.
     Paid(u64),
-    /// It has come back.
+    /// The payout with this reference was returned.
     Returned(u64),
-    /// The money of this line of `custody` has moved.
+    /// The money of the `custody` clearing entry with this number has moved.
     Moved(u64),
 }
 
-/// One thing that matching has to say.
+/// One finding of matching.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Finding {
     /// A difference, new or known.
     Differs(Box<Found>),
-    /// A difference of the run is not there any more.
+    /// A difference of the run no longer exists.
     Gone(DifferenceId),
-    /// What the file says of a call in doubt, with its line.
+    /// The outcome of a call in doubt according to the file, with its line.
     Doubt(DifferenceId, Verdict, Option<Box<Side>>),
-    /// See [`Met`].
+    /// An expected entry was found in a custody statement.
     Met(Met),
 }
 
-/// What matching has found so far.
+/// The findings accumulated so far.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     pub(super) counts: [Count; Class::ALL.len()],
@@ -130,7 +130,7 @@ impl Findings {
         self.counts[class as usize].add(amount);
     }
 
-    /// Counts a line, and keeps it as a difference under `key` unless it agrees or waits.
+    /// Counts a line, and stores it as a difference under `key` unless it is matched or waiting.
     pub(super) fn add(&mut self, key: &impl Serialize, found: Found) {
         self.count(found.class, found.theirs.as_ref().or(found.ours.as_ref()).map_or(Money::ZERO, |side| side.amount));
         if !matches!(found.class, Class::Matched | Class::Waiting) {
@@ -138,7 +138,7 @@ impl Findings {
         }
     }
 
-    /// Keeps a difference under `key`.
+    /// Stores a difference under `key`.
     pub(super) fn keep(&mut self, key: &impl Serialize, found: Found) {
         let mut digest = ContentDigest::default();
         digest.feed(key);
@@ -147,12 +147,12 @@ impl Findings {
 }
 
 impl Found {
-    /// A line that they have and we have not, or not once more.
+    /// Returns the difference for a file line that has no clearing entry, or is a duplicate.
     pub(super) fn theirs(class: Class, kind: LineKind, theirs: Side, about: Option<AnyId>) -> Self {
         Self { key: 0, class, ours: None, fen: kind.signed(theirs.done_amount()), theirs: Some(theirs), about }
     }
 
-    /// A line that we have and they have not.
+    /// Returns the difference for a clearing entry that has no file line.
     pub(super) fn ours(kind: LineKind, ours: Side, about: Option<AnyId>) -> Self {
         Self { key: 0, class: Class::OursOnly, fen: -kind.signed(ours.amount), ours: Some(ours), theirs: None, about }
     }

@@ -1,4 +1,4 @@
-//! The rows of settlements, and of money that the custody statement is to show.
+//! Storage of settlements, and of movements expected on the custody statement.
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::lines::{LineKind, write};
@@ -9,7 +9,7 @@ use crate::base::money::Money;
 use crate::state::State;
 use crate::state::journal::JournalBody;
 
-/// Writes the line of `custody` for money that is to arrive, or by a negative amount to leave.
+/// Writes the `custody` clearing entry for an expected inflow, or an outflow if `amount` is negative.
 pub(crate) fn expect(state: &mut State, payer: Counterparty, amount: Money, settlement: Option<SettlementId>) {
     if amount == Money::ZERO {
         return;
@@ -18,14 +18,14 @@ pub(crate) fn expect(state: &mut State, payer: Counterparty, amount: Money, sett
     let line = write::plain(state, Counterparty::Custody, kind, settlement.map(AnyId::of), amount.abs());
     let (day, line) = (line.day, write::write(state, line));
     state.accounting.settlements.awaited.insert(line, Awaited { line, payer, amount, settlement, day, met_in: None });
-    // It may have come before anybody expected it.
+    // The money may have arrived before it was expected.
     let early = state.open_differences().filter(|row| row.counterparty == Counterparty::Custody && row.fen == amount);
     for run in early.filter_map(|row| row.run).collect::<Vec<_>>() {
         take::match_anew(state, run);
     }
 }
 
-/// Keeps a settlement as it stands now, in the state and in the journal.
+/// Stores a settlement in the state and the journal.
 pub(super) fn keep(state: &mut State, row: Settlement) {
     let row = Settlement { at: state.now, ..row };
     state.entry.record(None, JournalBody::SettledFor(Box::new(row.clone())));

@@ -1,5 +1,5 @@
-//! Instructions to the bank (accounting 5.6). A payout is a call of the rail engine: marked as sent before its file exists,
-//! never sent twice, and answered by the custody statement.
+//! Payout instructions to the bank (accounting 5.6). A payout is a rail engine call: it is marked as sent before its
+//! file exists, is never sent twice, and gets its response from the custody statement.
 
 use std::collections::BTreeSet;
 
@@ -20,29 +20,29 @@ use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 
-/// Put the payouts of settlements into one file for the bank.
+/// Command that puts the payouts of settlements into one file for the bank.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct InstructPayouts {
-    /// Approved or returned settlements, at most [`PAYOUTS_MAX`]; those that pay nothing are passed over.
+    /// Approved or returned settlements, at most [`PAYOUTS_MAX`]. Those without a payout are skipped.
     pub settlements: Vec<SettlementId>,
-    /// The form of the file.
+    /// The file format.
     pub format: PayoutFormat,
-    /// Who releases it.
+    /// The staff user who releases the file.
     pub by: String,
 }
 
-/// See [`InstructPayouts`].
+/// Creates the payouts of the settlements and their payout file.
 ///
 /// # Errors
-/// In this order: [`Refusal::AmountOutOfRange`] for too many; of each settlement [`Refusal::SettlementNotFound`],
-/// [`Refusal::SettlementOver`], and [`Refusal::SettlementAccountMissing`] without an account, or with the one that a payout has
-/// come back from; [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
-pub(crate) fn instruct_payouts(state: &mut State, ask: &InstructPayouts) -> Result<Outcome, Refusal> {
-    if ask.settlements.len() > PAYOUTS_MAX {
+/// In this order: [`Refusal::AmountOutOfRange`] for too many settlements; for each one,
+/// [`Refusal::SettlementNotFound`], [`Refusal::SettlementOver`], and [`Refusal::SettlementAccountMissing`] if there is
+/// no account or a payout to it was returned; [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
+pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> Result<Outcome, Refusal> {
+    if command.settlements.len() > PAYOUTS_MAX {
         return Err(Refusal::AmountOutOfRange);
     }
     let mut paying = Vec::new();
-    for id in ask.settlements.iter().collect::<BTreeSet<_>>() {
+    for id in command.settlements.iter().collect::<BTreeSet<_>>() {
         let row = state.settlement(*id).ok_or(Refusal::SettlementNotFound)?;
         if !matches!(row.status, SettlementStatus::Approved | SettlementStatus::Returned) {
             return Err(Refusal::SettlementOver);
@@ -64,10 +64,10 @@ pub(crate) fn instruct_payouts(state: &mut State, ask: &InstructPayouts) -> Resu
     if [&from.name, &from.bank, &from.number].iter().any(|part| part.is_empty()) {
         return Err(Refusal::CustodyAccountMissing);
     }
-    // From here it must succeed.
+    // No refusal is possible after this point.
     let id: PayoutFileId = state.ids.issue(state.now, state.province);
     let payouts = paying.into_iter().map(|(row, account)| instruct(state, row, account)).collect();
-    let file = PayoutFile { id, format: ask.format, payouts, from, by: ask.by.clone(), at: state.now, sha256: None };
+    let file = PayoutFile { id, format: command.format, payouts, from, by: command.by.clone(), at: state.now, sha256: None };
     state.entry.digest.feed(&file);
     state.accounting.settlements.files.insert(id, file);
     Ok(Outcome::PayoutFile(id))
@@ -76,7 +76,7 @@ pub(crate) fn instruct_payouts(state: &mut State, ask: &InstructPayouts) -> Resu
 fn instruct(state: &mut State, mut row: Settlement, account: u32) -> u64 {
     let (settlement, amount, day) = (row.id, row.payout, state.open_day());
     if row.status == SettlementStatus::Returned {
-        let theirs = row.counterparty.account().expect("who is settled has an account");
+        let theirs = row.counterparty.account().expect("a settled counterparty has an account");
         posting::post(state, PostingReason::Settlement(settlement), theirs, LedgerAccount::PayoutsUnderWay, amount);
         write::party_mut(state, &row.counterparty).returned -= amount;
         state.accounting.settlements.under_way += amount;
@@ -106,42 +106,42 @@ fn instruct(state: &mut State, mut row: Settlement, account: u32) -> u64 {
     reference
 }
 
-/// The digest of an instruction that a node has rendered, before it hands the file out.
+/// Command that records the digest of a rendered payout file before a node serves it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordPayoutFile {
-    /// The instruction.
+    /// The payout file.
     pub file: PayoutFileId,
-    /// SHA-256 of its bytes.
+    /// SHA-256 of the file's contents.
     pub sha256: [u8; 32],
 }
 
-/// The first digest stands; another one raises an alarm.
+/// Records a payout file's digest. The first digest is kept, and a different one raises an alarm.
 ///
 /// # Errors
-/// [`Refusal::SettlementNotFound`].
-pub(crate) fn record_payout_file(state: &mut State, told: &RecordPayoutFile) -> Result<Outcome, Refusal> {
-    let file = state.accounting.settlements.files.get_mut(&told.file).ok_or(Refusal::SettlementNotFound)?;
-    state.entry.digest.feed(told);
-    if *file.sha256.get_or_insert(told.sha256) != told.sha256 {
-        alarms::raised::raise(state, AlarmCode::ResultDiffers, told.file.to_string());
+/// [`Refusal::SettlementNotFound`] for an unknown file.
+pub(crate) fn record_payout_file(state: &mut State, command: &RecordPayoutFile) -> Result<Outcome, Refusal> {
+    let file = state.accounting.settlements.files.get_mut(&command.file).ok_or(Refusal::SettlementNotFound)?;
+    state.entry.digest.feed(command);
+    if *file.sha256.get_or_insert(command.sha256) != command.sha256 {
+        alarms::raised::raise(state, AlarmCode::ResultDiffers, command.file.to_string());
     }
-    Ok(Outcome::PayoutFile(told.file))
+    Ok(Outcome::PayoutFile(command.file))
 }
 
-/// Pay a counterparty into another account from now on. It waits as an act for a second person.
+/// Command that changes a counterparty's payout account. It requires maker-checker approval.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SetPayoutAccount {
-    /// Whose account it is.
+    /// The counterparty that owns the account.
     pub counterparty: Counterparty,
     /// The account.
     pub account: PayoutAccount,
 }
 
-/// See [`SetPayoutAccount`].
+/// Adds a new version of a counterparty's payout account.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpNotFound`]; [`Refusal::SettlementAccountMissing`] for a counterparty that is never paid, and for
-/// a number that was not sealed.
+/// In this order: [`Refusal::SpNotFound`]; [`Refusal::SettlementAccountMissing`] for a counterparty that is never paid,
+/// or an account number that is not encrypted.
 pub(crate) fn set_payout_account(state: &mut State, new: &SetPayoutAccount) -> Result<Outcome, Refusal> {
     state.check_counterparty(&new.counterparty)?;
     if !new.counterparty.is_settled() || !new.account.account.number.is_well_formed() {

@@ -1,8 +1,8 @@
-//! Settlement (结算, accounting 5): what a counterparty is paid, or pays, for a range of days that are cut.
+//! Settlement (结算, accounting 5): the amount paid to or by a counterparty for a range of cut days.
 //!
 //! ```text
-//!  Settle ─▶ drawn ─a second person─▶ approved ─InstructPayouts─▶ instructed ─the bank's statement─┬─▶ paid
-//!                                        └─ they pay us: paid when the statement has it            └─▶ returned ─▶ instructed
+//!  Settle ─▶ drawn ─checker─▶ approved ─InstructPayouts─▶ instructed ─the bank's statement─┬─▶ paid
+//!                                └─ they pay us: paid when the statement has it            └─▶ returned ─▶ instructed
 //! ```
 //!
 //! | step | debit | credit |
@@ -32,13 +32,13 @@ use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::sps::admission::SettlementAccount;
 
-/// Most payouts in one instruction to the bank.
+/// Maximum number of payouts in one payout file.
 pub const PAYOUTS_MAX: usize = 1_000;
 
 words! {
     /// Life cycle of a settlement.
     SettlementStatus {
-        /// Computed; waits for its second person. Nothing is posted.
+        /// Computed and awaiting its checker. Nothing is posted.
         Drawn "drawn",
         /// Posted. Final when nothing is to be paid.
         Approved "approved",
@@ -48,17 +48,17 @@ words! {
         Paid "paid",
         /// The bank has returned its payout; it can be instructed again once the account is changed.
         Returned "returned",
-        /// Refused by the second person, or withdrawn; its days are to be settled again.
+        /// Rejected by the checker, or withdrawn. Its days remain unsettled.
         Rejected "rejected",
     }
 }
 
 words! {
-    /// What a settlement is for.
+    /// The subject of a settlement.
     SettlementKind {
-        /// The lines of a range of days.
+        /// The clearing entries of a range of days.
         Period "period",
-        /// A part of an SP's reserve whose time is over.
+        /// The release of a matured part of an SP's reserve.
         Reserve "reserve",
     }
 }
@@ -69,48 +69,48 @@ words! {
 pub struct Settlement {
     /// Settlement id.
     pub id: SettlementId,
-    /// With whom.
+    /// The counterparty.
     pub counterparty: Counterparty,
-    /// What it is for.
+    /// The subject of the settlement.
     pub kind: SettlementKind,
-    /// Its first day.
+    /// The first day covered.
     pub from_day: BusinessDay,
-    /// Its last day.
+    /// The last day covered.
     pub upto_day: BusinessDay,
-    /// `Drawn` while it waits for a second person.
+    /// The status; `Drawn` while awaiting a checker.
     pub status: SettlementStatus,
-    /// Its lines and their sums. For others than SPs, `fees` are those that their files charge.
+    /// Totals of the clearing entries. For counterparties other than SPs, `fees` are those charged in their files.
     pub sums: Sums,
-    /// From earlier settlements, parkings and adjustments; positive when we owe it.
+    /// Carried in from earlier settlements, suspense postings and adjustments; positive if we owe it.
     pub carried_in: Money,
-    /// Put into the reserve; negative when it is taken from there.
+    /// Added to the reserve; negative if withdrawn from it.
     pub reserve: Money,
-    /// Left for the next settlement: negative as a debt, positive when it is below the minimum.
+    /// Carried to the next settlement: negative for a debt, positive for an amount below the payout minimum.
     pub carried: Money,
-    /// To be paid by us.
+    /// The amount that we must pay.
     pub payout: Money,
-    /// To be paid by them.
+    /// The amount that the counterparty must pay.
     pub expected: Money,
-    /// The day on which that is due.
+    /// The due date of the payment.
     pub due_on: BusinessDay,
-    /// The day on which it was paid.
+    /// The day on which the payment was made.
     pub paid_on: Option<BusinessDay>,
-    /// Reference of its newest payout: 16 digits.
+    /// The 16-digit reference of the latest payout.
     pub payout_reference: Option<u64>,
-    /// Its maker; empty for the return of a reserve.
+    /// The maker; empty for the release of a reserve.
     pub by: String,
-    /// Its second person; empty without one.
+    /// The checker; empty if there is none.
     pub decided_by: String,
-    /// Log time of its last change.
+    /// Log time of the last change.
     pub at: LogTime,
     /// The calls of its payouts.
     pub(crate) calls: Vec<CallId>,
-    /// The runs whose fees it takes, with how much of each.
+    /// The runs whose fees are included, with the amount from each.
     pub(crate) run_fees: Vec<(RunId, Money)>,
 }
 
 impl Settlement {
-    /// True when nothing more will happen to it.
+    /// Returns `true` if the settlement is final.
     #[must_use]
     pub fn is_over(&self) -> bool {
         match self.status {
@@ -124,7 +124,7 @@ impl Settlement {
 /// A bank account that a counterparty is paid into.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayoutAccount {
-    /// Its holder; the number is sealed for this name.
+    /// The account holder. The encrypted number is tied to this name.
     pub holder: String,
     /// Bank and number.
     pub account: SettlementAccount,
@@ -133,30 +133,30 @@ pub struct PayoutAccount {
 /// One transfer that the bank was instructed to make (出款).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payout {
-    /// Province, `yymmdd` and eight digits of a serial: MT940 leaves 16 characters for it.
+    /// Province code, `yymmdd` and an eight-digit serial, which fit MT940's 16-character field.
     pub reference: u64,
     /// The settlement that it pays.
     pub settlement: SettlementId,
-    /// Its call, whose answer is the statement.
+    /// The payout's call, which gets its response from the custody statement.
     pub call: CallId,
-    /// In fen.
+    /// The amount, in fen.
     pub amount: Money,
-    /// The day of its instruction.
+    /// The day on which the payout was instructed.
     pub day: BusinessDay,
-    /// Version of the account: 0 is that of the SP's application.
+    /// Version of the payout account; 0 is the account in the SP's application.
     pub account: u32,
-    /// True once the money has left the custody account.
+    /// `true` once the money has left the custody account.
     pub is_paid: bool,
-    /// True once the bank has refused it or brought it back.
+    /// `true` once the bank has declined or returned the payout.
     pub is_returned: bool,
-    /// The run of the statement that has its debit.
+    /// The run of the statement that lists the debit.
     pub paid_in: Option<RunId>,
-    /// The run of the statement that has its return.
+    /// The run of the statement that lists the return.
     pub returned_in: Option<RunId>,
 }
 
 words! {
-    /// The form of an instruction to the bank.
+    /// The format of a payout file.
     PayoutFormat {
         /// ISO 20022 customer credit transfer initiation.
         Pain001 "pain.001.001.09",
@@ -165,18 +165,18 @@ words! {
     }
 }
 
-/// An instruction to the bank (出款指令). Any node renders the same file from it.
+/// A payout file (出款指令): an instruction to the bank. Every node renders identical bytes from it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayoutFile {
     /// Payout file id.
     pub id: PayoutFileId,
-    /// Its form.
+    /// The file format.
     pub format: PayoutFormat,
     /// References of its payouts.
     pub payouts: Vec<u64>,
-    /// The account to pay from, as the policy named it then.
+    /// The account to pay from, according to the policy at the time of the instruction.
     pub from: crate::accounting::terms::CustodyAccount,
-    /// Who has released it.
+    /// The staff user who released the file.
     pub by: String,
     /// Log time of the instruction.
     pub at: LogTime,
@@ -184,20 +184,20 @@ pub struct PayoutFile {
     pub sha256: Option<[u8; 32]>,
 }
 
-/// Money that is to arrive in the custody account, or to leave it without an instruction of ours.
+/// An expected inflow to the custody account, or an outflow that we do not instruct.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Awaited {
-    /// Number of its line of `custody`.
+    /// Number of the `custody` clearing entry.
     pub line: u64,
     /// The other side.
     pub payer: Counterparty,
-    /// In fen; negative when it leaves.
+    /// The amount, in fen; negative for an outflow.
     pub amount: Money,
-    /// The settlement that it pays; `None` for what is in the books already: prize pools, positions between provinces.
+    /// The settlement being paid; `None` for amounts already posted (prize pools, inter-province positions).
     pub settlement: Option<SettlementId>,
-    /// The day of its line.
+    /// The day of the clearing entry.
     pub day: BusinessDay,
-    /// The run of the statement that has it.
+    /// The run of the statement that lists the movement.
     pub met_in: Option<RunId>,
 }
 
@@ -209,9 +209,9 @@ pub(crate) struct SettlementRows {
     pub(crate) last_payout: u64,
     pub(crate) files: Table<PayoutFileId, PayoutFile, 8>,
     pub(crate) awaited: Table<u64, Awaited, 16>,
-    /// Every version from 1 on.
+    /// All versions of each payout account, from version 1.
     pub(crate) accounts: Table<PartyKey, Vec<PayoutAccount>, 16>,
-    /// The version of the account that a payout came back from.
+    /// The latest account version from which a payout was returned.
     pub(crate) failed_accounts: Table<PartyKey, u32, 32>,
     /// Sum of the payouts that are approved or instructed, in fen.
     pub(crate) under_way: Money,

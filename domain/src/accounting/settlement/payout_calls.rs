@@ -1,4 +1,4 @@
-//! The ends of a payout: a subject of the rail engine.
+//! Rail engine callbacks for the outcomes of payouts.
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::lines::write;
@@ -11,7 +11,7 @@ use crate::sps::events::{SpEvent, notify};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
-/// The bank has paid.
+/// Handles a payout that the bank has paid.
 pub(crate) fn approved(state: &mut State, id: SettlementId, call: &Call) {
     posting::post(
         state,
@@ -26,13 +26,13 @@ pub(crate) fn approved(state: &mut State, id: SettlementId, call: &Call) {
     awaited::keep(state, Settlement { status: SettlementStatus::Paid, paid_on: Some(state.open_day()), ..row });
 }
 
-/// The bank has refused to pay.
+/// Handles a payout that the bank has declined.
 pub(crate) fn failed(state: &mut State, id: SettlementId, call: &Call) {
     state.accounting.settlements.under_way -= call.amount;
     came_back(state, id, LedgerAccount::PayoutsUnderWay);
 }
 
-/// The money of a payout is the counterparty's claim again, until its account is changed; it stood on `from`.
+/// Moves a returned payout from `from` back to the counterparty, where it stays until the payout account is changed.
 pub(super) fn came_back(state: &mut State, id: SettlementId, from: LedgerAccount) {
     let (row, payout) = newest_payout(state, id);
     payout.is_returned = true;
@@ -41,7 +41,7 @@ pub(super) fn came_back(state: &mut State, id: SettlementId, from: LedgerAccount
         state,
         PostingReason::Settlement(id),
         from,
-        row.counterparty.account().expect("who is settled has an account"),
+        row.counterparty.account().expect("a settled counterparty has an account"),
         row.payout,
     );
     write::party_mut(state, &row.counterparty).returned += row.payout;
@@ -56,5 +56,5 @@ pub(super) fn came_back(state: &mut State, id: SettlementId, from: LedgerAccount
 fn newest_payout(state: &mut State, id: SettlementId) -> (Settlement, &mut Payout) {
     let row = state.settlement(id).expect("a settlement is kept with its payouts").clone();
     let payout = row.payout_reference.and_then(|reference| state.accounting.settlements.payouts.get_mut(&reference));
-    (row, payout.expect("what was instructed has a payout"))
+    (row, payout.expect("an instructed settlement has a payout"))
 }

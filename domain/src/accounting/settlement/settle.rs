@@ -1,4 +1,5 @@
-//! Drawing and approving a settlement (accounting 5.2 to 5.5, 5.8). It is computed from the sums of days, never from orders.
+//! Drawing and approval of settlements (accounting 5.2 to 5.5, 5.8). They are computed from daily totals, never from
+//! orders.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,34 +19,34 @@ use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
-/// A reserve whose day has come while a settlement waits for approval is looked at again after so long, in ms.
-const LOOK_AGAIN_MS: u64 = 3_600_000;
+/// Retry interval for releasing a matured reserve while a settlement awaits approval, in ms.
+const RETRY_MS: u64 = 3_600_000;
 
-/// Settle everything that is not settled yet with a counterparty, up to a day.
+/// Command that settles all unsettled days of a counterparty up to a given day.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Settle {
-    /// With whom.
+    /// The counterparty.
     pub counterparty: Counterparty,
-    /// The last day; the period that it is in must be over.
+    /// The last day to settle. Its period must have ended.
     pub upto_day: BusinessDay,
     /// The maker.
     pub by: String,
 }
 
-/// The second person's word on a settlement.
+/// The checker's decision on a settlement.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DecideSettlement {
     /// The settlement that was drawn.
     pub settlement: SettlementId,
-    /// False rejects it, which its maker may do too.
+    /// `false` rejects the settlement; the maker may also reject it.
     pub approved: bool,
     /// The checker.
     pub by: String,
 }
 
 impl State {
-    /// What a settlement up to `upto_day` would be, open days included; without id and maker. `None` for a counterparty
-    /// that has no standing or is not settled.
+    /// Computes a settlement up to `upto_day`, including open days, without id and maker. Returns `None` for a
+    /// counterparty that has no balances or takes no part in settlement.
     #[must_use]
     pub fn settlement_preview(&self, counterparty: &Counterparty, upto_day: BusinessDay) -> Option<Settlement> {
         let party = self.party(counterparty).filter(|_| counterparty.is_settled())?;
@@ -60,7 +61,7 @@ impl State {
         let mut net = row.sums.owed_to(counterparty) + party.carried;
         if let Counterparty::Sp(_) = counterparty {
             net -= row.sums.fees;
-            // Order of covering: this period's sales, then the reserve, then debt.
+            // A shortfall is covered by this period's sales first, then by the reserve, and otherwise becomes debt.
             let wanted =
                 part_of((row.sums.sales - row.sums.back).max(Money::ZERO), terms.reserve_ppm.into(), 1_000_000);
             row.reserve = wanted.min(net).max(-party.reserve());
@@ -101,7 +102,7 @@ fn blank(state: &State, party: &Party, kind: SettlementKind, day: BusinessDay) -
     }
 }
 
-/// What is left of `net` after the reserve is paid, or carried when it is a debt or too little.
+/// Pays out `net` less the reserve, or carries it forward if it is a debt or below the payout minimum.
 fn paying(row: Settlement, net: Money, terms: &SettleTerms) -> Settlement {
     let left = net - row.reserve;
     if left >= terms.payout_min { Settlement { payout: left, ..row } } else { Settlement { carried: left, ..row } }
@@ -111,21 +112,21 @@ fn drawn<'a>(state: &'a State, party: &Party) -> Option<&'a Settlement> {
     state.settlement(party.last_settlement?).filter(|row| row.status == SettlementStatus::Drawn)
 }
 
-/// Draws a settlement, and approves it when its amount needs no second person.
+/// Draws a settlement, and approves it if its amount needs no checker.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpNotFound`], [`Refusal::NoAgreement`], [`Refusal::DayOpen`], [`Refusal::PeriodSettled`] (also
-/// while another settlement, which has the first of its days, waits for approval), [`Refusal::NothingToSettle`].
-pub(crate) fn settle(state: &mut State, ask: &Settle) -> Result<Outcome, Refusal> {
-    state.check_counterparty(&ask.counterparty)?;
-    let terms = state.agreement_on(&ask.counterparty, state.open_day()).ok_or(Refusal::NoAgreement)?;
+/// In this order: [`Refusal::SpNotFound`], [`Refusal::NoAgreement`], [`Refusal::DayOpen`], [`Refusal::PeriodSettled`]
+/// (also while another settlement with the counterparty awaits approval), [`Refusal::NothingToSettle`].
+pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Refusal> {
+    state.check_counterparty(&command.counterparty)?;
+    let terms = state.agreement_on(&command.counterparty, state.open_day()).ok_or(Refusal::NoAgreement)?;
     let approval_from = terms.approval_from;
-    if terms.settle.period.end_of(ask.upto_day) >= state.open_day() {
+    if terms.settle.period.end_of(command.upto_day) >= state.open_day() {
         return Err(Refusal::DayOpen);
     }
     if state
-        .party(&ask.counterparty)
-        .is_some_and(|party| party.settled_upto >= Some(ask.upto_day) || drawn(state, party).is_some())
+        .party(&command.counterparty)
+        .is_some_and(|party| party.settled_upto >= Some(command.upto_day) || drawn(state, party).is_some())
     {
         return Err(Refusal::PeriodSettled);
     }
@@ -133,11 +134,11 @@ pub(crate) fn settle(state: &mut State, ask: &Settle) -> Result<Outcome, Refusal
         row.sums.lines.0 != 0 || [row.payout, row.expected, row.reserve, row.sums.fees] != [Money::ZERO; 4]
     };
     let row =
-        state.settlement_preview(&ask.counterparty, ask.upto_day).filter(moves).ok_or(Refusal::NothingToSettle)?;
-    // From here it must succeed.
-    let row = Settlement { id: state.ids.issue(state.now, state.province), by: ask.by.clone(), ..row };
+        state.settlement_preview(&command.counterparty, command.upto_day).filter(moves).ok_or(Refusal::NothingToSettle)?;
+    // No refusal is possible after this point.
+    let row = Settlement { id: state.ids.issue(state.now, state.province), by: command.by.clone(), ..row };
     let id = row.id;
-    write::party_mut(state, &ask.counterparty).last_settlement = Some(id);
+    write::party_mut(state, &command.counterparty).last_settlement = Some(id);
     if row.payout + row.expected >= approval_from {
         awaited::keep(state, row);
     } else {
@@ -150,32 +151,32 @@ pub(crate) fn settle(state: &mut State, ask: &Settle) -> Result<Outcome, Refusal
 ///
 /// # Errors
 /// In this order: [`Refusal::SettlementNotFound`], [`Refusal::DecidedByMaker`], [`Refusal::SettlementOver`].
-pub(crate) fn decide_settlement(state: &mut State, ask: &DecideSettlement) -> Result<Outcome, Refusal> {
-    let row = state.settlement(ask.settlement).ok_or(Refusal::SettlementNotFound)?;
-    if ask.approved && row.by.eq_ignore_ascii_case(&ask.by) {
+pub(crate) fn decide_settlement(state: &mut State, command: &DecideSettlement) -> Result<Outcome, Refusal> {
+    let row = state.settlement(command.settlement).ok_or(Refusal::SettlementNotFound)?;
+    if command.approved && row.by.eq_ignore_ascii_case(&command.by) {
         return Err(Refusal::DecidedByMaker);
     }
     if row.status != SettlementStatus::Drawn {
         return Err(Refusal::SettlementOver);
     }
-    let row = Settlement { decided_by: ask.by.clone(), ..row.clone() };
-    if ask.approved {
+    let row = Settlement { decided_by: command.by.clone(), ..row.clone() };
+    if command.approved {
         approve(state, row);
     } else {
-        let standing = state
+        let remaining = state
             .settlements_of(&row.counterparty)
             .filter(|other| other.id != row.id && other.status != SettlementStatus::Rejected);
-        let last = standing.last().map(|other| other.id);
+        let last = remaining.last().map(|other| other.id);
         write::party_mut(state, &row.counterparty).last_settlement = last;
         awaited::keep(state, Settlement { status: SettlementStatus::Rejected, ..row });
     }
-    Ok(Outcome::Settlement(ask.settlement))
+    Ok(Outcome::Settlement(command.settlement))
 }
 
-/// Posts a settlement as it was drawn. What was parked or adjusted since stays for the next one.
+/// Posts a settlement as it was drawn. Later suspense postings and adjustments are carried to the next one.
 fn approve(state: &mut State, row: Settlement) {
     let (counterparty, today) = (&row.counterparty, state.open_day());
-    let account = counterparty.account().expect("who is settled has an account");
+    let account = counterparty.account().expect("a settled counterparty has an account");
     let mut post =
         |debit, credit, amount| posting::post(state, PostingReason::Settlement(row.id), debit, credit, amount);
     if let Counterparty::Sp(sp) = counterparty {
@@ -232,7 +233,7 @@ fn approve(state: &mut State, row: Settlement) {
     awaited::keep(state, Settlement { status: SettlementStatus::Approved, ..row });
 }
 
-/// The parts of a reserve whose day has come return, in a settlement of their own.
+/// Releases the matured parts of a reserve in a separate settlement.
 pub(crate) fn reserve_returns(state: &mut State, timer: Timer, key: u64) {
     state.timers.remove(&timer);
     let (today, Some(party)) = (state.open_day(), state.accounting.lines.parties.get(&PartyKey(key))) else { return };
@@ -241,11 +242,11 @@ pub(crate) fn reserve_returns(state: &mut State, timer: Timer, key: u64) {
         return;
     }
     if drawn(state, party).is_some() {
-        state.timers.insert(Timer::new(state.now.plus_ms(LOOK_AGAIN_MS), timer.what), ());
+        state.timers.insert(Timer::new(state.now.plus_ms(RETRY_MS), timer.what), ());
         return;
     }
     let terms = state.terms_on(&party.counterparty, today).settle;
-    // Only a debt is set off here: whatever else is carried waits for a settlement that people draw.
+    // Only a debt is offset here. A positive carried amount waits for a settlement drawn by staff.
     let debt = party.carried.min(Money::ZERO);
     let row = paying(
         Settlement { reserve: -due, carried_in: debt, ..blank(state, party, SettlementKind::Reserve, today) },

@@ -1,4 +1,4 @@
-//! What the bank says of the custody account: by its statement (accounting 5.7), or to a person.
+//! Outcomes of custody account movements, taken from the bank's statement (accounting 5.7) or entered by staff.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,35 +15,36 @@ use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
 
-/// What the bank has told a person of a payout, ahead of its statement.
+/// Command with which a staff user records a payout's outcome before the statement arrives.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordPayout {
     /// The settlement that was instructed.
     pub settlement: SettlementId,
-    /// False when the bank has returned it.
+    /// `false` if the bank returned the payout.
     pub paid: bool,
-    /// Who records it.
+    /// The staff user who records the outcome.
     pub by: String,
 }
 
-/// See [`RecordPayout`].
+/// Marks a settlement's payout as paid or returned.
 ///
 /// # Errors
-/// In this order: [`Refusal::SettlementNotFound`]; [`Refusal::SettlementOver`] unless it is instructed, or paid and now returned.
-pub(crate) fn record_payout(state: &mut State, told: &RecordPayout) -> Result<Outcome, Refusal> {
-    let row = state.settlement(told.settlement).ok_or(Refusal::SettlementNotFound)?;
-    let can_end = row.status == SettlementStatus::Instructed || row.status == SettlementStatus::Paid && !told.paid;
+/// In this order: [`Refusal::SettlementNotFound`]; [`Refusal::SettlementOver`] unless it is instructed, or paid and now
+/// returned.
+pub(crate) fn record_payout(state: &mut State, command: &RecordPayout) -> Result<Outcome, Refusal> {
+    let row = state.settlement(command.settlement).ok_or(Refusal::SettlementNotFound)?;
+    let can_end = row.status == SettlementStatus::Instructed || row.status == SettlementStatus::Paid && !command.paid;
     let reference = row.payout_reference.filter(|_| can_end).ok_or(Refusal::SettlementOver)?;
-    answer(state, reference, told.paid);
-    Ok(Outcome::Settlement(told.settlement))
+    apply_outcome(state, reference, command.paid);
+    Ok(Outcome::Settlement(command.settlement))
 }
 
-/// Harmless when repeated.
-fn answer(state: &mut State, reference: u64, is_paid: bool) {
+/// Applies the outcome of a payout; idempotent.
+fn apply_outcome(state: &mut State, reference: u64, is_paid: bool) {
     let Some(&payout) = state.payout(reference).filter(|payout| !payout.is_returned) else { return };
     match (payout.is_paid, is_paid) {
         (true, true) => {}
-        // The call has ended; the receiving bank has sent the money back afterwards.
+        // The call had already succeeded; the receiving bank returned the money later.
         (true, false) => payout_calls::came_back(state, payout.settlement, LedgerAccount::SettlementAccount),
         (false, true) => {
             engine::record_answer(state, payout.call, &Answer::Approved { reference: format!("{reference:016}") })
@@ -52,7 +53,7 @@ fn answer(state: &mut State, reference: u64, is_paid: bool) {
     }
 }
 
-/// The statement of `run` has an entry that was expected. Harmless when repeated.
+/// Records that the statement of `run` lists an expected entry; idempotent.
 pub(crate) fn met(state: &mut State, run: RunId, met: Met) {
     let rows = &mut state.accounting.settlements;
     match met {
@@ -60,13 +61,13 @@ pub(crate) fn met(state: &mut State, run: RunId, met: Met) {
             let is_paid = met == Met::Paid(reference);
             let Some(payout) = rows.payouts.get_mut(&reference) else { return };
             *(if is_paid { &mut payout.paid_in } else { &mut payout.returned_in }) = Some(run);
-            answer(state, reference, is_paid);
+            apply_outcome(state, reference, is_paid);
         }
         Met::Moved(line) => {
             let Some(row) = rows.awaited.get_mut(&line).filter(|row| row.met_in.is_none()) else { return };
             row.met_in = Some(run);
             let Some(row) = row.settlement.and_then(|id| state.settlement(id)).cloned() else { return };
-            let theirs = row.counterparty.account().expect("who is settled has an account");
+            let theirs = row.counterparty.account().expect("a settled counterparty has an account");
             posting::post(
                 state,
                 PostingReason::Settlement(row.id),

@@ -1,4 +1,4 @@
-//! Terms as people read them: the form of the API, of the approver's page and of the audit log.
+//! JSON representation of terms, for the API, the approval page and the audit log.
 
 use serde_json::{Map, Value, json};
 
@@ -17,7 +17,7 @@ fn without_nulls(mut object: Value) -> Value {
 }
 
 impl Agreement {
-    /// As JSON (accounting 4.1).
+    /// Returns the agreement as JSON (accounting 4.1).
     #[must_use]
     pub fn to_json(&self) -> Value {
         let auto: Map<_, _> =
@@ -43,7 +43,7 @@ impl Agreement {
 }
 
 impl AccountingPolicy {
-    /// As JSON.
+    /// Returns the policy as JSON.
     #[must_use]
     pub fn to_json(&self) -> Value {
         let days = |days: &[BusinessDay]| days.iter().map(ToString::to_string).collect::<Vec<_>>();
@@ -58,7 +58,7 @@ impl AccountingPolicy {
 }
 
 impl FeePlan {
-    /// As JSON (accounting 5.1).
+    /// Returns the plan as JSON (accounting 5.1).
     #[must_use]
     pub fn to_json(&self) -> Value {
         let some = |amount: Money| amount.is_positive().then_some(amount.as_fen());

@@ -1,5 +1,5 @@
-//! Terms: agreements with counterparties (accounting 4.1), the accounting policy (1.4), layouts of files (3.3). All are
-//! replicated and versioned, and changed with a second person.
+//! Terms: counterparty agreements (accounting 4.1), the accounting policy (1.4) and file layouts (3.3). All are
+//! replicated and versioned, and changes require maker-checker approval.
 
 mod json;
 pub mod queries;
@@ -16,20 +16,20 @@ use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime, civil};
 
-/// Most further files that a line can wait for.
+/// Maximum number of additional files that an unmatched clearing entry can wait for.
 pub const WAIT_FILES_MAX: u8 = 7;
-/// Most bytes of a layout's text.
+/// Maximum size of a layout definition, in bytes.
 pub const LAYOUT_BYTES_MAX: usize = 32 << 10;
 const DAY_MINUTES: u16 = 24 * 60;
 
 words! {
-    /// Whose books count when two disagree (以谁为准, source §5.2).
+    /// The side whose books prevail in a disagreement (以谁为准, source §5.2).
     Authority {
-        /// Our account is brought to their file, and the difference is parked.
+        /// Our account is adjusted to their file, and the difference is parked in suspense.
         Theirs "theirs",
-        /// Nothing is posted; they get the list of what to change.
+        /// Nothing is posted; they receive a list of corrections.
         Ours "ours",
-        /// Between provinces: the one that was asked.
+        /// Between provinces: the responding province prevails.
         Asked "asked",
     }
 }
@@ -45,71 +45,71 @@ pub enum Period {
     Monthly(u8),
 }
 
-/// How a counterparty is settled (accounting 5.2, 5.4).
+/// The settlement terms of a counterparty (accounting 5.2, 5.4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettleTerms {
-    /// When a period ends.
+    /// The settlement period.
     pub period: Period,
-    /// Working days from then to the payment.
+    /// Working days from the end of the period to the payment.
     pub delay_days: u16,
     /// Part of an SP's net sales that is kept as a reserve, in parts per million.
     pub reserve_ppm: u32,
-    /// Days after which a part of the reserve returns.
+    /// Days after which a part of the reserve is released.
     pub reserve_days: u16,
-    /// A smaller net is carried, in fen.
+    /// Minimum payout, in fen. A smaller net is carried forward.
     pub payout_min: Money,
     /// Days after which a debt raises an alarm.
     pub debt_days: u16,
 }
 
-/// The terms with a counterparty, or with a class of them.
+/// The agreement with a counterparty, or with a class of counterparties.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agreement {
-    /// The other side.
+    /// The counterparty or class.
     pub counterparty: Counterparty,
-    /// Rises with each change.
+    /// The version, which increases with each change.
     pub version: u64,
-    /// First day that it counts for.
+    /// The first effective day.
     pub valid_from: BusinessDay,
-    /// Whose books count.
+    /// The side whose books prevail.
     pub authority: Authority,
     /// Layout of their files.
     pub layout: LayoutName,
-    /// Minute of the day, China time, at which they cut; 0 is midnight.
+    /// Their cut-off time, in minutes after midnight, China time.
     pub their_cut: u16,
     /// Minute of the next day by which their file is due; `None` when they need not send any.
     pub file_due: Option<u16>,
-    /// Further files that a line of ours waits for.
+    /// Number of additional files that an unmatched clearing entry waits for.
     pub wait_files: u8,
-    /// Amounts that differ by no more than this are matched, in fen.
+    /// Maximum deviation at which amounts still match, in fen.
     pub tolerance: Money,
-    /// With more than 100 lines and more than this part differing nothing is posted; in parts per million.
+    /// Maximum share of differing lines, in ppm. If it is exceeded and more than 100 lines differ, nothing is posted.
     pub differences_max_ppm: u32,
-    /// False leaves differences unposted even when the authority is theirs.
+    /// `false` leaves differences unposted even if the authority is theirs.
     pub park: bool,
-    /// Ways that are taken without a person.
+    /// The automatic resolution for each class.
     pub auto: Vec<(Class, Way)>,
-    /// Largest item that is decided without a person, in fen.
+    /// Largest item that is resolved automatically, in fen.
     pub auto_max: Money,
-    /// From this amount on an adjustment or a settlement needs a second person, in fen.
+    /// The amount from which an adjustment or settlement needs a checker, in fen.
     pub approval_from: Money,
-    /// Largest item that is written off without a person, in fen.
+    /// Largest item that is written off automatically, in fen.
     pub write_off_auto: Money,
     /// Days after which an item in suspense raises an alarm.
     pub suspense_days: u16,
-    /// True when the contract pays an SP for a sale that it accepted too late; shown to whoever decides.
+    /// `true` if the contract pays an SP for a sale that it accepted too late. It is only displayed to staff.
     pub pays_late_acceptance: bool,
     /// Their name as a payer in the custody statement; empty matches by amount alone.
     pub payer: String,
-    /// Their settlement.
+    /// The settlement terms.
     pub settle: SettleTerms,
 }
 
 impl Agreement {
-    /// The usual terms: what a new agreement says where it is silent.
+    /// Returns the default terms, which supply the fields that a new agreement omits.
     ///
     /// # Panics
-    /// Never: the name of the canonical layout is a name.
+    /// Never: `canonical` is a valid layout name.
     #[must_use]
     pub fn usual(counterparty: Counterparty, valid_from: BusinessDay) -> Self {
         let authority = match counterparty {
@@ -150,7 +150,7 @@ impl Agreement {
         }
     }
 
-    /// The field that makes it unusable, as the API names it; `None` when it is sound.
+    /// Returns the API name of the first invalid field, or `None` if the agreement is valid.
     #[must_use]
     pub fn unsound_field(&self) -> Option<&'static str> {
         let is_province = matches!(self.counterparty, Counterparty::Province(_));
@@ -159,7 +159,7 @@ impl Agreement {
             Period::Weekly(day) => (1..=7).contains(&day),
             Period::Monthly(day) => (1..=31).contains(&day),
         };
-        let sound = [
+        let checks = [
             ("authority", (self.authority == Authority::Asked) == is_province),
             ("their_cut", self.their_cut < DAY_MINUTES),
             ("file_due", self.file_due.is_none_or(|minute| minute < DAY_MINUTES)),
@@ -175,22 +175,22 @@ impl Agreement {
             ("settle.reserve_ppm", self.settle.reserve_ppm <= 1_000_000),
             ("settle.payout_min_fen", !self.settle.payout_min.is_negative()),
         ];
-        sound.into_iter().find(|(_, holds)| !holds).map(|(field, _)| field)
+        checks.into_iter().find(|(_, holds)| !holds).map(|(field, _)| field)
     }
 
-    /// True when differences are posted to suspense.
+    /// Returns `true` if differences are posted to suspense.
     #[must_use]
     pub fn parks(&self) -> bool {
         self.park && self.authority == Authority::Theirs
     }
 
-    /// Further files that a line waits for: at least one when their day is not ours.
+    /// Returns the number of additional files that an entry waits for; at least one if their cut-off is not midnight.
     #[must_use]
     pub fn files_to_wait(&self) -> u32 {
         u32::from(self.wait_files.max(u8::from(self.their_cut != 0)))
     }
 
-    /// The day of theirs that a moment belongs to. A cut after noon ends their day early, one before noon late.
+    /// Returns their business day at `at`. A cut-off after noon ends their day early; one before noon ends it late.
     #[must_use]
     pub fn their_day(&self, at: LogTime) -> BusinessDay {
         let cut_ms = u64::from(self.their_cut) * 60_000;
@@ -199,7 +199,7 @@ impl Agreement {
         LogTime(shifted).business_day()
     }
 
-    /// Log time by which their file of `day` is due.
+    /// Returns the log time at which their file of `day` is due.
     #[must_use]
     pub fn file_due_at(&self, day: BusinessDay) -> Option<LogTime> {
         self.file_due.map(|minute| day.next().start().plus_ms(u64::from(minute) * 60_000))
@@ -207,7 +207,7 @@ impl Agreement {
 }
 
 impl Period {
-    /// The last day of the period that `day` is in.
+    /// Returns the last day of the period that contains `day`.
     #[must_use]
     pub fn end_of(self, day: BusinessDay) -> BusinessDay {
         let of_month = |day: BusinessDay| civil(u64::from(day.0) * 86_400_000).2;
@@ -222,37 +222,39 @@ impl Period {
     }
 }
 
-/// The custody account, as instructions to its bank name it.
+/// The custody account, as it appears in payout files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CustodyAccount {
-    /// Its holder.
+    /// The account holder.
     pub name: String,
-    /// Its bank.
+    /// The bank.
     pub bank: String,
-    /// Its number.
+    /// The account number.
     pub number: String,
 }
 
-/// When CDR files end, which days banks work, and the bounds of clearing.
+/// The accounting policy: CDR file limits, the bank calendar and clearing limits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountingPolicy {
-    /// Rises with each policy; 0 is what comes with the program.
+    /// The version, which increases with each change; 0 is the built-in default.
     pub version: u64,
-    /// Most records in a CDR file.
+    /// Maximum number of records in a CDR file.
     pub records_max: u32,
-    /// Most bytes in a CDR file, counting 512 for each record.
+    /// Maximum size of a CDR file, in bytes, counting 512 per record.
     pub bytes_max: u64,
-    /// Time from its first record after which a CDR file ends, in ms.
+    /// Maximum time from a CDR file's first record to its closing, in ms.
     pub open_ms_max: u64,
-    /// Time without a record after which an empty file is made, in ms; `None` makes one only for a day without any.
+    /// Idle time after which an empty file is written, in ms. With `None`, only a day without records gets an empty
+    /// file.
     pub empty_every_open_ms: Option<u64>,
     /// Days from Monday to Friday on which banks do not work.
     pub holidays: Vec<BusinessDay>,
-    /// Saturdays and Sundays on which they do (调休).
+    /// Saturdays and Sundays on which banks work (调休).
     pub working_days: Vec<BusinessDay>,
     /// Unsettled net debt to other provinces above which an alarm is raised, in fen.
     pub net_debit_cap: Option<Money>,
-    /// Minute of the next day, China time, after which the national platform nets without those that have not reported.
+    /// Minute of the next day, China time, after which the national platform nets without the provinces that have not
+    /// reported.
     pub positions_due: u16,
     /// The account that payouts are made from.
     pub custody_account: CustodyAccount,
@@ -276,10 +278,10 @@ impl Default for AccountingPolicy {
 }
 
 impl AccountingPolicy {
-    /// The field that makes it unusable, as the API names it; `None` when it is sound.
+    /// Returns the API name of the first invalid field, or `None` if the policy is valid.
     #[must_use]
     pub fn unsound_field(&self) -> Option<&'static str> {
-        let sound = [
+        let checks = [
             // A receipt that rejects every record must fit into one command.
             ("records_max", (1..=20_000).contains(&self.records_max)),
             ("bytes_max", self.bytes_max >= 512),
@@ -290,10 +292,10 @@ impl AccountingPolicy {
             ("net_debit_cap_fen", self.net_debit_cap.is_none_or(|cap| !cap.is_negative())),
             ("positions_due", self.positions_due < DAY_MINUTES),
         ];
-        sound.into_iter().find(|(_, holds)| !holds).map(|(field, _)| field)
+        checks.into_iter().find(|(_, holds)| !holds).map(|(field, _)| field)
     }
 
-    /// The day on which the money of `day` is to be paid: so many working days after the end of its period.
+    /// Returns the due date for the money of `day`: `delay_days` working days after the end of its period.
     #[must_use]
     pub fn pay_day(&self, terms: &SettleTerms, day: BusinessDay) -> BusinessDay {
         let end = terms.period.end_of(day);
@@ -306,8 +308,8 @@ impl AccountingPolicy {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct TermsRows {
     pub(crate) policy: std::sync::Arc<AccountingPolicy>,
-    /// Every version, the oldest first.
+    /// All versions, oldest first.
     pub(crate) agreements: Table<PartyKey, Vec<Agreement>, 16>,
-    /// The text of every version, the oldest first: a run keeps the one that it began with.
+    /// The source of all versions, oldest first. A run keeps using the version with which its file was imported.
     pub(crate) layouts: Table<LayoutName, Vec<String>, 4>,
 }

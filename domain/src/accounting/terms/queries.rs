@@ -1,4 +1,4 @@
-//! Reads agreements, the accounting policy and layouts.
+//! Queries for agreements, the accounting policy and layouts.
 
 use std::borrow::Cow;
 
@@ -10,25 +10,25 @@ use crate::base::time::BusinessDay;
 use crate::state::State;
 
 impl State {
-    /// The accounting policy in force.
+    /// Returns the active accounting policy.
     #[must_use]
     pub fn accounting_policy(&self) -> &AccountingPolicy {
         &self.accounting.terms.policy
     }
 
-    /// Every version of a counterparty's own agreement, the oldest first.
+    /// Returns all versions of a counterparty's own agreement, oldest first.
     #[must_use]
     pub fn agreement_versions(&self, with: &Counterparty) -> &[Agreement] {
         let versions = self.accounting.terms.agreements.get(&with.key()).filter(|all| all[0].counterparty == *with);
         versions.map_or(&[], Vec::as_slice)
     }
 
-    /// The newest version of every agreement.
+    /// Returns the latest version of every agreement.
     pub fn agreements(&self) -> impl Iterator<Item = &Agreement> {
         self.accounting.terms.agreements.iter().filter_map(|(_, versions)| versions.last())
     }
 
-    /// The agreement that counts on `day`: the counterparty's own, else that of its class.
+    /// Returns the agreement in effect on `day`: the counterparty's own, else that of its class.
     #[must_use]
     pub fn agreement_on(&self, with: &Counterparty, day: BusinessDay) -> Option<&Agreement> {
         let own =
@@ -36,27 +36,27 @@ impl State {
         own(with).or_else(|| own(&with.class()?))
     }
 
-    /// As [`State::agreement_on`], or the usual terms for counting days and files where nothing is agreed.
+    /// Like [`State::agreement_on`], but falls back to the default terms if there is no agreement.
     #[must_use]
     pub fn terms_on(&self, with: &Counterparty, day: BusinessDay) -> Cow<'_, Agreement> {
         self.agreement_on(with, day).map_or_else(|| Cow::Owned(Agreement::usual(with.clone(), day)), Cow::Borrowed)
     }
 
-    /// The texts of a layout that was set at the door: version 1 first. Empty for one that comes with the program.
+    /// Returns the source of each version of a layout set through the API, from version 1. Empty for a built-in layout.
     #[must_use]
     pub fn layout_versions(&self, name: LayoutName) -> &[String] {
         self.accounting.terms.layouts.get(&name).map_or(&[], Vec::as_slice)
     }
 
-    /// Names of the layouts that were set at the door.
+    /// Returns the names of the layouts set through the API.
     pub fn layouts(&self) -> impl Iterator<Item = LayoutName> {
         self.accounting.terms.layouts.iter().map(|(name, _)| *name)
     }
 
-    /// Checks that this province can have dealings with a counterparty.
+    /// Checks that a counterparty exists in this province.
     ///
     /// # Errors
-    /// [`Refusal::SpNotFound`].
+    /// [`Refusal::SpNotFound`] for an unknown SP.
     pub fn check_counterparty(&self, with: &Counterparty) -> Result<(), Refusal> {
         match with {
             Counterparty::Sp(sp) if self.sp(*sp).is_none() => Err(Refusal::SpNotFound),

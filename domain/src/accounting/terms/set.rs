@@ -1,4 +1,4 @@
-//! Changes of terms. The second person is the table of acts': each of these waits as an act.
+//! Commands that change terms. The permission table enforces maker-checker approval for each of them.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::base::refusal::Refusal;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Puts a new version of an agreement in force from its date on. Files that were matched without one are matched again.
+/// Adds a version of an agreement, effective from its date. Files that were matched without an agreement are rematched.
 ///
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`], [`Refusal::AgreementNotNewer`], [`Refusal::TermsUnsound`].
@@ -31,7 +31,7 @@ pub(crate) fn set_agreement(state: &mut State, new: &Agreement) -> Result<Outcom
     Ok(Outcome::Done)
 }
 
-/// Puts a new accounting policy in force.
+/// Activates a new accounting policy.
 ///
 /// # Errors
 /// In this order: [`Refusal::PolicyNotNewer`], [`Refusal::TermsUnsound`].
@@ -47,19 +47,19 @@ pub(crate) fn set_policy(state: &mut State, new: &AccountingPolicy) -> Result<Ou
     Ok(Outcome::Done)
 }
 
-/// The next version of a layout (accounting 3.3). Whoever proposes has parsed it.
+/// Command that adds the next version of a layout (accounting 3.3). The proposer has already parsed it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SetLayout {
-    /// Its name; one that comes with the program is replaced for files that are taken from now on.
+    /// The layout's name. A built-in layout of this name is overridden for files imported afterwards.
     pub name: LayoutName,
-    /// Its text, TOML.
+    /// The layout definition, in TOML.
     pub text: String,
 }
 
-/// See [`SetLayout`].
+/// Stores the next version of a layout.
 ///
 /// # Errors
-/// [`Refusal::TermsUnsound`] for a text that is too long.
+/// [`Refusal::TermsUnsound`] if the definition is too long.
 pub(crate) fn set_layout(state: &mut State, new: &SetLayout) -> Result<Outcome, Refusal> {
     if new.text.len() > LAYOUT_BYTES_MAX {
         return Err(Refusal::TermsUnsound);
