@@ -1,4 +1,4 @@
-//! What one purchase costs `apply`, and what rows cost in memory, on this machine:
+//! Measures the CPU time of a purchase in `apply`, and the memory used per row:
 //! `cargo run --release -p mpss-domain --example purchase_cost [accounts] [orders]`.
 #![allow(
     clippy::print_stdout,
@@ -18,7 +18,7 @@ use mpss_domain::{
     PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Request, Scope, State, Verb,
 };
 
-/// The allocator of the node.
+/// The allocator that the node uses.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -36,7 +36,7 @@ impl Machine {
         let commands = verbs
             .into_iter()
             .map(|verb| {
-                // As random as a hash, and the same in every run.
+                // Keys are as well distributed as hashes, but deterministic.
                 self.keys = self.keys.wrapping_mul(0x2360_ED05_1FC6_5DA4_4385_DF64_9FCC_F645).wrapping_add(1);
                 Command::new(keyed.then_some(Request { key: self.keys, content: 1 }), verb)
             })
@@ -56,7 +56,7 @@ fn main() {
     let product = sell_something(&mut machine);
 
     if std::env::var_os("WARM_MEMORY").is_some() {
-        // The first touch of a page is the kernel's cost, and on a virtual machine the host's.
+        // Pre-fault the heap, so that page faults in the kernel or hypervisor are not measured.
         drop((0..accounts / 16 + orders / 32).map(|_| vec![1_u8; 60_000]).collect::<Vec<_>>());
     }
     let empty = resident_bytes();
@@ -125,7 +125,7 @@ fn timed(machine: &mut Machine, verbs: Vec<Verb>) -> (Vec<Outcome>, Duration) {
     (outcomes, processor_time() - start)
 }
 
-/// Time this thread has had on a processor, so that a busy machine does not count.
+/// Returns this thread's CPU time, which is not affected by other load on the machine.
 fn processor_time() -> Duration {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").expect("Linux");
     Duration::from_nanos(text.split(' ').next().and_then(|ns| ns.parse().ok()).expect("nanoseconds"))
@@ -191,7 +191,7 @@ fn open_accounts(machine: &mut Machine, accounts: usize) -> Vec<AccountId> {
             Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(100), agent: "a".into() })
         };
         machine.apply(accounts.iter().map(top_up).collect(), false);
-        // As an outbox would: the texts are sent.
+        // Acknowledge the SMS effects, as the outbox would.
         let effects = machine.state.effects_from(mpss_domain::EffectId(0)).map(|row| row.id).collect();
         machine.apply(vec![Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })], false);
         ids.extend(accounts);
@@ -214,7 +214,7 @@ fn purchase(msisdn: Msisdn, province: ProvinceId, product: ProductId) -> Verb {
     })
 }
 
-/// Bytes of this process in memory, by the kernel's own count.
+/// Returns the resident set size of this process, in bytes.
 fn resident_bytes() -> usize {
     let statm = std::fs::read_to_string("/proc/self/statm").expect("Linux");
     statm.split(' ').nth(1).and_then(|pages| pages.parse::<usize>().ok()).expect("pages") * 4_096

@@ -1,4 +1,4 @@
-//! Business scripts: plays each one, and checks that every refusal appears in at least one.
+//! Runs every business script, and checks that every refusal occurs in at least one.
 #![allow(clippy::disallowed_methods, reason = "the scripts are files")]
 
 use std::collections::BTreeSet;
@@ -7,17 +7,17 @@ use mpss_domain::{Batch, Command, Refusal, State};
 
 use crate::script;
 
-/// Refusals that the rules of this crate can not give yet, each with what will give it.
+/// Refusals that this crate's rules cannot produce yet, each with its intended source.
 const NOT_YET: [(&str, &str); 3] = [
     ("account_pending", "the binding of bank accounts, which wait for a confirmation"),
-    ("price_changed", "doors that name the price the buyer saw"),
-    ("top_up_not_found", "the door that shows a top-up; no verb names one"),
+    ("price_changed", "APIs that pass the price that the buyer saw"),
+    ("top_up_not_found", "the endpoint that reads a top-up; no command refers to one"),
 ];
 
-fn play_all() -> Vec<(String, script::Played)> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts");
+fn run_all() -> Vec<(String, script::Played)> {
+    let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts");
     let mut files: Vec<_> =
-        std::fs::read_dir(folder).expect("the scripts").map(|file| file.expect("a file").path()).collect();
+        std::fs::read_dir(dir).expect("the scripts").map(|file| file.expect("a file").path()).collect();
     files.sort();
     assert!(files.len() >= 10, "the scripts are gone: {files:?}");
     let play = |file: &std::path::PathBuf| {
@@ -31,8 +31,8 @@ fn play_all() -> Vec<(String, script::Played)> {
 }
 
 #[test]
-fn every_script_plays_and_every_refusal_has_a_case() {
-    let seen: BTreeSet<_> = play_all().into_iter().flat_map(|(_, played)| played.refused).collect();
+fn scripts_pass_and_cover_every_refusal() {
+    let seen: BTreeSet<_> = run_all().into_iter().flat_map(|(_, played)| played.refused).collect();
     let all: BTreeSet<_> = Refusal::TABLE.iter().map(|(_, code)| *code).collect();
     let not_yet: BTreeSet<_> = NOT_YET.iter().map(|(code, _)| *code).collect();
     let missing: Vec<_> = all.difference(&seen).filter(|code| !not_yet.contains(*code)).collect();
@@ -41,10 +41,10 @@ fn every_script_plays_and_every_refusal_has_a_case() {
     assert!(shown.is_empty(), "{shown:?} can be given by now: take them off the list");
 }
 
-/// Every day of every script passes the checks K1 to K8. K9 is left out, because scripts leave external calls open.
+/// K9 is excluded, because scripts leave external calls open.
 #[test]
 fn every_script_passes_the_day_checks() {
-    for (name, played) in play_all() {
+    for (name, played) in run_all() {
         for (province, log) in played.logs {
             let (mut state, mut journal) = (State::new(province), Vec::new());
             let Some(at) = log.last().map(|last| last.at.plus_ms(86_400_000)) else { continue };
@@ -77,12 +77,12 @@ fn eviction_from_any_entry_changes_no_response() {
 /// Replays each script with and without eviction, enabled at `starts` evenly spaced entries, and compares responses and records.
 fn replay_with_eviction(starts: usize) {
     let mut recalled = 0;
-    for (name, played) in play_all() {
+    for (name, played) in run_all() {
         for (province, log) in played.logs {
             for begin in (0..log.len()).step_by(log.len() / starts + 1) {
                 let mut twins = script::cold_twin::Twins::new(province);
-                for (place, batch) in log.iter().enumerate() {
-                    if place == begin {
+                for (index, batch) in log.iter().enumerate() {
+                    if index == begin {
                         twins.part(batch.at);
                     }
                     twins
@@ -98,6 +98,6 @@ fn replay_with_eviction(starts: usize) {
 
 #[test]
 #[should_panic(expected = "expected ok")]
-fn a_script_that_expects_something_else_fails() {
+fn script_with_wrong_expectation_fails() {
     script::play("inline", "open a msisdn=18900000001\ntop-up a amount=0.00 -> ok");
 }

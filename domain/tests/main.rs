@@ -1,6 +1,6 @@
 //! Tests of the business rules: scripts and properties.
 //!
-//! All files of this directory form one test program, which is faster to build than several.
+//! All files in this directory form one test binary, which builds faster than several.
 
 mod business_scripts;
 mod properties;

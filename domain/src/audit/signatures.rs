@@ -19,7 +19,8 @@ pub struct DebitEvidence {
 
 /// Runs the command and, if it creates the payment, journals the request's signature.
 pub(crate) fn keep(state: &mut State, evidence: &DebitEvidence, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
-    let is_new = state.payment(evidence.debit.payment).is_none() && state.confirmation(evidence.debit.payment).is_none();
+    let is_new =
+        state.payment(evidence.debit.payment).is_none() && state.confirmation(evidence.debit.payment).is_none();
     let outcome = run(state);
     if is_new && !matches!(outcome, Outcome::Refused(_)) {
         state.entry.record(None, JournalBody::DebitSigned(Box::new(evidence.debit.clone())));

@@ -1,4 +1,4 @@
-//! Accounting's arithmetic and bytes: fees and shares lose no fen, and a CDR file of layout 1 is the same for ever.
+//! Accounting arithmetic and file format: fees and shares lose no fen, and the bytes of CDR layout 1 never change.
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cdrs::render::{RenderError, Renderer, render};
@@ -18,7 +18,7 @@ fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().expect("well written")
 }
 
-/// The three records of the specification's sample (accounting 1.3).
+/// Returns the three records of the documented sample (accounting 1.3).
 fn sample() -> (CdrFile, Vec<(LogTime, Cdr)>) {
     let (top_up, order, reversal): (AnyId, AnyId, AnyId) =
         (id("U20261123011500120-44-00000"), id("O20261123074210120-44-00000"), id("V20261123074212003-44-00000"));
@@ -92,7 +92,7 @@ fn text_of(file: &CdrFile, records: &[(LogTime, Cdr)]) -> Result<String, RenderE
 }
 
 #[test]
-fn a_file_of_layout_1_has_its_bytes_for_ever() {
+fn cdr_layout_1_matches_golden_bytes() {
     let (file, records) = sample();
     let text = text_of(&file, &records).expect("whole");
     let rendered = Rendered::of(text.as_bytes());
@@ -112,7 +112,7 @@ fn a_file_of_layout_1_has_its_bytes_for_ever() {
 }
 
 #[test]
-fn the_digest_of_a_line_is_the_documented_one() {
+fn clearing_digest_matches_documented_vector() {
     let purchase = line_digest(LineKind::Purchase, Some(id("P20261123074210120-44-00000")), Money::fen(8_000));
     let refund = line_digest(LineKind::Refund, Some(id("R20261123080000000-44-00000")), Money::fen(1_000));
     assert_eq!(
@@ -122,7 +122,7 @@ fn the_digest_of_a_line_is_the_documented_one() {
 }
 
 #[test]
-fn each_part_of_an_order_has_the_rate_of_its_own_tier() {
+fn order_spanning_tiers_uses_each_tier_rate() {
     let tiers = vec![Tier { upto: Some(Money::yuan(1_000)), ppm: 10_000 }, Tier { upto: None, ppm: 5_000 }];
     let rule = FeeRule { tiers, fixed: Money::fen(3), max: Some(Money::yuan(20)), ..FeeRule::default() };
     let fee = |fen, before| rule.fee(Money::fen(fen), Money::fen(before)).as_fen();
@@ -130,12 +130,12 @@ fn each_part_of_an_order_has_the_rate_of_its_own_tier() {
         [fee(10_000, 0), fee(10_000, 95_000), fee(10_000, 100_000), fee(900_000, 0), fee(2, 0)],
         [103, 78, 53, 2_000, 2]
     );
-    // 0.4 and 0.4 fen are added before they are rounded.
+    // The two parts of 0.4 fen are added before rounding.
     assert_eq!(fee(120, 99_960), 4);
 }
 
 #[test]
-fn money_is_paid_on_working_days_after_its_period() {
+fn pay_day_counts_working_days_after_period_end() {
     let mut terms = Agreement::usual(Counterparty::Bank, BusinessDay(0)).settle;
     let policy = AccountingPolicy {
         holidays: vec![id("2027-01-01")],
@@ -160,7 +160,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn whatever_others_say_a_record_has_28_fields_of_ascii(reference in ".{0,200}", outside in ".{0,200}", reason in ".{0,400}") {
+    fn cdr_with_arbitrary_strings_has_28_ascii_fields(reference in ".{0,200}", outside in ".{0,200}", reason in ".{0,400}") {
         let (file, mut records) = sample();
         let (source, call) = (Source::Rail(RailName::BankPreFreeze), Some(id("C20261123074210120-44-00000")));
         let (other, billing, amount) = (Some(id("13300046202")), Some(Billing::Prepaid), Money::REQUEST_MAX);
@@ -171,7 +171,7 @@ proptest! {
         prop_assert_eq!((record.split('|').count(), text.lines().count()), (28, 5));
     }
 
-    /// However an order is refunded, the SPs and the fee have what is left of it, and in the end nobody has anything.
+    /// After any refunds, the shares and the fee sum to the unrefunded amount. After a full refund, all are zero.
     #[test]
     fn fees_and_shares_lose_no_fen(price in 1..50_000_i64, ppm in 0..200_000_u32, cuts in (0..=1_000_000_u32, 0..=1_000_000_u32), refunds in prop::collection::vec(1..20_000_i64, 0..6)) {
         let mut world = World::new(44);

@@ -1,6 +1,5 @@
-//! An award file that is sent twice, in pieces and out of order, while its bets are reversed and refunded:
-//! what is paid is what somebody is entitled to, a bet is either awarded or undone, and the prize pool
-//! is never overdrawn (product §5, 6.4).
+//! An award file is submitted twice and out of order while its bets are reversed and refunded. Winners receive exactly
+//! their prizes, a bet is either awarded or undone, and the prize pool is never overdrawn (product §5, 6.4).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -25,16 +24,16 @@ struct Line {
     wanted: AccountKind,
 }
 
-/// One step beside the award file.
+/// An event that is interleaved with the award file.
 #[derive(Debug, Clone)]
-enum Beside {
+enum Interleaved {
     Reverse(usize),
     Refund(usize, i64),
     Freeze(usize),
-    Thaw(usize),
+    Unfreeze(usize),
     Approve(usize),
     Reject(usize),
-    /// The ISMP answers whatever it was told, in a way.
+    /// The ISMP responds to all open calls; the value selects the response.
     Ismp(u8),
     Later(u64),
     Withdraw(i64),
@@ -52,17 +51,17 @@ fn lines(bets: usize) -> impl Strategy<Value = Vec<Line>> {
     })
 }
 
-fn beside(bets: usize) -> impl Strategy<Value = Vec<Beside>> {
+fn interleaved(bets: usize) -> impl Strategy<Value = Vec<Interleaved>> {
     let one = prop_oneof![
-        3 => (0..bets).prop_map(Beside::Reverse),
-        3 => (0..bets, 1..250_i64).prop_map(|(bet, fen)| Beside::Refund(bet, fen)),
-        1 => (0..WINNERS).prop_map(Beside::Freeze),
-        1 => (0..WINNERS).prop_map(Beside::Thaw),
-        2 => any::<usize>().prop_map(Beside::Approve),
-        1 => any::<usize>().prop_map(Beside::Reject),
-        3 => any::<u8>().prop_map(Beside::Ismp),
-        3 => (0..7_200_000_u64).prop_map(Beside::Later),
-        1 => (1..100_000_i64).prop_map(Beside::Withdraw),
+        3 => (0..bets).prop_map(Interleaved::Reverse),
+        3 => (0..bets, 1..250_i64).prop_map(|(bet, fen)| Interleaved::Refund(bet, fen)),
+        1 => (0..WINNERS).prop_map(Interleaved::Freeze),
+        1 => (0..WINNERS).prop_map(Interleaved::Unfreeze),
+        2 => any::<usize>().prop_map(Interleaved::Approve),
+        1 => any::<usize>().prop_map(Interleaved::Reject),
+        3 => any::<u8>().prop_map(Interleaved::Ismp),
+        3 => (0..7_200_000_u64).prop_map(Interleaved::Later),
+        1 => (1..100_000_i64).prop_map(Interleaved::Withdraw),
     ];
     prop::collection::vec(one, 1..80)
 }
@@ -70,7 +69,7 @@ fn beside(bets: usize) -> impl Strategy<Value = Vec<Beside>> {
 const WINNERS: usize = 6;
 const BETS: usize = 24;
 
-struct Hall {
+struct Fixture {
     world: World,
     sp: SpId,
     bets: Vec<OrderId>,
@@ -80,13 +79,13 @@ fn winner(at: usize) -> Msisdn {
     msisdn(44, at as u64)
 }
 
-impl Hall {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         for at in 0..WINNERS {
             let account = world.open(winner(at), None);
             world.top_up(account, 100);
-            // Every other one has the phone bill, too.
+            // Every other winner also has a communication account.
             if at % 2 == 0 {
                 world.open_outside(winner(at), Tier::Basic, FundingSource::PhoneBill(Billing::Prepaid));
             }
@@ -132,12 +131,12 @@ impl Hall {
         }))
     }
 
-    fn beside(&mut self, event: &Beside) {
-        let frozen = |hall: &Self, at: usize| {
-            hall.world.state.subscriber(winner(at)).expect("opened").accounts[1].expect("opened")
+    fn interleaved(&mut self, event: &Interleaved) {
+        let frozen = |fixture: &Self, at: usize| {
+            fixture.world.state.subscriber(winner(at)).expect("opened").accounts[1].expect("opened")
         };
         match *event {
-            Beside::Reverse(bet) => {
+            Interleaved::Reverse(bet) => {
                 let order = self.bets[bet];
                 self.world.ask(Verb::ReverseOrder(command::ReverseOrder {
                     order,
@@ -145,7 +144,7 @@ impl Hall {
                     note: String::new(),
                 }));
             }
-            Beside::Refund(bet, fen) => {
+            Interleaved::Refund(bet, fen) => {
                 let order = self.bets[bet];
                 self.world.ask(Verb::RefundOrder(command::RefundOrder {
                     order,
@@ -153,7 +152,7 @@ impl Hall {
                     note: String::new(),
                 }));
             }
-            Beside::Freeze(at) => {
+            Interleaved::Freeze(at) => {
                 let account = frozen(self, at);
                 self.world.ask(Verb::FreezeByOffice(command::FreezeByOffice {
                     account,
@@ -161,25 +160,25 @@ impl Hall {
                     by: "office".into(),
                 }));
             }
-            Beside::Thaw(at) => {
+            Interleaved::Unfreeze(at) => {
                 let account = frozen(self, at);
                 self.world.ask(Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict: RIGHT }));
             }
-            Beside::Approve(pick) | Beside::Reject(pick) => {
+            Interleaved::Approve(pick) | Interleaved::Reject(pick) => {
                 let waiting: Vec<_> = self.world.state.awards().filter(|award| !award.status.is_final()).collect();
                 if waiting.is_empty() {
                     return;
                 }
                 let award = waiting[pick % waiting.len()].id;
-                let approved = matches!(event, Beside::Approve(_));
+                let approved = matches!(event, Interleaved::Approve(_));
                 self.world.ask(Verb::DecideAward(command::DecideAward { award, approved, by: "boss".into() }));
             }
-            Beside::Ismp(how) => self.ismp_answers(how),
-            Beside::Later(ms) => {
+            Interleaved::Ismp(how) => self.ismp_answers(how),
+            Interleaved::Later(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
                 self.world.ask(Verb::Tick);
             }
-            Beside::Withdraw(fen) => {
+            Interleaved::Withdraw(fen) => {
                 self.world.ask(Verb::FundPool(command::FundPool {
                     sp: self.sp,
                     amount: Money::fen(fen),
@@ -237,20 +236,20 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 96, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_paid_is_what_somebody_is_entitled_to(
+    fn shuffled_award_file_pays_each_prize_once(
         file in lines(BETS),
         twice in Just(()).prop_perturb(|(), mut random| random.next_u64()),
-        events in beside(BETS),
+        events in interleaved(BETS),
     ) {
-        let mut hall = Hall::new();
-        // The file comes twice, its lines in any order among what happens beside it.
-        let mut turns: Vec<Turn<'_>> = file.iter().chain(&file).map(Turn::Line).chain(events.iter().map(Turn::Beside)).collect();
+        let mut fixture = Fixture::new();
+        // Submit the file twice, shuffled together with the other events.
+        let mut turns: Vec<Turn<'_>> = file.iter().chain(&file).map(Turn::Line).chain(events.iter().map(Turn::Interleaved)).collect();
         shuffle(&mut turns, twice);
         let mut first = BTreeMap::new();
         for turn in turns {
             match turn {
                 Turn::Line(line) => {
-                    let outcome = hall.award(line);
+                    let outcome = fixture.award(line);
                     if let Outcome::Award(id) = outcome {
                         let known = *first.entry(line.number).or_insert(id);
                         prop_assert_eq!(known, id, "one number, one award");
@@ -258,24 +257,24 @@ proptest! {
                         prop_assert!(!first.contains_key(&line.number), "line {} was {:?} later", line.number, outcome);
                     }
                 }
-                Turn::Beside(event) => hall.beside(event),
+                Turn::Interleaved(event) => fixture.interleaved(event),
             }
-            hall.check();
+            fixture.check();
         }
-        hall.check_entitlements()?;
+        fixture.check_entitlements()?;
 
-        // Once more, whole: nothing moves for what is known.
-        let before = hall.world.state.trial_balance().debits;
+        // Resubmitting the accepted lines moves no money.
+        let before = fixture.world.state.trial_balance().debits;
         for line in file.iter().filter(|line| first.contains_key(&line.number)) {
-            prop_assert_eq!(hall.award(line), Outcome::Award(first[&line.number]));
+            prop_assert_eq!(fixture.award(line), Outcome::Award(first[&line.number]));
         }
-        prop_assert_eq!(hall.world.state.trial_balance().debits, before);
+        prop_assert_eq!(fixture.world.state.trial_balance().debits, before);
     }
 }
 
 enum Turn<'a> {
     Line(&'a Line),
-    Beside(&'a Beside),
+    Interleaved(&'a Interleaved),
 }
 
 /// Fisher-Yates shuffle with a simple generator.
@@ -287,12 +286,16 @@ fn shuffle<T>(turns: &mut [T], seed: u64) {
     }
 }
 
-impl Hall {
-    /// By the rows of orders, awards and prizes alone, without the books.
+impl Fixture {
+    /// Checks entitlements using only the order, award and prize rows.
     fn check_entitlements(&self) -> Result<(), TestCaseError> {
         let state = &self.world.state;
         let standing: Money = state.awards().filter(|award| award.status.stands()).map(|award| award.prize).sum();
-        prop_assert_eq!(self.funded() - standing, state.prize_pool(self.sp), "the pool pays what stands");
+        prop_assert_eq!(
+            self.funded() - standing,
+            state.prize_pool(self.sp),
+            "the pool equals its funding less the awards in effect"
+        );
 
         let mut owed = BTreeMap::<Msisdn, Money>::new();
         for award in state
@@ -332,22 +335,21 @@ impl Hall {
         Ok(())
     }
 
-    /// Deposits to the prize pool less withdrawals, in fen.
+    /// Returns the deposits to the prize pool less withdrawals, in fen.
     fn funded(&self) -> Money {
         let settled = self.world.balance("settlement_account");
         Money::fen(i64::try_from(settled).expect("not so much"))
     }
 }
 
-/// A hall and one bet that is awarded under two numbers and then undone: what breaks first when bets and
-/// awards are not held together.
+/// Awards one bet under two references with `mutant` enabled, reverses it, and checks the invariants.
 #[cfg(feature = "mutants")]
 pub(crate) fn one_bet_twice_and_back(mutant: mpss_domain::base::mutant::Mutant) -> Result<(), String> {
-    let mut hall = Hall::new();
-    hall.world.state.set_mutant(Some(mutant));
+    let mut fixture = Fixture::new();
+    fixture.world.state.set_mutant(Some(mutant));
     for number in [1, 1, 2] {
-        hall.award(&Line { number, bet: 0, fen: 1_000, wanted: AccountKind::StoredValue });
+        fixture.award(&Line { number, bet: 0, fen: 1_000, wanted: AccountKind::StoredValue });
     }
-    hall.beside(&Beside::Reverse(0));
-    hall.world.state.check_all()
+    fixture.interleaved(&Interleaved::Reverse(0));
+    fixture.world.state.check_all()
 }

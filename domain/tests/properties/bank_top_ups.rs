@@ -1,9 +1,8 @@
-//! Top-ups by bank card: racing subscribers, banks of both modes that answer late, twice or not at all, owners who
-//! freeze and close meanwhile, and a crash after every command.
+//! Top-ups by bank card under faults: concurrent subscribers, banks in both modes that respond late, twice or never,
+//! concurrent freezes and closures, and a crash after every command.
 //!
-//! Whatever is sent lies in the post until somebody takes it out: in any order, twice, late, or never. The bank works
-//! each request it gets once by its key. After each command the ceilings, the limits and the answers that were given
-//! are looked at; at the end what the bank has taken is held against what was credited, top-up by top-up.
+//! Messages are reordered, duplicated, delayed or lost. The bank executes each request once by its key. Limits and
+//! responses are checked after each command, and the bank's debits are compared with the credits at the end.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +34,7 @@ fn card(pre_freeze: bool) -> FundingSource {
     FundingSource::Card(Box::new(card))
 }
 
-/// The `n`-th subscriber's card; every other one is debited in pre-freeze mode.
+/// Returns the command that opens the `n`-th subscriber's bank account. Every other card uses pre-freeze mode.
 fn opening_on_card(n: u64) -> Verb {
     Verb::OpenAccount(command::OpenAccount {
         kind: mpss_domain::AccountKind::Bank,
@@ -50,20 +49,20 @@ fn opening_on_card(n: u64) -> Verb {
     })
 }
 
-/// The bank's books.
+/// A model of the bank.
 #[derive(Default)]
 struct Bank {
     funds: BTreeMap<AccountId, Money>,
     answers: BTreeMap<CallId, Answer>,
     held: BTreeMap<CallId, Money>,
-    /// By the call that asked first: the hold, when there was one.
+    /// Debits, keyed by the first call: the hold, if there was one.
     taken: BTreeMap<CallId, Money>,
     /// Calls that were undone, and are refused from then on.
     forbidden: BTreeSet<CallId>,
 }
 
 impl Bank {
-    fn work(&mut self, call: &Call, whim: bool) -> Answer {
+    fn work(&mut self, call: &Call, declines: bool) -> Answer {
         if let Some(known) = self.answers.get(&call.id) {
             return known.clone();
         }
@@ -77,7 +76,9 @@ impl Bank {
             (CallStep::Hold | CallStep::Take, None) if *funds < call.amount => {
                 Answer::Declined(Refusal::InsufficientFunds)
             }
-            (CallStep::Hold | CallStep::Take | CallStep::Capture, _) if whim => Answer::Declined(Refusal::CardUnusable),
+            (CallStep::Hold | CallStep::Take | CallStep::Capture, _) if declines => {
+                Answer::Declined(Refusal::CardUnusable)
+            }
             (CallStep::Hold | CallStep::Take, None) => {
                 *funds -= call.amount;
                 let book = if call.step == CallStep::Hold { &mut self.held } else { &mut self.taken };
@@ -98,7 +99,7 @@ impl Bank {
                 *funds += back.unwrap_or_default();
                 approved
             }
-            other => panic!("nobody asks a bank for {other:?} to top up"),
+            other => panic!("unexpected bank call for a top-up: {other:?}"),
         };
         self.answers.insert(call.id, answer.clone());
         answer
@@ -112,11 +113,11 @@ struct Race {
     /// Stored-value and bank account of each subscriber.
     accounts: Vec<(AccountId, AccountId)>,
     asked: u128,
-    /// The first answer to each request.
+    /// The first response to each request.
     first: BTreeMap<u128, (LogTime, Verb, Outcome)>,
     requests: Vec<Call>,
     answers: Vec<CallAnswer>,
-    /// Nobody takes anything out of the post in between.
+    /// The interval in which no message is delivered.
     silent: (LogTime, LogTime),
     cash: Money,
     counts: BTreeMap<&'static str, u32>,
@@ -157,11 +158,11 @@ impl Race {
         *self.counts.entry(what).or_default() += 1;
     }
 
-    /// A new request, or one that was asked before: who asked may not have heard the answer.
-    fn ask_somebody(&mut self) {
+    /// Submits a new request, or retries an earlier one as if its response had been lost.
+    fn submit_request(&mut self) {
         let at = self.replica.at;
         let before = 1 + self.draw.below(self.asked as usize + 1) as u128;
-        // An answer is the same for three days.
+        // Retry only within the duplicate window, which is three days.
         let known = self.first.get(&before).filter(|(then, ..)| self.draw.percent(25) && at < then.plus_ms(DAY_MS));
         let key = if known.is_some() { before } else { self.asked + 1 };
         let known = known.cloned();
@@ -177,12 +178,12 @@ impl Race {
             other => panic!("{other:?}"),
         }
         let first = self.first.entry(key).or_insert((at, verb, outcome.clone()));
-        assert_eq!(first.2, outcome, "request {key} was answered otherwise before");
+        assert_eq!(first.2, outcome, "request {key} got a different response earlier");
     }
 
     fn drive(&mut self, call: CallId) {
         self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![call] }));
-        // The leader dies once it was marked: whether it was sent nobody knows.
+        // The leader may crash after marking the call as sent, before it sends the request.
         let call = self.replica.state.call(call).expect("it is kept").clone();
         if call.phase != Phase::Sent || self.draw.percent(5) {
             return;
@@ -194,7 +195,7 @@ impl Race {
         }
     }
 
-    /// Somebody takes something out of the post.
+    /// Delivers, duplicates or drops one message in flight.
     fn post(&mut self) {
         if !self.requests.is_empty() && self.draw.percent(60) {
             let at = self.draw.below(self.requests.len());
@@ -203,8 +204,8 @@ impl Race {
                 self.requests.swap_remove(at);
             }
             if !self.draw.percent(8) {
-                let whim = self.draw.percent(8);
-                let answer = self.bank.work(&call, whim);
+                let declines = self.draw.percent(8);
+                let answer = self.bank.work(&call, declines);
                 self.answers.push(CallAnswer { call: call.id, answer });
             }
         } else if !self.answers.is_empty() {
@@ -220,14 +221,14 @@ impl Race {
     }
 
     fn owner_acts(&mut self) {
-        let whose = self.draw.below(self.accounts.len());
-        let (account, bank) = self.accounts[whose];
+        let owner_index = self.draw.below(self.accounts.len());
+        let (account, bank) = self.accounts[owner_index];
         let which = if self.draw.percent(50) { account } else { bank };
         let verdict = RIGHT;
         let verb = match self.draw.below(10) {
             0..2 => Verb::FreezeAccount(command::FreezeAccount { account: which, verdict, until: None }),
             2..7 => Verb::UnfreezeAccount(command::UnfreezeAccount { account: which, verdict }),
-            // It is refused as long as anything of it is open.
+            // Closing is refused while a top-up is open.
             7 => Verb::CloseAccount(command::CloseAccount { account: which, verdict, pay_out_agent: None }),
             _ => Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(200), agent: "agent".into() }),
         };
@@ -235,11 +236,11 @@ impl Race {
             Outcome::ToppedUp { amount, .. } => self.cash += amount,
             Outcome::Refused(refusal) => self.count(refusal.code()),
             Outcome::Account(view) if view.account.status == AccountStatus::Closed && which == bank => {
-                // A new one stands on the same card.
-                let opened = self.replica.ask(opening_on_card(whose as u64));
+                // Open a new account on the same card.
+                let opened = self.replica.ask(opening_on_card(owner_index as u64));
                 let Outcome::Account(view) = opened else { panic!("{opened:?}") };
-                self.accounts[whose].1 = view.account.id;
-                self.count("opened anew");
+                self.accounts[owner_index].1 = view.account.id;
+                self.count("reopened");
             }
             _ => {}
         }
@@ -252,30 +253,30 @@ impl Race {
             let due: Vec<_> = open.iter().filter(|(at, _)| *at <= self.replica.at).map(|(_, id)| *id).collect();
             let next = open.iter().map(|(at, _)| *at).min();
             let is_silent = self.silent.0 <= self.replica.at && self.replica.at < self.silent.1;
-            let mail = !is_silent && (!self.requests.is_empty() || !self.answers.is_empty());
+            let has_messages = !is_silent && (!self.requests.is_empty() || !self.answers.is_empty());
             let wants = self.asked < TOP_UPS;
             match self.draw.below(12) {
-                0..2 if wants && !is_silent => self.ask_somebody(),
+                0..2 if wants && !is_silent => self.submit_request(),
                 2..5 if !due.is_empty() => {
                     let call = due[self.draw.below(due.len())];
                     self.drive(call);
                 }
-                5..9 if mail => self.post(),
+                5..9 if has_messages => self.post(),
                 9 if wants && self.draw.percent(30) => self.owner_acts(),
                 _ if due.is_empty() && (is_silent || !wants) => match next {
                     Some(next) => self.replica.at = self.replica.at.max(next),
                     None if is_silent => self.replica.at = self.silent.1,
-                    None if mail => self.post(),
+                    None if has_messages => self.post(),
                     None => return,
                 },
                 _ => self.replica.at = self.replica.at.plus_ms(700),
             }
-            self.nothing_is_overrun();
+            self.assert_limits();
         }
     }
 
-    /// What was not refused fits under the ceiling and into the limits, wherever it stands.
-    fn nothing_is_overrun(&self) {
+    /// Asserts that the top-ups that were not refused stay within the maximum balance and the limits.
+    fn assert_limits(&self) {
         let state = &self.replica.state;
         let mut used = BTreeMap::<(Msisdn, BusinessDay), Money>::new();
         let owner = |id| state.account(id).expect("kept").msisdn;
@@ -290,7 +291,7 @@ impl Race {
                 }
             }
         }
-        // The limit is the subscriber's, however many bank accounts were opened and closed that day.
+        // The daily limit applies to the subscriber, across all bank accounts opened that day.
         for ((owner, day), sum) in used {
             assert!(sum <= DAILY, "{sum} of {owner} on {day:?}");
             let account = state.select_account(owner, AccountSelector::Kind(AccountKind::Bank)).expect("kept");
@@ -307,8 +308,8 @@ impl Race {
         self.replica.state.calls_about(Subject::BankTopUp(id)).find(|call| call.step == step)
     }
 
-    /// Top-up by top-up: what the bank has taken, and what was credited.
-    fn hold_against_each_other(&mut self) -> String {
+    /// Compares the bank's debits with the credits, top-up by top-up, and returns a summary.
+    fn compare_books(&mut self) -> String {
         assert_eq!(self.replica.state.check_all(), Ok(()));
         let (mut sum, mut in_suspense, mut credited, mut refused, mut in_doubt) = (Money::ZERO, Money::ZERO, 0, 0, 0);
         let rows: Vec<BankTopUp> = self.replica.state.bank_top_ups().cloned().collect();
@@ -328,10 +329,10 @@ impl Race {
                 BankTopUpStatus::Refused(_) if undone == Some(Phase::Abandoned) => in_doubt += 1,
                 BankTopUpStatus::Refused(_) => {
                     assert_eq!(taken, None, "the bank has taken {}, and it is not credited", row.id);
-                    // What nobody released ends by itself, at the bank.
+                    // If the release was abandoned, the hold expires at the bank.
                     let released = self.by_step(row.id, CallStep::Release).map(|call| call.phase);
                     let held = self.bank.held.contains_key(&row.calls[0]);
-                    assert!(!held || released == Some(Phase::Abandoned), "the bank holds {} for nobody", row.id);
+                    assert!(!held || released == Some(Phase::Abandoned), "the hold of {} was never released", row.id);
                     refused += 1;
                 }
                 open => panic!("{} is still {open:?}", row.id),
@@ -342,7 +343,7 @@ impl Race {
         }
         let state = &self.replica.state;
         let wallets: Money = state.accounts().map(|account| account.available).sum();
-        assert_eq!(wallets, sum + self.cash, "what was credited is what is there");
+        assert_eq!(wallets, sum + self.cash, "the wallets equal the credits");
         let owed = |name: &str| {
             let books = state.trial_balance();
             books.lines.iter().find(|line| line.name == name).map_or(0, |line| line.debit - line.credit)
@@ -355,16 +356,16 @@ impl Race {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "what was counted")]
-fn what_the_bank_has_taken_is_credited_once_and_nothing_else() {
+#[expect(clippy::print_stdout, reason = "prints the counts")]
+fn bank_debits_are_credited_exactly_once() {
     let (mut late, mut refused) = (0, BTreeSet::new());
     for seed in 1..=6 {
         let mut race = Race::new(seed, 0);
         race.run();
-        let told = race.hold_against_each_other();
-        println!("seed {seed}: {} entries, {told}", race.replica.state.index());
+        let summary = race.compare_books();
+        println!("seed {seed}: {} entries, {summary}", race.replica.state.index());
         refused.extend(race.counts.keys().copied());
-        assert!(told.contains(" 0 in doubt"), "a bank that comes back is heard: {told}");
+        assert!(summary.contains(" 0 in doubt"), "no call stays in doubt without an outage: {summary}");
         late += race.replica.state.calls().filter(|call| call.late_approval.is_some()).count();
     }
     assert!(late > 5, "{late} approvals came after their undoing");
@@ -384,30 +385,30 @@ fn bank_silent_for_days_loses_no_money_at_full_size() {
     silent_for_days(4);
 }
 
-/// The bank is silent for longer than any timeout.
-#[expect(clippy::print_stdout, reason = "what was counted")]
+/// Runs with a bank outage that is longer than any timeout.
+#[expect(clippy::print_stdout, reason = "prints the counts")]
 fn silent_for_days(seeds: u64) {
     let mut in_doubt = false;
     for seed in 1..=seeds {
         let mut race = Race::new(seed, 100);
         race.run();
-        let told = race.hold_against_each_other();
-        println!("seed {seed}: {} entries, {told}", race.replica.state.index());
-        in_doubt |= !told.contains(" 0 in doubt");
+        let summary = race.compare_books();
+        println!("seed {seed}: {} entries, {summary}", race.replica.state.index());
+        in_doubt |= !summary.contains(" 0 in doubt");
     }
-    assert!(in_doubt, "the bound was never reached");
+    assert!(in_doubt, "no call reached its timeout");
 }
 
-/// 对账单: the wallet's statement and the bank account's each tell of it once.
+/// The statements (对账单) of the wallet and of the bank account each list the top-up once.
 #[test]
-fn both_statements_tell_of_it() {
+fn bank_top_up_appears_on_both_statements() {
     for pre_freeze in [false, true] {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 1), None);
         world.open_outside(msisdn(44, 1), Tier::Basic, card(pre_freeze));
         let amount = Money::yuan(50);
-        let ask = TopUpByBank { account, amount, verdict: RIGHT };
-        let Outcome::TopUpTaken(id) = world.ask(Verb::TopUpByBank(Box::new(ask))) else { panic!("not taken") };
+        let top_up = TopUpByBank { account, amount, verdict: RIGHT };
+        let Outcome::TopUpTaken(id) = world.ask(Verb::TopUpByBank(Box::new(top_up))) else { panic!("not taken") };
         let mut lines = Vec::new();
         let open = |world: &World| world.state.calls().find(|call| !call.phase.is_final()).map(|call| call.id);
         while let Some(call) = open(&world) {
@@ -425,8 +426,8 @@ fn both_statements_tell_of_it() {
         }
         let row = world.state.bank_top_up(id).expect("kept");
         assert_eq!((row.status, row.balance), (BankTopUpStatus::Credited, amount));
-        let told: Vec<_> = lines.iter().map(|(_, line)| (line.account, line.amount, line.balance)).collect();
-        assert_eq!(told, [(row.account, amount, amount), (row.bank, -amount, Money::ZERO)]);
+        let entries: Vec<_> = lines.iter().map(|(_, line)| (line.account, line.amount, line.balance)).collect();
+        assert_eq!(entries, [(row.account, amount, amount), (row.bank, -amount, Money::ZERO)]);
         for (position, line) in lines {
             assert_eq!(world.state.account(line.account).expect("kept").last_record, Some(position));
         }
@@ -439,6 +440,6 @@ pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
         let mut race = Race::new(seed, 0);
         race.replica.plant(mutant);
         race.run();
-        race.hold_against_each_other();
+        race.compare_books();
     }
 }

@@ -1,5 +1,5 @@
-//! What bills may come to, and which of them go without the password (product §3): held against a plain account of
-//! every payment, whatever is paid, given back, declined and forgotten, with a crash between any two steps.
+//! Bill payment limits and payment without a password (product §3), compared with a simple model under random payments,
+//! reversals, declines, pruning and crashes.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use crate::properties::versions::restored;
 use crate::properties::world::{RIGHT, World, code_of, msisdn, province, verifier};
 
 const KINDS: [AccountKind; 2] = [AccountKind::StoredValue, AccountKind::Communication];
-/// Per payment and per day, of stored value, of the phone bill, and of both without the password; in yuan.
+/// Per-payment and daily limits in yuan: for stored value, for the phone bill, and for both without the password.
 const CEILINGS: [(i64, i64); 3] = [(300, 700), (150, 400), (100, 250)];
 const KNOWN_FOR_MS: u64 = 3 * 86_400_000;
 
@@ -35,7 +35,7 @@ enum Move {
     },
     Reverse(usize),
     Refund(usize),
-    /// The ISMP answers the oldest open question.
+    /// The ISMP responds to the oldest open call.
     Answer {
         approves: bool,
     },
@@ -62,23 +62,23 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
     prop::collection::vec(one, 1..80)
 }
 
-/// A bill that was paid, or that is asked of the ISMP.
-struct Paid {
+/// A bill payment that is completed or waiting for the ISMP.
+struct ModelPayment {
     payment: PaymentId,
     who: usize,
     kind: usize,
     yuan: i64,
     with_password: bool,
     day: BusinessDay,
-    stands: bool,
+    in_effect: bool,
 }
 
-struct Desk {
+struct Fixture {
     world: World,
     accounts: [AccountId; 2],
     passwords: [u32; 2],
-    paid: Vec<Paid>,
-    /// When a subscriber last paid for a customer with the password, and with which.
+    paid: Vec<ModelPayment>,
+    /// The time and password version of each subscriber's last payment with the password for each customer.
     known: BTreeMap<(usize, usize), (LogTime, u32)>,
     issued: u16,
 }
@@ -87,7 +87,7 @@ fn of(yuan: (i64, i64)) -> BillCeilings {
     BillCeilings { per_payment: Money::yuan(yuan.0), daily: Money::yuan(yuan.1) }
 }
 
-impl Desk {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         let accounts = [0, 1].map(|n| {
@@ -109,9 +109,9 @@ impl Desk {
         self.world.at.business_day()
     }
 
-    /// What stands of today's bills, in yuan.
-    fn used(&self, which: impl Fn(&Paid) -> bool) -> i64 {
-        let today = self.paid.iter().filter(|paid| paid.stands && paid.day == self.today());
+    /// Returns the total of the current day's payments that are still in effect, in yuan.
+    fn used(&self, which: impl Fn(&ModelPayment) -> bool) -> i64 {
+        let today = self.paid.iter().filter(|paid| paid.in_effect && paid.day == self.today());
         today.filter(|paid| which(paid)).map(|paid| paid.yuan).sum()
     }
 
@@ -157,13 +157,13 @@ impl Desk {
             },
         };
         for _ in 0..2 {
-            // Asked again, it is the same payment.
+            // A retry must get the same outcome.
             let outcome = self.world.ask(Verb::Pay(Box::new(request.clone())));
             assert_eq!(code_of(&outcome), expected, "{yuan} yuan of {who} by {:?}: {request:?}", KINDS[kind]);
         }
         if expected == "ok" {
             let day = self.today();
-            self.paid.push(Paid { payment, who, kind, yuan, with_password, day, stands: true });
+            self.paid.push(ModelPayment { payment, who, kind, yuan, with_password, day, in_effect: true });
             if with_password {
                 self.known.insert((who, customer), (self.world.at, self.passwords[who]));
             }
@@ -183,7 +183,7 @@ impl Desk {
         self.world.ask(Verb::RecordCalls(command::RecordCalls { answers: vec![CallAnswer { call: call.id, answer }] }));
         let about = self.paid.iter_mut().find(|paid| Some(paid.payment) == call.subject.payment());
         if let (true, Some(paid)) = (declined, about) {
-            paid.stands = false;
+            paid.in_effect = false;
         }
     }
 
@@ -193,18 +193,18 @@ impl Desk {
                 self.pay(who, kind, customer, yuan, with_password);
             }
             Move::Reverse(back) => {
-                let Some(place) = self.paid.len().checked_sub(1 + back) else { return };
-                let (payment, order) = self.names_of(place);
+                let Some(index) = self.paid.len().checked_sub(1 + back) else { return };
+                let (payment, order) = self.names_of(index);
                 let reversal = ReversalId::issue(self.world.at, province(51), self.issued);
                 let outcome =
                     self.world.ask(Verb::ReversePayment(command::ReversePayment { payment, reversal, order }));
                 if code_of(&outcome) == "ok" {
-                    self.paid[place].stands = false;
+                    self.paid[index].in_effect = false;
                 }
             }
             Move::Refund(back) => {
-                let Some(place) = self.paid.len().checked_sub(1 + back) else { return };
-                let (payment, amount) = (self.paid[place].payment, Money::yuan(self.paid[place].yuan));
+                let Some(index) = self.paid.len().checked_sub(1 + back) else { return };
+                let (payment, amount) = (self.paid[index].payment, Money::yuan(self.paid[index].yuan));
                 let refund = RefundId::issue(self.world.at, province(51), self.issued);
                 self.world.ask(Verb::RefundPayment(command::RefundPayment { payment, refund, amount }));
             }
@@ -223,27 +223,27 @@ impl Desk {
             Move::Pass(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
                 self.world.ask(Verb::Tick);
-                // What the ISMP never answered is given up in time, and is no use of the day then.
+                // A payment without a response from the ISMP times out, and no longer counts as usage.
                 for paid in &mut self.paid {
                     let status = self.world.state.payment(paid.payment).map(|payment| payment.status.name());
-                    paid.stands &= !matches!(status, Some("declined" | "reversed" | "released"));
+                    paid.in_effect &= !matches!(status, Some("declined" | "reversed" | "released"));
                 }
             }
         }
         assert_eq!(self.world.state.check_all(), Ok(()));
         for who in 0..2 {
             for (kind, name) in KINDS.iter().enumerate() {
-                let told = self.world.state.bill_use(msisdn(44, who as u64), *name, self.today());
+                let actual = self.world.state.bill_use(msisdn(44, who as u64), *name, self.today());
                 let all = self.used(|paid| paid.who == who && paid.kind == kind);
                 let without = self.used(|paid| paid.who == who && paid.kind == kind && !paid.with_password);
                 let counted = BillUse { all: Money::yuan(all), without_password: Money::yuan(without) };
-                assert_eq!(told, counted, "of {who} by {}", name.name());
+                assert_eq!(actual, counted, "of {who} by {}", name.name());
             }
         }
     }
 
-    fn names_of(&self, place: usize) -> (PaymentId, OrderId) {
-        let payment = self.paid[place].payment;
+    fn names_of(&self, index: usize) -> (PaymentId, OrderId) {
+        let payment = self.paid[index].payment;
         let order = self.world.state.payment(payment).and_then(|payment| payment.order);
         (payment, order.unwrap_or_else(|| OrderId::issue(self.world.at, province(51), 1)))
     }
@@ -253,21 +253,21 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn bills_stay_within_their_own_ceilings_and_go_without_the_password_only_where_they_may(moves in moves()) {
-        let mut desk = Desk::new();
+    fn bill_limits_and_password_rules_match_model(moves in moves()) {
+        let mut fixture = Fixture::new();
         for step in &moves {
-            desk.step(step);
+            fixture.step(step);
         }
     }
 }
 
-/// Steps in which a fault shows.
+/// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
 pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
-    let mut desk = Desk::new();
-    desk.world.state.set_mutant(Some(mutant));
+    let mut fixture = Fixture::new();
+    fixture.world.state.set_mutant(Some(mutant));
     let pay = |with_password| Move::Pay { who: 0, kind: 0, customer: 0, yuan: 100, with_password };
     for step in [pay(false), pay(true), pay(false), Move::Reverse(0)] {
-        desk.step(&step);
+        fixture.step(&step);
     }
 }

@@ -1,4 +1,4 @@
-//! nobody pays can be paid (product §3).
+//! No bill is paid twice, and an unpaid bill can always be paid (product §3).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ const BILLS: u64 = 3;
 
 #[derive(Debug, Clone)]
 enum Move {
-    /// In one entry: subscribers of here and visitors, who all want one bill.
+    /// Local and roaming subscribers pay the same bill in one log entry.
     Race {
         bill: u64,
         who: Vec<u64>,
@@ -60,15 +60,15 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
     prop::collection::vec(one, 1..80)
 }
 
-struct Counter {
+struct Fixture {
     world: World,
-    /// For subscribers of here, and for visitors; of one SP.
+    /// The local and the roaming product of one SP.
     products: [ProductId; 2],
     taken: Vec<(OrderId, u64)>,
     refunds: BTreeMap<OrderId, RefundId>,
 }
 
-impl Counter {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         for n in 0..3 {
@@ -114,7 +114,7 @@ impl Counter {
         })
     }
 
-    /// The orders that pay a bill, or have paid it: by their own status, not by the rows of bills.
+    /// Returns the statuses of the orders that are paying or have paid a bill, without using the bill rows.
     fn holders(&self, bill: u64) -> Vec<OrderStatus> {
         let orders = self.taken.iter().filter(|(_, of)| *of == bill);
         let status = orders.filter_map(|(id, _)| self.world.state.order(*id)).map(|order| order.status);
@@ -195,19 +195,19 @@ proptest! {
 
     #[test]
     fn no_bill_is_paid_twice(moves in moves()) {
-        let mut counter = Counter::new();
+        let mut fixture = Fixture::new();
         for step in &moves {
-            counter.step(step);
+            fixture.step(step);
         }
     }
 }
 
-/// Steps in which a fault of the bills shows.
+/// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
 pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
-    let mut counter = Counter::new();
-    counter.world.state.set_mutant(Some(mutant));
+    let mut fixture = Fixture::new();
+    fixture.world.state.set_mutant(Some(mutant));
     for step in [Move::Race { bill: 1, who: vec![0] }, Move::Race { bill: 1, who: vec![1] }] {
-        counter.step(&step);
+        fixture.step(&step);
     }
 }

@@ -1,4 +1,4 @@
-//! An SP that is wanted more than it can deliver sells what it can deliver.
+//! Overload protection: an overloaded SP is sold only as many orders as it can deliver.
 
 use std::collections::VecDeque;
 
@@ -7,12 +7,12 @@ use mpss_domain::{Money, OrderStatus, Outcome, Refusal, Scope, Verb, command};
 
 use crate::properties::world::{World, buying, msisdn, province};
 
-/// Orders that the SP answers in a second, all at its end.
-const TAKES: usize = 50;
+/// Number of orders that the SP delivers at the end of each second.
+const CAPACITY: usize = 50;
 const SECONDS: u64 = 60;
 
 #[test]
-fn three_times_what_an_sp_takes_is_offered_and_all_it_is_sold_is_delivered() {
+fn sp_at_triple_load_delivers_every_accepted_order() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), Some((100, 1_000)));
     world.top_up(account, 1_000);
@@ -32,29 +32,29 @@ fn three_times_what_an_sp_takes_is_offered_and_all_it_is_sold_is_delivered() {
         by: "u".into(),
     }));
 
-    let (home, mut line, mut refused) = (province(44), VecDeque::new(), 0);
+    let (home, mut queue, mut refused) = (province(44), VecDeque::new(), 0);
     for _ in 0..SECONDS {
-        for _ in 0..3 * TAKES {
-            world.at = world.at.plus_ms(1_000 / (3 * TAKES as u64));
+        for _ in 0..3 * CAPACITY {
+            world.at = world.at.plus_ms(1_000 / (3 * CAPACITY as u64));
             match world.ask(buying(msisdn(44, 0), home, home, product, 1)) {
-                Outcome::Order(id) => line.push_back(id),
+                Outcome::Order(id) => queue.push_back(id),
                 Outcome::Refused(Refusal::SpBusy) => refused += 1,
                 other => panic!("{other:?}"),
             }
         }
         world.ask(Verb::Tick);
-        let answers = line.drain(..line.len().min(TAKES)).map(|id| (id, true)).collect();
+        let answers = queue.drain(..queue.len().min(CAPACITY)).map(|id| (id, true)).collect();
         world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers }));
     }
-    for (id, accepted) in line.drain(..).map(|id| (id, true)) {
+    for (id, accepted) in queue.drain(..).map(|id| (id, true)) {
         world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(id, accepted)] }));
     }
     let sold = world.orders.len();
     let is_delivered = |id: &&_| world.state.order(**id).is_some_and(|order| order.status == OrderStatus::Delivered);
     let delivered = world.orders.iter().filter(is_delivered);
-    assert_eq!(delivered.count(), sold, "everything that was paid is delivered");
-    assert!(sold >= TAKES * SECONDS as usize, "{sold} sold, {refused} refused: it has as much to do as it can");
+    assert_eq!(delivered.count(), sold, "every paid order is delivered");
+    assert!(sold >= CAPACITY * SECONDS as usize, "{sold} sold, {refused} refused: the SP must be fully loaded");
     let last = world.ask(buying(msisdn(44, 0), home, home, product, 1));
-    assert!(matches!(last, Outcome::Order(_)), "the line is empty again: {last:?}");
+    assert!(matches!(last, Outcome::Order(_)), "the queue is empty again: {last:?}");
     assert!(refused > sold, "{sold} sold, {refused} refused");
 }

@@ -1,9 +1,8 @@
-//! 购卡, "bounds are accounts, not checks": many cards sold to racing buyers with a crash at every step.
+//! Card sale (购卡) to concurrent buyers, with a crash after every log entry.
 //!
-//! Everything a buyer or a driver wants is a request under an id of its own, sent until it is answered.
-//! Requests come in any order and any number an entry; after each entry the state is written down and read
-//! back; some entries are lost before they are committed, and some answers after. What is shown and charged
-//! is counted at the end.
+//! Every request has its own id and is retried until it gets a response. Requests are batched in random order, and the
+//! state is serialized and restored after each entry. Some entries are lost before commit, and some responses after it.
+//! Revealed cards and charges are counted at the end.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -20,7 +19,7 @@ use crate::properties::card_vault::{PRICE, card, pin_of};
 use crate::properties::versions::restored;
 use crate::properties::world::{RIGHT, START, STORED_VALUE, World, msisdn, opening, province};
 
-/// Numbers that look drawn and are the same every time.
+/// A deterministic pseudo-random number generator.
 pub(crate) struct Draw(pub(crate) u64);
 
 impl Draw {
@@ -34,9 +33,9 @@ impl Draw {
     }
 }
 
-/// A request without an answer yet.
+/// A request that has no response yet.
 #[derive(Clone)]
-struct Want {
+struct PendingRequest {
     command: Command,
     buyer: usize,
 }
@@ -46,17 +45,17 @@ struct Rush {
     /// One product for subscribers of the province, one for visitors.
     products: [ProductId; 2],
     draw: Draw,
-    wants: Vec<Want>,
+    wants: Vec<PendingRequest>,
     keys: u128,
     crashes: usize,
-    /// Purchases that each buyer has still to make.
+    /// Number of purchases that each buyer has left to make.
     left: Vec<usize>,
-    /// The order with which each card number was shown.
+    /// The order in which each card number was revealed.
     shown: BTreeMap<u64, OrderId>,
     refused: usize,
 }
 
-/// One buyer in eight is at home elsewhere.
+/// Returns `true` for the one buyer in eight who is roaming.
 fn is_visitor(buyer: usize) -> bool {
     buyer % 8 == 7
 }
@@ -96,13 +95,14 @@ impl Rush {
         let batch_len = (cards / 2).min(500);
         for (at, first) in (0..cards).step_by(batch_len).enumerate() {
             let some = first..cards.min(first + batch_len);
-            // The later a card was printed the earlier it ends.
+            // Later batches expire earlier.
             let expires = BusinessDay(START.business_day().0 + 1_000 - at as u32);
             let lines = some.map(|number| card(50_000_000 + number as u64, expires)).collect();
             let batch = format!("batch-{at}").parse().expect("a batch id");
             let product = products[usize::from(at % 8 == 1)];
             rush.want(0, Verb::LoadCards(command::LoadCards { product, batch, content: at as u64, lines }));
-            // A product that never had stock is delivered by its SP; the other batches come in as it is sold.
+            // Load the first batches immediately, since a product without stock is delivered by its SP. The rest race
+            // with sales.
             if at < 2 {
                 let command = rush.wants.pop().expect("just added").command;
                 let batch = Batch { at: START, commands: vec![command] };
@@ -115,7 +115,7 @@ impl Rush {
     fn want(&mut self, buyer: usize, verb: Verb) {
         self.keys += 1;
         let command = Command::new(Some(Request { key: self.keys, content: 7 }), verb);
-        self.wants.push(Want { command, buyer });
+        self.wants.push(PendingRequest { command, buyer });
     }
 
     fn buy(&mut self, buyer: usize) {
@@ -136,7 +136,7 @@ impl Rush {
         self.want(buyer, verb);
     }
 
-    /// Until everybody has what they want, or was told that there is no more.
+    /// Runs until every request has a response.
     fn run(&mut self, entry_max: usize) {
         for buyer in 0..self.left.len() {
             self.buy(buyer);
@@ -148,11 +148,11 @@ impl Rush {
                 let at = self.draw.below(self.wants.len());
                 some.push(self.wants.swap_remove(at));
             }
-            // Some come twice in one entry, as from a caller who was too impatient.
+            // Sometimes duplicate a request within one entry, like a caller that retries too early.
             if self.draw.percent(20) {
                 some.push(some[0].clone());
             }
-            // The leader dies before this is on a quorum: nobody has seen it, everybody asks again.
+            // The leader crashes before the commit, so all requests are retried.
             if self.draw.percent(15) {
                 self.wants.append(&mut some);
                 continue;
@@ -161,7 +161,7 @@ impl Rush {
             let batch = Batch { at: self.state.now().plus_ms(1), commands };
             let applied = self.state.apply(self.state.index() + 1, &batch);
             self.crash();
-            // Or after: what it came to stands, and everybody asks again.
+            // The leader crashes after the commit, so the responses are lost and all requests are retried.
             if self.draw.percent(15) {
                 self.wants.append(&mut some);
                 continue;
@@ -170,7 +170,7 @@ impl Rush {
         }
     }
 
-    /// A replica dies between two entries: what is on its disk is all there is.
+    /// Simulates a crash between two entries by restoring the state from its serialized form.
     fn crash(&mut self) {
         let digest = (self.state.digest(), self.state.version());
         self.state = restored(&self.state);
@@ -178,12 +178,12 @@ impl Rush {
         self.crashes += 1;
     }
 
-    fn answered(&mut self, some: Vec<Want>, applied: Applied) {
+    fn answered(&mut self, some: Vec<PendingRequest>, applied: Applied) {
         let mut known = Vec::new();
         for (want, reply) in some.into_iter().zip(applied.replies) {
             let key = want.command.request.expect("everything has an id").key;
             if known.contains(&key) {
-                assert!(reply.replayed, "the second of two equal requests is a repetition");
+                assert!(reply.replayed, "the second of two equal requests is replayed");
                 continue;
             }
             known.push(key);
@@ -191,12 +191,12 @@ impl Rush {
         }
     }
 
-    fn one_answered(&mut self, want: &Want, outcome: &Outcome) {
+    fn one_answered(&mut self, want: &PendingRequest, outcome: &Outcome) {
         let buyer = want.buyer;
         match (&want.command.verb, outcome) {
             (Verb::PlaceOrder(_), Outcome::Refused(Refusal::OutOfStock)) => self.refused += 1,
             (Verb::PlaceOrder(_), &Outcome::Order(order)) => {
-                // Several things happen to one order at once, by whoever wants them.
+                // Queue several concurrent operations on the order.
                 if is_visitor(buyer) {
                     let result = if self.draw.percent(80) { Ok(()) } else { Err(Refusal::InsufficientFunds) };
                     self.want(buyer, Verb::RecordPayment(command::RecordPayment { order, result }));
@@ -237,7 +237,7 @@ impl Rush {
         }
     }
 
-    /// Counts what there is: cards, money, and who was shown what.
+    /// Checks the totals of cards, money and reveals, and returns a summary.
     fn count(&self, cards: usize) -> String {
         let state = &self.state;
         assert_eq!(state.check_all(), Ok(()));
@@ -247,7 +247,7 @@ impl Rush {
         let (sold, shown) = (sum(|stock| stock.sold), sum(|stock| stock.shown));
         assert_eq!(sum(|stock| stock.loaded), cards as u64);
         assert_eq!(in_stock + reserved + sold + shown, cards as u64, "{stocks:?}");
-        assert_eq!(shown, self.shown.len() as u64, "what was shown to somebody is shown and nothing else");
+        assert_eq!(shown, self.shown.len() as u64, "the stock counts exactly the revealed cards");
         let mut with_orders = 0;
         let (mut here, mut elsewhere) = (0, 0);
         for order in state.orders() {
@@ -257,14 +257,14 @@ impl Rush {
                 OrderStatus::Delivered | OrderStatus::PartlyRefunded => order.amount - order.refunded,
                 _ => Money::ZERO,
             };
-            // Nobody is charged without a card. What is reserved or on its way back is not paid for.
+            // The charge equals the value of the order's cards, unless payment is still pending.
             if order.status != OrderStatus::Paying {
                 assert_eq!(charged.as_fen(), has * PRICE.as_fen(), "{order:?}");
             }
             *(if order.id.province() == Some(order.home) { &mut here } else { &mut elsewhere }) += charged.as_fen();
         }
         assert_eq!(with_orders as u64, reserved + sold + shown, "each card is with one order");
-        // And the wallets say the same.
+        // The wallet balances must agree with the charges.
         let wallets = self.left.len() - (0..self.left.len()).filter(|buyer| is_visitor(*buyer)).count();
         let spent: i64 =
             wallets as i64 * 10_000 - state.accounts().map(|account| account.available.as_fen()).sum::<i64>();
@@ -281,7 +281,7 @@ impl Rush {
 }
 
 /// Sells `cards` to `buyers` in log entries of up to `batch_max` commands, with a crash after each entry.
-#[expect(clippy::print_stdout, reason = "what was counted")]
+#[expect(clippy::print_stdout, reason = "prints the counts")]
 fn sell_out(cards: usize, buyers: usize, batch_max: usize) -> Rush {
     let mut rush = Rush::new(cards, buyers, 3);
     rush.run(batch_max);

@@ -1,6 +1,5 @@
-//! 购卡: whatever is loaded, bought, declined, reversed, shown and refunded in whatever order, no card is
-//! sold twice, nobody is charged without a card, and none that was shown is for sale again (product §3). A
-//! naive model keeps the numbers in plain lists and says what every step must come to.
+//! Card sale (购卡) compared with a simple model under random operations: no card is sold twice, no buyer is charged
+//! without a card, and no revealed card returns to stock (product §3).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -24,7 +23,7 @@ use crate::properties::world::{RIGHT, STORED_VALUE, World, code_of, msisdn, prov
 pub(crate) const PRICE: Money = Money::yuan(1);
 const HOUR_MS: u64 = 3_600_000;
 
-/// What a card in these tests has for a PIN, as if nothing had to be sealed.
+/// Returns a card's test PIN, which is not actually encrypted.
 pub(crate) fn pin_of(number: u64) -> SealedPin {
     SealedPin::new(format!("the PIN of {number}").into_bytes())
 }
@@ -34,7 +33,7 @@ pub(crate) fn card(number: u64, expires: BusinessDay) -> CardLine {
 }
 
 impl World {
-    /// A product of application card sale, on sale for everybody who is here.
+    /// Publishes a card sale product of a new SP.
     pub(crate) fn publish_cards(&mut self, scope: Scope) -> ProductId {
         let sp = self.admit();
         let (title, application) = ("cards".into(), Application::CardSale);
@@ -87,43 +86,43 @@ fn moves(most: usize) -> impl Strategy<Value = Vec<Move>> {
     prop::collection::vec(one, 1..most)
 }
 
-/// The first two have a wallet here, the third pays by phone bill, the others are at home elsewhere.
+/// Number of buyers. The first two pay from stored value, the third by phone bill, and the others are roaming.
 const BUYERS: usize = 5;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stands {
+enum SaleStatus {
     /// The payment result is still unknown.
-    Asked,
+    Pending,
     Paid,
-    /// Declined, given up or reversed.
-    Over,
+    /// Declined, abandoned or reversed.
+    Cancelled,
 }
 
-/// An order as the model sees it.
+/// An order in the model.
 #[derive(Debug, Clone)]
 struct Sale {
     who: usize,
-    stands: Stands,
+    status: SaleStatus,
     cards: Vec<u64>,
     paid_at: u64,
     refunded: bool,
-    /// A refund that home has not answered, of so many cards.
+    /// A refund that awaits the home province's response, with its number of cards.
     pending: Option<(RefundId, usize)>,
     shown: bool,
 }
 
-/// A province that sells cards, and what it should be doing.
-struct Shop {
+/// A province that sells cards, and its model.
+struct Fixture {
     world: World,
     product: ProductId,
     wallets: Vec<AccountId>,
-    /// Everything sent under a request id, with what it came to and when.
+    /// Every command sent with a request id, with its outcome and time.
     sent: Vec<(Command, Outcome, u64)>,
-    /// Number to last day and place in the order of loading.
+    /// The expiry day of each loaded card, by number.
     loaded: BTreeMap<u64, u32>,
     in_stock: Vec<u64>,
     sales: Vec<(OrderId, Sale)>,
-    /// Every number that anybody has ever seen the PIN of, and in which order.
+    /// The order in which each revealed card was revealed, by number.
     seen: BTreeMap<u64, OrderId>,
     batches: u64,
 }
@@ -132,7 +131,7 @@ fn buyer(who: usize) -> Msisdn {
     if who < 3 { msisdn(44, who as u64) } else { msisdn(51, who as u64) }
 }
 
-impl Shop {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         let mut wallets = Vec::new();
@@ -152,7 +151,7 @@ impl Shop {
         self.world.at.business_day().0
     }
 
-    /// Sends under a new request id.
+    /// Submits a command with a new request id.
     fn send(&mut self, verb: Verb) -> Outcome {
         let key = self.sent.len() as u128 + 1;
         let command = Command::new(Some(Request { key, content: 1 }), verb);
@@ -162,7 +161,7 @@ impl Shop {
         reply.outcome
     }
 
-    /// For whom the one stock is sold now: those at home here and visitors never see the same product.
+    /// Changes the product's scope, since local and roaming subscribers never see the same product.
     fn sell_to(&mut self, scope: Scope) {
         let mut terms = self.world.state.product(self.product).expect("kept").terms().clone();
         if terms.scope != scope {
@@ -184,21 +183,21 @@ impl Shop {
             Move::Buy { who, quantity } => self.buy(who, quantity),
             Move::Pass { ms, ticks } => {
                 self.world.at = self.world.at.plus_ms(ms);
-                // What is waited for ends when somebody looks; what is good ends by the clock.
-                if !ticks && self.sales.iter().all(|(_, sale)| sale.stands != Stands::Asked) {
+                // Pending orders time out only on a tick, whereas cards expire by log time alone.
+                if !ticks && self.sales.iter().all(|(_, sale)| sale.status != SaleStatus::Pending) {
                     return;
                 }
                 self.world.ask(Verb::Tick);
                 for (at, (_, sale)) in self.sales.clone().iter().enumerate() {
-                    if sale.stands == Stands::Asked && ms >= 30_000 {
-                        self.over(at);
+                    if sale.status == SaleStatus::Pending && ms >= 30_000 {
+                        self.cancel(at);
                     }
                 }
             }
             Move::Again(which) => {
                 if !self.sent.is_empty() {
                     let (command, first, at) = self.sent[which % self.sent.len()].clone();
-                    // After the window it would be a new request.
+                    // After the duplicate window it would be a new request.
                     if self.world.at.0 - at < self.world.state.policy().duplicate_window_ms {
                         let reply = self.world.batch(vec![command]).replies.remove(0);
                         assert_eq!((reply.outcome, reply.replayed), (first, true));
@@ -210,8 +209,8 @@ impl Shop {
             Move::GiveUp(order) => {
                 let at = order % self.sales.len();
                 self.world.ask(Verb::GiveUpPayment(command::GiveUpPayment { order: self.sales[at].0 }));
-                if self.sales[at].1.stands == Stands::Asked {
-                    self.over(at);
+                if self.sales[at].1.status == SaleStatus::Pending {
+                    self.cancel(at);
                 }
             }
             Move::Reverse(order) => self.reverse(order % self.sales.len()),
@@ -229,7 +228,7 @@ impl Shop {
 
     fn load(&mut self, cards: u64, days: u32) {
         self.batches += 1;
-        // One number of the batch before comes once more, and one day may be over.
+        // Repeat one number of the previous batch. The expiry day may be in the past.
         let first = 10_000_000 + self.batches * 10;
         let expires = BusinessDay(self.today() + days - 1);
         let numbers: Vec<u64> = std::iter::once(first - 10).chain(first..first + cards).collect();
@@ -237,7 +236,7 @@ impl Shop {
         let batch = format!("batch-{}", self.batches).parse().expect("a batch id");
         let load = Verb::LoadCards(command::LoadCards { product: self.product, batch, content: self.batches, lines });
         let first = self.send(load.clone());
-        assert_eq!(self.world.ask(load), first, "the same batch, by whoever it is brought");
+        assert_eq!(self.world.ask(load), first, "reloading a batch gives the same outcome");
         let Outcome::CardsLoaded(results) = first else { panic!("{first:?}") };
         for (number, result) in numbers.into_iter().zip(results) {
             let expected = if expires.0 < self.today() {
@@ -253,18 +252,18 @@ impl Shop {
         }
     }
 
-    /// The cards that a buyer gets next.
+    /// Returns the cards that the next buyer should get.
     fn next(&self, quantity: u32) -> Option<Vec<u64>> {
         let mut good: Vec<_> =
             self.in_stock.iter().copied().filter(|number| self.loaded[number] >= self.today()).collect();
-        // Numbers ascend as they are loaded.
+        // Card numbers ascend in loading order.
         good.sort_by_key(|number| (self.loaded[number], *number));
         good.truncate(quantity as usize);
         (good.len() == quantity as usize).then_some(good)
     }
 
     fn buy(&mut self, who: usize, quantity: u32) {
-        // It is no vault before something was loaded: an SP would deliver.
+        // Before the first load, the product would be delivered by its SP.
         if self.world.state.stock(self.product).is_none() {
             return;
         }
@@ -287,18 +286,18 @@ impl Shop {
             Some(cards) => {
                 let Outcome::Order(id) = outcome else { panic!("{outcome:?} with {cards:?} in stock") };
                 self.in_stock.retain(|number| !cards.contains(number));
-                let stands = if who < 2 { Stands::Paid } else { Stands::Asked };
+                let status = if who < 2 { SaleStatus::Paid } else { SaleStatus::Pending };
                 let paid_at = self.world.at.0;
-                let sale = Sale { who, stands, cards, paid_at, refunded: false, pending: None, shown: false };
+                let sale = Sale { who, status, cards, paid_at, refunded: false, pending: None, shown: false };
                 self.sales.push((id, sale));
             }
         }
     }
 
-    /// The order is declined, given up or reversed.
-    fn over(&mut self, at: usize) {
+    /// Marks the order as declined, abandoned or reversed, and returns its cards to stock.
+    fn cancel(&mut self, at: usize) {
         let sale = &mut self.sales[at].1;
-        sale.stands = Stands::Over;
+        sale.status = SaleStatus::Cancelled;
         self.in_stock.append(&mut sale.cards);
     }
 
@@ -326,12 +325,12 @@ impl Shop {
                 self.world.ask(Verb::RecordPayment(command::RecordPayment { order, result }));
             }
         }
-        if sale.stands == Stands::Asked {
+        if sale.status == SaleStatus::Pending {
             if paid {
-                self.sales[at].1.stands = Stands::Paid;
+                self.sales[at].1.status = SaleStatus::Paid;
                 self.sales[at].1.paid_at = self.world.at.0;
             } else {
-                self.over(at);
+                self.cancel(at);
             }
         }
     }
@@ -341,20 +340,20 @@ impl Shop {
         let reason = ReversalReason::Requested;
         let outcome = self.send(Verb::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
         let late = self.world.at.0 - sale.paid_at > self.world.state.policy().reversal_window_ms;
-        let expected = match sale.stands {
-            Stands::Asked => "ok",
-            Stands::Over => match code_of(&outcome) {
+        let expected = match sale.status {
+            SaleStatus::Pending => "ok",
+            SaleStatus::Cancelled => match code_of(&outcome) {
                 "wrong_order_status" => "wrong_order_status",
                 _ => "already_reversed",
             },
-            Stands::Paid if sale.refunded || sale.pending.is_some() => "partly_refunded",
-            Stands::Paid if sale.shown => "card_shown",
-            Stands::Paid if late => "reversal_window_closed",
-            Stands::Paid => "ok",
+            SaleStatus::Paid if sale.refunded || sale.pending.is_some() => "partly_refunded",
+            SaleStatus::Paid if sale.shown => "card_shown",
+            SaleStatus::Paid if late => "reversal_window_closed",
+            SaleStatus::Paid => "ok",
         };
         assert_eq!(code_of(&outcome), expected, "reversal of {sale:?}");
         if expected == "ok" {
-            self.over(at);
+            self.cancel(at);
         }
     }
 
@@ -363,16 +362,17 @@ impl Shop {
         let amount = Money::fen(cards * PRICE.as_fen());
         let outcome = self.send(Verb::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
         let left = sale.cards.len() - sale.pending.map_or(0, |(_, cards)| cards);
-        let expected = match sale.stands {
-            Stands::Asked => "wrong_order_status",
-            Stands::Over => match code_of(&outcome) {
+        let expected = match sale.status {
+            SaleStatus::Pending => "wrong_order_status",
+            SaleStatus::Cancelled => match code_of(&outcome) {
                 "wrong_order_status" => "wrong_order_status",
                 _ => "already_reversed",
             },
-            Stands::Paid if sale.shown => "card_shown",
-            Stands::Paid if cards as usize > left => "refund_exceeds_paid",
-            // The model follows one refund at a time; another one is asked for and home says no.
-            Stands::Paid => "ok",
+            SaleStatus::Paid if sale.shown => "card_shown",
+            SaleStatus::Paid if cards as usize > left => "refund_exceeds_paid",
+            // The model tracks one refund at a time. A second one is accepted here, and then refused by the home
+            // province.
+            SaleStatus::Paid => "ok",
         };
         assert_eq!(code_of(&outcome), expected, "refund of {sale:?}");
         let Outcome::Refund(_, refund) = outcome else { return };
@@ -386,7 +386,7 @@ impl Shop {
         }
     }
 
-    /// The last cards of the order return to stock.
+    /// Returns the last cards of the order to stock.
     fn give_back(&mut self, at: usize, cards: usize) {
         let sale = &mut self.sales[at].1;
         sale.refunded = true;
@@ -406,20 +406,20 @@ impl Shop {
 
     fn reveal(&mut self, at: usize, by: usize) {
         let (order, sale) = self.sales[at].clone();
-        // Mostly the buyer.
+        // Zero selects the order's buyer.
         let by = if by == 0 { sale.who } else { by };
         let outcome = self.send(Verb::RevealCards(command::RevealCards { order, buyer: buyer(by) }));
-        let expected = match sale.stands {
+        let expected = match sale.status {
             _ if by != sale.who => "not_the_buyer",
-            Stands::Over => match code_of(&outcome) {
+            SaleStatus::Cancelled => match code_of(&outcome) {
                 "wrong_order_status" => "wrong_order_status",
                 _ => "already_reversed",
             },
-            Stands::Asked => "wrong_order_status",
-            Stands::Paid if sale.cards.is_empty() || sale.pending.is_some() => "wrong_order_status",
-            Stands::Paid => "ok",
+            SaleStatus::Pending => "wrong_order_status",
+            SaleStatus::Paid if sale.cards.is_empty() || sale.pending.is_some() => "wrong_order_status",
+            SaleStatus::Paid => "ok",
         };
-        assert_eq!(code_of(&outcome), expected, "looking at {sale:?}");
+        assert_eq!(code_of(&outcome), expected, "reveal of {sale:?}");
         if expected == "ok" {
             self.sales[at].1.shown = true;
             for card in self.world.state.cards_of(order).expect("it has cards") {
@@ -444,7 +444,7 @@ impl Shop {
                 .collect();
             assert_eq!(numbers, sale.cards, "the cards of {sale:?}");
             let order = state.order(*id).expect("kept");
-            // Nobody is charged without a card, and nobody has a card for nothing.
+            // The charge must equal the value of the order's cards.
             let worth = sale.cards.len() as i64 * PRICE.as_fen();
             if sale.who < 3 {
                 let payment = state.payment(order.payment).expect("kept");
@@ -454,11 +454,11 @@ impl Shop {
                     }
                     _ => 0,
                 };
-                assert_eq!(charged, if sale.stands == Stands::Paid { worth } else { 0 }, "charged for {sale:?}");
+                assert_eq!(charged, if sale.status == SaleStatus::Paid { worth } else { 0 }, "charged for {sale:?}");
                 if let Some(spent) = spent.get_mut(sale.who) {
                     *spent += charged;
                 }
-            } else if sale.stands == Stands::Paid {
+            } else if sale.status == SaleStatus::Paid {
                 assert!(order.booked);
                 assert_eq!((order.amount - order.refunded).as_fen(), worth, "charged for {sale:?}");
             }
@@ -482,19 +482,19 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_card_is_sold_twice_and_nobody_is_charged_without_one(moves in moves(120)) {
-        let mut shop = Shop::new();
+    fn random_card_sales_match_model(moves in moves(120)) {
+        let mut fixture = Fixture::new();
         for step in &moves {
-            shop.step(step);
+            fixture.step(step);
         }
     }
 }
 
-/// Steps in which a fault of the vault shows.
+/// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
 pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
-    let mut shop = Shop::new();
-    shop.world.state.set_mutant(Some(mutant));
+    let mut fixture = Fixture::new();
+    fixture.world.state.set_mutant(Some(mutant));
     let steps = [
         Move::Load { cards: 2, days: 5 },
         Move::Buy { who: 0, quantity: 2 },
@@ -504,12 +504,11 @@ pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
         Move::Buy { who: 1, quantity: 1 },
     ];
     for step in &steps {
-        shop.step(step);
+        fixture.step(step);
     }
 }
 
-/// A PIN is opened nowhere but at the edge: nothing that ends in a log holds more of a card than the
-/// last digits of its number.
+/// Only the HTTP layer decrypts PINs. Debug output, which may reach a log, shows only the last digits of a card number.
 #[test]
 fn debug_output_shows_no_pin_and_masks_numbers() {
     let expires = BusinessDay(21_000);

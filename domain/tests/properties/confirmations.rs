@@ -1,5 +1,5 @@
-//! What somebody else begins (product §5, 6.3.1): whatever is asked, said, guessed, charged, released or left alone, money
-//! moves only by the subscriber's own code, once, and of what is set aside never more than was agreed to.
+//! Purchases confirmed by SMS (product §5, 6.3.1) under random operations: money moves only with the subscriber's own
+//! code, only once, and a reservation is never charged above the confirmed amount.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -19,22 +19,22 @@ use crate::properties::world::{RIGHT, STORED_VALUE, World, msisdn, province};
 
 const PRICE: i64 = 10;
 
-/// One random step. Subscribers are 0 and 1; a confirmation is known by its place in the order of asking.
+/// One random step. Subscribers are 0 and 1; confirmations are indexed in order of request.
 #[derive(Debug, Clone)]
 enum Step {
-    /// An SP of this province begins a purchase.
+    /// An SP of this province initiates a purchase.
     Ask {
         who: u64,
         pieces: u32,
         reserve: bool,
     },
-    /// Another province begins a purchase.
+    /// Another province initiates a purchase.
     AskFor {
         who: u64,
         pieces: u32,
         reserve: bool,
     },
-    /// Somebody gives the code of what was asked back, as their own or another's.
+    /// A subscriber replies with the code of a confirmation, which may belong to the other subscriber.
     Say {
         who: u64,
         which: usize,
@@ -53,7 +53,7 @@ enum Step {
     Undo {
         which: usize,
     },
-    /// The SP answers a delivery notice.
+    /// The SP responds to a delivery request.
     Deliver {
         which: usize,
         accepted: bool,
@@ -80,21 +80,21 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Where a thing that was asked stands, told from the outside.
+/// The status of a purchase in the model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stands {
+enum ModelStatus {
     Asked {
         wrong: u8,
         until: LogTime,
     },
-    /// Set aside, until then; for another province nobody here ends it.
+    /// Reserved until this time; `None` for another province's order, which this province does not expire.
     Held {
         until: Option<LogTime>,
     },
-    /// Debited, or charged of what was held, and with the SP.
+    /// Debited, or charged from the reservation, and awaiting delivery.
     Paid,
     Delivered,
-    Over,
+    Cancelled,
 }
 
 #[derive(Debug, Clone)]
@@ -106,17 +106,17 @@ struct Asked {
     payment: PaymentId,
     order: OrderId,
     here: bool,
-    stands: Stands,
+    status: ModelStatus,
 }
 
-struct Counter {
+struct Fixture {
     world: World,
     product: ProductId,
     asked: Vec<Asked>,
     serial: u16,
 }
 
-impl Counter {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         let sp = world.admit();
@@ -128,15 +128,15 @@ impl Counter {
         Self { world, product, asked: Vec::new(), serial: 0 }
     }
 
-    /// What a subscriber has and may spend: what was topped up less what is held, paid or delivered.
+    /// Returns a subscriber's available balance: the top-up less the amounts held, paid or delivered.
     fn available(&self, who: u64) -> i64 {
         let of = self.asked.iter().filter(|asked| asked.who == who);
-        let gone = of.filter(|asked| !matches!(asked.stands, Stands::Asked { .. } | Stands::Over));
+        let gone = of.filter(|asked| !matches!(asked.status, ModelStatus::Asked { .. } | ModelStatus::Cancelled));
         100 - gone.map(|asked| i64::from(asked.pieces) * PRICE).sum::<i64>()
     }
 
     fn open(&self, who: u64) -> impl Iterator<Item = &Asked> {
-        self.asked.iter().filter(move |asked| asked.who == who && matches!(asked.stands, Stands::Asked { .. }))
+        self.asked.iter().filter(move |asked| asked.who == who && matches!(asked.status, ModelStatus::Asked { .. }))
     }
 
     fn may_be_asked(&self, who: u64, pieces: u32) -> Result<(), Refusal> {
@@ -146,7 +146,7 @@ impl Counter {
         if self.open(who).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
     }
 
-    /// The code the newest text has.
+    /// Returns the confirmation code of a payment.
     fn code_of(&self, payment: PaymentId) -> u32 {
         self.world.state.confirmation(payment).expect("it was asked").code
     }
@@ -158,7 +158,7 @@ impl Counter {
     fn run(&mut self, step: &Step) -> Result<(), TestCaseError> {
         match *step {
             Step::Ask { who, pieces, reserve } => {
-                // Few codes, so that some come twice.
+                // Use few distinct codes, so that some collide.
                 let purchase = Purchase {
                     msisdn: msisdn(44, who),
                     home: province(44),
@@ -212,7 +212,7 @@ impl Counter {
                     (Outcome::Refused(is), Err(must)) => prop_assert_eq!(is, must),
                     other => prop_assert!(false, "{other:?}"),
                 }
-                // The same again has the same answer and asks nobody.
+                // A retry sends no second SMS.
                 let texts = self.world.state.row_counts().effects;
                 self.world.ask(Verb::Pay(Box::new(request)));
                 prop_assert_eq!(self.world.state.row_counts().effects, texts);
@@ -227,11 +227,11 @@ impl Counter {
                 let outcome = self
                     .world
                     .ask(Verb::ChargeReservation(command::ChargeReservation { order: asked.order, quantity: pieces }));
-                let may = matches!(asked.stands, Stands::Held { .. }) && (1..=asked.pieces).contains(&pieces);
+                let may = matches!(asked.status, ModelStatus::Held { .. }) && (1..=asked.pieces).contains(&pieces);
                 prop_assert_eq!(matches!(outcome, Outcome::Order(_)), may, "{:?}", outcome);
                 if may {
                     let row = &mut self.asked[which];
-                    (row.pieces, row.stands) = (pieces, Stands::Paid);
+                    (row.pieces, row.status) = (pieces, ModelStatus::Paid);
                 }
             }
             Step::Undo { which } => {
@@ -243,7 +243,7 @@ impl Counter {
                         note: "x".into(),
                     });
                     let outcome = self.world.ask(verb);
-                    let may = asked.stands != Stands::Over;
+                    let may = asked.status != ModelStatus::Cancelled;
                     prop_assert_eq!(matches!(outcome, Outcome::Order(_)), may, "{:?}", outcome);
                 } else {
                     let reversal = ReversalId::issue(self.now(), province(51), 1);
@@ -254,14 +254,14 @@ impl Counter {
                     });
                     prop_assert_eq!(self.world.ask(verb), Outcome::Reversed);
                 }
-                self.asked[which].stands = Stands::Over;
+                self.asked[which].status = ModelStatus::Cancelled;
             }
             Step::Deliver { which, accepted } => {
                 let Some(asked) = self.asked.get(which).filter(|asked| asked.here).cloned() else { return Ok(()) };
                 self.world
                     .ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(asked.order, accepted)] }));
-                if asked.stands == Stands::Paid {
-                    self.asked[which].stands = if accepted { Stands::Delivered } else { Stands::Over };
+                if asked.status == ModelStatus::Paid {
+                    self.asked[which].status = if accepted { ModelStatus::Delivered } else { ModelStatus::Cancelled };
                 }
             }
             Step::Wait { ms } => {
@@ -269,14 +269,14 @@ impl Counter {
                 self.world.ask(Verb::Tick);
                 let now = self.now();
                 for asked in &mut self.asked {
-                    let over = match asked.stands {
-                        Stands::Asked { until, .. } | Stands::Held { until: Some(until) } => until <= now,
-                        // A minute, which is shorter than what is waited for but once.
-                        Stands::Paid => asked.here && ms >= 60_000,
+                    let over = match asked.status {
+                        ModelStatus::Asked { until, .. } | ModelStatus::Held { until: Some(until) } => until <= now,
+                        // The delivery deadline is one minute, which every wait but the shortest exceeds.
+                        ModelStatus::Paid => asked.here && ms >= 60_000,
                         _ => false,
                     };
                     if over {
-                        asked.stands = Stands::Over;
+                        asked.status = ModelStatus::Cancelled;
                     }
                 }
             }
@@ -286,8 +286,8 @@ impl Counter {
 
     fn note(&mut self, who: u64, pieces: u32, reserve: bool, payment: PaymentId, order: OrderId, here: bool) {
         let code = self.code_of(payment);
-        let stands = Stands::Asked { wrong: 0, until: self.now().plus_ms(CONFIRM_WITHIN_MS) };
-        self.asked.push(Asked { who, code, pieces, reserve, payment, order, here, stands });
+        let status = ModelStatus::Asked { wrong: 0, until: self.now().plus_ms(CONFIRM_WITHIN_MS) };
+        self.asked.push(Asked { who, code, pieces, reserve, payment, order, here, status });
     }
 
     fn say(&mut self, who: u64, code: u32, agreed: bool) -> Result<(), TestCaseError> {
@@ -298,13 +298,17 @@ impl Counter {
             return Ok(());
         }
         let is_it =
-            |asked: &Asked| asked.who == who && asked.code == code && matches!(asked.stands, Stands::Asked { .. });
+            |asked: &Asked| asked.who == who && asked.code == code && matches!(asked.status, ModelStatus::Asked { .. });
         let Some(which) = self.asked.iter().position(is_it) else {
             prop_assert_eq!(outcome, Outcome::Refused(Refusal::WrongCode));
             for asked in self.asked.iter_mut().filter(|asked| asked.who == who) {
-                if let Stands::Asked { wrong, until } = asked.stands {
+                if let ModelStatus::Asked { wrong, until } = asked.status {
                     let wrong = wrong + 1;
-                    asked.stands = if wrong >= WRONG_CODES_MAX { Stands::Over } else { Stands::Asked { wrong, until } };
+                    asked.status = if wrong >= WRONG_CODES_MAX {
+                        ModelStatus::Cancelled
+                    } else {
+                        ModelStatus::Asked { wrong, until }
+                    };
                 }
             }
             return Ok(());
@@ -314,10 +318,10 @@ impl Counter {
         let enough = funds >= i64::from(asked.pieces) * PRICE;
         let worded = matches!(outcome, Outcome::ConfirmationReply(_));
         prop_assert_eq!(worded, !agreed || enough, "{:?}", outcome);
-        asked.stands = match (agreed && enough, asked.reserve) {
-            (false, _) => Stands::Over,
-            (true, true) => Stands::Held { until: asked.here.then(|| now.plus_ms(RESERVED_MS)) },
-            (true, false) => Stands::Paid,
+        asked.status = match (agreed && enough, asked.reserve) {
+            (false, _) => ModelStatus::Cancelled,
+            (true, true) => ModelStatus::Held { until: asked.here.then(|| now.plus_ms(RESERVED_MS)) },
+            (true, false) => ModelStatus::Paid,
         };
         Ok(())
     }
@@ -334,12 +338,12 @@ impl Counter {
         }
         for asked in &self.asked {
             let payment = state.payment(asked.payment).map(|payment| payment.status);
-            let fits = match asked.stands {
-                Stands::Asked { .. } => payment.is_none(),
-                Stands::Held { .. } => payment == Some(PaymentStatus::Reserved),
-                Stands::Paid => matches!(payment, Some(PaymentStatus::Captured | PaymentStatus::Reserved)),
-                Stands::Delivered => payment == Some(PaymentStatus::Captured),
-                Stands::Over => {
+            let fits = match asked.status {
+                ModelStatus::Asked { .. } => payment.is_none(),
+                ModelStatus::Held { .. } => payment == Some(PaymentStatus::Reserved),
+                ModelStatus::Paid => matches!(payment, Some(PaymentStatus::Captured | PaymentStatus::Reserved)),
+                ModelStatus::Delivered => payment == Some(PaymentStatus::Captured),
+                ModelStatus::Cancelled => {
                     let over = [PaymentStatus::Reversed, PaymentStatus::Released];
                     payment.is_some_and(|is| over.contains(&is) || matches!(is, PaymentStatus::Declined(_)))
                 }
@@ -347,7 +351,7 @@ impl Counter {
             prop_assert!(fits, "{:?} and its payment is {:?}", asked, payment);
             if let Some(order) = state.order(asked.order) {
                 let is_reserved = order.status == OrderStatus::Reserved;
-                prop_assert_eq!(is_reserved, asked.here && matches!(asked.stands, Stands::Held { .. }));
+                prop_assert_eq!(is_reserved, asked.here && matches!(asked.status, ModelStatus::Held { .. }));
             }
         }
         Ok(())
@@ -358,13 +362,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn money_moves_by_the_subscribers_own_code_alone(steps in prop::collection::vec(step(), 1..60)) {
-        let mut counter = Counter::new();
+    fn money_moves_only_with_the_subscribers_code(steps in prop::collection::vec(step(), 1..60)) {
+        let mut fixture = Fixture::new();
         for step in &steps {
-            counter.run(step)?;
-            counter.check()?;
+            fixture.run(step)?;
+            fixture.check()?;
         }
-        let codes: BTreeMap<_, _> = counter.asked.iter().map(|asked| (asked.payment, asked.code)).collect();
-        prop_assert_eq!(codes.len(), counter.asked.len(), "each is asked about once");
+        let codes: BTreeMap<_, _> = fixture.asked.iter().map(|asked| (asked.payment, asked.code)).collect();
+        prop_assert_eq!(codes.len(), fixture.asked.len(), "each payment has one confirmation");
     }
 }

@@ -1,6 +1,5 @@
-//! Two provinces and the national platform over a network that loses, repeats and reorders. When all
-//! has come to rest: every order has ended, clearing nets to zero between every two, what was
-//! reversed is not debited, and no fen was made or lost.
+//! Two provinces and the national platform on a network that loses, duplicates and reorders messages. At quiescence,
+//! every order is final, clearing nets to zero for each pair, reversed orders are not debited, and money is conserved.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -17,7 +16,7 @@ use crate::properties::world::{STORED_VALUE, World, buying, msisdn, province, ve
 
 const HOMES: [u8; 2] = [44, 51];
 const SUBSCRIBERS: u64 = 3;
-/// Opening balance of each subscriber.
+/// Opening balance of each subscriber, in yuan.
 const START_YUAN: i64 = 300;
 
 /// A message between provinces.
@@ -42,7 +41,7 @@ impl Moves {
         prop::collection::vec(any::<u32>(), len / 2..len).prop_map(Self)
     }
 
-    /// The same moves every time.
+    /// Returns a deterministic schedule.
     #[cfg(feature = "mutants")]
     pub(crate) fn fixed(len: u32) -> Self {
         Self((0..len).map(|n| n.wrapping_mul(2_654_435_761).rotate_left(9)).collect())
@@ -54,12 +53,12 @@ pub(crate) struct Federation {
     products: BTreeMap<ProvinceId, ProductId>,
     /// Destination and message.
     net: Vec<(ProvinceId, Message)>,
-    seen: Seen,
+    coverage: Coverage,
 }
 
-/// What a run has come across, so that a test can hold that it came across enough.
+/// Counts of the situations that a run reached, so that a test can assert coverage.
 #[derive(Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct Coverage {
     late_payments: usize,
     reversed_before_paid: usize,
     declined: usize,
@@ -69,7 +68,7 @@ pub(crate) struct Seen {
     completed: usize,
 }
 
-/// Numbers drawn from one move.
+/// A pseudo-random number generator seeded by one move.
 struct Draw(u64);
 
 impl Draw {
@@ -100,7 +99,7 @@ impl Federation {
             }
             worlds.insert(province(code), world);
         }
-        Self { worlds, products, net: Vec::new(), seen: Seen::default() }
+        Self { worlds, products, net: Vec::new(), coverage: Coverage::default() }
     }
 
     pub(crate) fn worlds(&self) -> impl Iterator<Item = &World> {
@@ -129,8 +128,8 @@ impl Federation {
             0..3 => self.order(draw, home, payer),
             3 => self.transfer(draw, home, payer),
             4..9 => self.deliver_message(draw),
-            9 => self.answer_notice(draw),
-            10 => self.ask_back(draw),
+            9 => self.respond_to_delivery(draw),
+            10 => self.request_undo(draw),
             11 => self.pass_time(draw.below(20_000) as u64),
             12 => self.change_password(home, payer),
             _ => self.send_effects(),
@@ -144,11 +143,11 @@ impl Federation {
         let quantity = draw.below(65) as u32 + 1;
         let verb = buying(payer, province(home), serving, product, quantity);
         let Outcome::Order(order) = self.world(serving).ask(verb) else { panic!("the serving side takes it") };
-        // Whoever took the order asks at once; more than once when the network repeats.
-        self.ask_home(serving, order);
+        // The serving province sends the payment request immediately.
+        self.request_payment(serving, order);
     }
 
-    fn ask_home(&mut self, serving: ProvinceId, order: OrderId) {
+    fn request_payment(&mut self, serving: ProvinceId, order: OrderId) {
         let row = self.worlds[&serving].state.order(order).expect("taken").clone();
         let request = PayRequest {
             payment: row.payment,
@@ -161,7 +160,7 @@ impl Federation {
             account: STORED_VALUE,
             amount: row.amount,
             title: "goods".into(),
-            // Reached at home, when it arrives.
+            // Replaced by the home province on arrival.
             verdict: PasswordVerdict { verifier_version: 0, matches: true },
             kind: command::PaymentKind::Plain,
         };
@@ -182,7 +181,7 @@ impl Federation {
         }));
     }
 
-    /// Changes a password, so that verdicts under way become stale.
+    /// Changes a password, so that verifications in flight become stale.
     fn change_password(&mut self, home: u8, payer: Msisdn) {
         let world = self.world(province(home));
         let subscriber = world.state.subscriber(payer).expect("opened");
@@ -204,7 +203,7 @@ impl Federation {
         }
     }
 
-    /// What the outbox of each province sends: again and again until the effect is gone.
+    /// Sends each province's due effects. An effect is resent until it completes.
     fn send_effects(&mut self) {
         let mut resolve = Vec::new();
         for (&from, world) in &self.worlds {
@@ -236,7 +235,7 @@ impl Federation {
             }
         }
         for (from, order) in resolve {
-            self.ask_home(from, order);
+            self.request_payment(from, order);
         }
     }
 
@@ -244,7 +243,7 @@ impl Federation {
         if self.net.is_empty() {
             return;
         }
-        // Reordered: any of those under way. Repeated: it may stay. Lost: it may go unseen.
+        // Pick any message (reordering), sometimes leave a copy (duplication), and sometimes drop it (loss).
         let at = draw.below(self.net.len());
         let (to, message) = if draw.one_in(4) { self.net[at].clone() } else { self.net.swap_remove(at) };
         if draw.one_in(4) {
@@ -261,8 +260,7 @@ impl Federation {
         };
         match message {
             Message::Pay(mut request) => {
-                // The edge judges the password against the version it sees; now and then that is
-                // the one before.
+                // The HTTP layer verifies the password against the version it reads, which is sometimes stale.
                 let version = world.state.subscriber(request.msisdn).expect("opened").credential.version;
                 let (mut stale, mut matches) = (false, true);
                 if let Some(draw) = draw {
@@ -299,7 +297,7 @@ impl Federation {
         }
     }
 
-    fn answer_notice(&mut self, draw: &mut Draw) {
+    fn respond_to_delivery(&mut self, draw: &mut Draw) {
         let at = [0, 44, 51][draw.below(3)];
         let accepted = !draw.one_in(4);
         let world = self.world(province(at));
@@ -310,8 +308,8 @@ impl Federation {
         }
     }
 
-    /// Somebody asks for a refund, or for a reversal.
-    fn ask_back(&mut self, draw: &mut Draw) {
+    /// Requests a refund or a reversal of a random order.
+    fn request_undo(&mut self, draw: &mut Draw) {
         let at = [0, 44, 51][draw.below(3)];
         let world = self.world(province(at));
         let orders = world.orders.clone();
@@ -331,7 +329,7 @@ impl Federation {
         }
     }
 
-    /// The network heals, SPs answer, time passes, until nothing waits any more.
+    /// Runs with a reliable network and responsive SPs until nothing is pending.
     pub(crate) fn settle(&mut self) {
         for round in 0..200 {
             self.send_effects();
@@ -352,11 +350,11 @@ impl Federation {
             if !self.worlds.values().any(waits) {
                 return;
             }
-            assert!(round < 199, "something never comes to rest");
+            assert!(round < 199, "the federation never becomes quiescent");
         }
     }
 
-    /// What must hold when nothing is under way.
+    /// Checks the invariants that hold at quiescence.
     pub(crate) fn check_at_rest(&mut self) {
         let codes = [0, 44, 51];
         for a in codes {
@@ -383,7 +381,7 @@ impl Federation {
     }
 
     fn check_orders(&mut self) {
-        let mut seen = Seen::default();
+        let mut coverage = Coverage::default();
         for world in self.worlds.values() {
             for id in world.orders.clone() {
                 let order = world.state.order(id).expect("kept");
@@ -401,21 +399,21 @@ impl Federation {
                 assert!(agrees, "{id} is {:?} here and its payment {status:?} at home", order.status);
                 assert_eq!(payment.map_or(Money::ZERO, |payment| payment.refunded), order.refunded);
                 let has = |wanted: fn(&OrderEvent) -> bool| order.timeline.iter().any(|entry| wanted(&entry.event));
-                seen.late_payments += usize::from(has(|event| *event == OrderEvent::LatePayment));
-                seen.reversed_before_paid += usize::from(payment.is_some_and(|payment| payment.order.is_none()));
-                seen.declined += usize::from(order.status == OrderStatus::Declined);
-                seen.delivered += usize::from(order.status == OrderStatus::Delivered);
-                seen.refunds += usize::from(order.refunded.is_positive());
+                coverage.late_payments += usize::from(has(|event| *event == OrderEvent::LatePayment));
+                coverage.reversed_before_paid += usize::from(payment.is_some_and(|payment| payment.order.is_none()));
+                coverage.declined += usize::from(order.status == OrderStatus::Declined);
+                coverage.delivered += usize::from(order.status == OrderStatus::Delivered);
+                coverage.refunds += usize::from(order.refunded.is_positive());
             }
             for effect in world.transfers.clone() {
                 match world.state.transfer(effect).expect("kept").status {
-                    TransferStatus::Crediting => panic!("{effect} is still under way"),
-                    TransferStatus::Completed => seen.completed += 1,
-                    TransferStatus::Returned(_) => seen.returned += 1,
+                    TransferStatus::Crediting => panic!("{effect} is still in flight"),
+                    TransferStatus::Completed => coverage.completed += 1,
+                    TransferStatus::Returned(_) => coverage.returned += 1,
                 }
             }
         }
-        self.seen = seen;
+        self.coverage = coverage;
     }
 }
 
@@ -436,22 +434,22 @@ fn notices(world: &World) -> Vec<OrderId> {
 }
 
 #[test]
-fn clearing_nets_to_zero_whatever_the_network_does() {
+fn clearing_nets_to_zero_under_network_faults() {
     let mut runner = proptest::test_runner::TestRunner::new(ProptestConfig { cases: 150, ..ProptestConfig::default() });
-    let total = std::cell::RefCell::new(Seen::default());
+    let total = std::cell::RefCell::new(Coverage::default());
     let run = runner.run(&Moves::strategy(500), |moves| {
         let mut federation = Federation::new();
         federation.play(&moves);
         federation.settle();
         federation.check_at_rest();
-        let (mut total, seen) = (total.borrow_mut(), federation.seen);
-        total.late_payments += seen.late_payments;
-        total.reversed_before_paid += seen.reversed_before_paid;
-        total.declined += seen.declined;
-        total.delivered += seen.delivered;
-        total.refunds += seen.refunds;
-        total.returned += seen.returned;
-        total.completed += seen.completed;
+        let (mut total, coverage) = (total.borrow_mut(), federation.coverage);
+        total.late_payments += coverage.late_payments;
+        total.reversed_before_paid += coverage.reversed_before_paid;
+        total.declined += coverage.declined;
+        total.delivered += coverage.delivered;
+        total.refunds += coverage.refunds;
+        total.returned += coverage.returned;
+        total.completed += coverage.completed;
         Ok(())
     });
     run.unwrap_or_else(|failure| panic!("{failure}"));
@@ -465,5 +463,5 @@ fn clearing_nets_to_zero_whatever_the_network_does() {
         total.returned,
         total.completed,
     ];
-    assert!(enough.iter().all(|count| *count > 10), "the runs came across too little: {total:?}");
+    assert!(enough.iter().all(|count| *count > 10), "insufficient coverage: {total:?}");
 }

@@ -1,4 +1,4 @@
-//! Property tests: what must hold whatever is asked, in whatever order; each property in its own file.
+//! Property tests: invariants that hold for any sequence of commands, one topic per file.
 
 mod accounting;
 mod awards;

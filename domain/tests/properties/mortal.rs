@@ -1,11 +1,11 @@
-//! Crash recovery: a replica that dies after every command, and reads back what it had written.
+//! Crash recovery fixture: a replica that restarts from its serialized state after every command.
 
 use mpss_domain::{Batch, Command, LogTime, Outcome, State, Verb};
 
 use crate::properties::versions::restored;
 use crate::properties::world::World;
 
-/// The state on disk, and the time of the leader.
+/// The persisted state and the leader's clock.
 pub(crate) struct Mortal {
     pub(crate) state: State,
     pub(crate) at: LogTime,
@@ -14,7 +14,7 @@ pub(crate) struct Mortal {
 }
 
 impl Mortal {
-    /// Starts from this state.
+    /// Creates a replica with the state and clock of `world`.
     pub(crate) fn of(world: World) -> Self {
         Self {
             state: world.state,
@@ -24,14 +24,14 @@ impl Mortal {
         }
     }
 
-    /// Plants a fault that survives each crash.
+    /// Enables a mutant that survives each crash.
     #[cfg(feature = "mutants")]
     pub(crate) fn plant(&mut self, mutant: mpss_domain::base::mutant::Mutant) {
         self.mutant = Some(mutant);
         self.state.set_mutant(self.mutant);
     }
 
-    /// One command, committed.
+    /// Commits one command, then restarts and checks the invariants.
     pub(crate) fn commit(&mut self, command: Command) -> Outcome {
         let batch = Batch { at: self.at, commands: vec![command] };
         let outcome = self.state.apply(self.state.index() + 1, &batch).replies.remove(0).outcome;

@@ -1,4 +1,4 @@
-//! Mutation tests: each deliberate fault is found by the property that is made for it.
+//! Mutation tests: each deliberate fault is detected by the property designed for it.
 
 use mpss_domain::Request;
 use mpss_domain::base::mutant::Mutant;
@@ -10,7 +10,7 @@ use crate::properties::{card_vault, tickets};
 
 #[test]
 #[should_panic(expected = "debits and credits of a posting differ")]
-fn money_from_nowhere_stops_the_replica() {
+fn unbalanced_posting_stops_the_replica() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);
     world.state.set_mutant(Some(Mutant::CreditWithoutDebit));
@@ -18,7 +18,7 @@ fn money_from_nowhere_stops_the_replica() {
 }
 
 #[test]
-fn a_repeated_request_that_debits_twice_is_seen_in_the_books() {
+fn double_debit_on_retry_shows_in_the_balance() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);
     world.top_up(account, 10);
@@ -46,7 +46,7 @@ fn clearing_booked_on_one_side_does_not_net_to_zero() {
 }
 
 #[test]
-fn a_bet_that_is_awarded_twice_or_undone_afterwards_is_seen_in_the_rows() {
+fn double_award_and_reversed_winning_bet_are_detected() {
     for mutant in [Mutant::BetAwardedTwice, Mutant::AwardedBetReversed] {
         let found = crate::properties::awards::one_bet_twice_and_back(mutant);
         assert!(found.is_err(), "{} was not found", mutant.name());
@@ -55,84 +55,84 @@ fn a_bet_that_is_awarded_twice_or_undone_afterwards_is_seen_in_the_rows() {
 
 #[test]
 #[should_panic(expected = "bill 1 for the 0. of [1]")]
-fn a_bill_that_is_paid_twice() {
+fn bill_paid_twice_is_detected() {
     crate::properties::bills::play_with(Mutant::BillPaidTwice);
 }
 
 #[test]
 #[should_panic(expected = "sold without a card")]
-fn a_card_that_is_not_there_is_sold() {
+fn sale_without_stock_is_detected() {
     card_vault::play_with(Mutant::StockOutsideApply);
 }
 
 #[test]
 #[should_panic(expected = "reversal of")]
-fn a_card_that_was_shown_is_sold_again() {
+fn restocked_revealed_card_is_detected() {
     card_vault::play_with(Mutant::CardReturnedThoughShown);
 }
 
 #[test]
 #[should_panic(expected = "at gate 2")]
-fn a_ticket_that_lets_two_in() {
+fn ticket_checked_twice_is_detected() {
     tickets::play_with(Mutant::TicketCheckedTwice);
 }
 
 #[test]
 #[should_panic(expected = "given back: ")]
-fn a_used_ticket_that_is_given_back() {
+fn reversal_of_used_ticket_is_detected() {
     tickets::play_with(Mutant::UsedTicketGivenBack);
 }
 
 #[test]
 #[should_panic(expected = "is used: true")]
-fn a_recharge_card_that_is_credited_before_it_is_used() {
+fn recharge_credited_before_capture_is_detected() {
     crate::properties::recharge::play_with(Mutant::RechargeCreditedBeforeUse, 0);
 }
 
 #[test]
 #[should_panic(expected = "is used, and was not credited")]
-fn a_used_recharge_card_that_is_never_credited() {
+fn uncredited_used_recharge_card_is_detected() {
     crate::properties::recharge::play_with(Mutant::RechargeLostPastBound, 100);
 }
 
 #[test]
 #[should_panic(expected = "payments for")]
-fn an_order_of_the_upp_that_is_paid_twice() {
+fn upp_order_paid_twice_is_detected() {
     crate::properties::upp::play_with(Mutant::UppOrderPaidTwice);
 }
 
 #[test]
 #[should_panic(expected = "was reversed, and is answered for as")]
-fn an_order_of_the_upp_that_is_paid_after_its_reversal() {
+fn upp_payment_after_reversal_is_detected() {
     crate::properties::upp::play_with(Mutant::LateUppPaymentRevives);
 }
 
 #[test]
 #[should_panic(expected = "and for its end the UPP waits")]
-fn the_end_of_a_payment_that_the_upp_is_not_told() {
+fn missing_upp_notification_is_detected() {
     crate::properties::upp::play_with(Mutant::UppNotTold);
 }
 
 #[test]
 #[should_panic(expected = "100 yuan of 0 by StoredValue")]
-fn a_bill_that_anybody_pays_without_the_password() {
+fn unauthorized_bill_without_password_is_detected() {
     crate::properties::bill_allowance::play_with(Mutant::AnyBillWithoutPassword);
 }
 
 #[test]
 #[should_panic(expected = "bills of")]
-fn what_a_bill_uses_of_a_day_and_is_never_given_back() {
+fn unrestored_bill_usage_is_detected() {
     crate::properties::bill_allowance::play_with(Mutant::BillUseKept);
 }
 
 #[test]
 #[should_panic(expected = "is asked for: true")]
-fn a_top_up_by_bank_card_that_is_credited_before_the_bank_has_answered() {
+fn bank_top_up_credited_before_response_is_detected() {
     crate::properties::bank_top_ups::play_with(Mutant::BankTopUpCreditedUnanswered);
 }
 
 #[test]
 #[should_panic(expected = "Order(")]
-fn a_payment_code_that_pays_twice() {
+fn payment_code_used_twice_is_detected() {
     crate::properties::payment_codes::play_with(Mutant::CodePaysTwice);
 }

@@ -1,5 +1,5 @@
-//! Whatever is published, withdrawn and suspended at the national platform, and however a province's questions are cut,
-//! repeated, lost or begun anew: once it has caught up it shows what the platform sells (product §3).
+//! Replication of national products (product §3): after any catalogue changes and any split, repeated, lost or
+//! restarted pulls, a province that has caught up shows exactly the products that the national platform sells.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -26,14 +26,14 @@ enum Move {
     Withdraw(usize),
     Delete(usize),
     Suspend(usize, bool),
-    /// The province asks for so many changes, and takes them so often; with none it was lost on the way.
+    /// The province pulls up to `max` changes and applies them `times` times; 0 means that the response was lost.
     Pull {
         max: usize,
         times: usize,
     },
-    /// What an earlier question brought is proposed again.
+    /// The result of an earlier pull is proposed again.
     Late(usize),
-    Anew,
+    Restart,
     Crash,
 }
 
@@ -50,13 +50,13 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
         3 => (one.clone(), any::<bool>()).prop_map(|(sp, suspended)| Move::Suspend(sp, suspended)),
         8 => (1..5_usize, 0..3_usize).prop_map(|(max, times)| Move::Pull { max, times }),
         2 => one.prop_map(Move::Late),
-        1 => Just(Move::Anew),
+        1 => Just(Move::Restart),
         1 => Just(Move::Crash),
     ];
     prop::collection::vec(step, 1..120)
 }
 
-struct Nation {
+struct Fixture {
     platform: World,
     province: World,
     sps: Vec<SpId>,
@@ -64,13 +64,13 @@ struct Nation {
     taken: Vec<TakeGoods>,
 }
 
-impl Nation {
+impl Fixture {
     fn new() -> Self {
         let (platform, province) = (World::new(0), World::new(44));
         Self { platform, province, sps: Vec::new(), products: Vec::new(), taken: Vec::new() }
     }
 
-    /// Products are counted from the newest.
+    /// Returns the product at index `at`, counted from the newest.
     fn newest(&self, at: usize) -> Option<(ProductId, Terms)> {
         self.products.iter().rev().nth(at).cloned()
     }
@@ -151,9 +151,9 @@ impl Nation {
                 let Some(take) = self.taken.iter().rev().nth(at).filter(|take| !take.anew).cloned() else { return };
                 let before = self.shown();
                 assert_eq!(code_of(&self.province.ask(Verb::TakeNationalGoods(Box::new(take)))), "ok");
-                assert_eq!(self.shown(), before, "what was known is known");
+                assert_eq!(self.shown(), before, "a duplicate changes nothing");
             }
-            Move::Anew => self.pull(0, 3, 1, true),
+            Move::Restart => self.pull(0, 3, 1, true),
             Move::Crash => {
                 self.platform.state = restored(&self.platform.state);
                 self.province.state = restored(&self.province.state);
@@ -176,13 +176,13 @@ impl Nation {
         }
     }
 
-    /// Name of the SP, version and terms of whatever the province shows.
+    /// Returns the SP name, version and terms of each product that the province shows.
     fn shown(&self) -> BTreeMap<ProductId, (String, u32, Terms)> {
         let goods = self.province.state.national_goods();
         goods.map(|(product, sp)| (product.id, (sp.name.clone(), product.version, product.terms.clone()))).collect()
     }
 
-    /// The same as the platform sells it.
+    /// Returns the same fields for each product that the national platform sells.
     fn sold(&self) -> BTreeMap<ProductId, (String, u32, Terms)> {
         let state = &self.platform.state;
         let (home, here) = (self.province.state.province(), self.province.state.province());
@@ -199,14 +199,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_province_that_has_caught_up_shows_what_the_platform_sells(moves in moves()) {
-        let mut nation = Nation::new();
+    fn caught_up_province_matches_national_catalogue(moves in moves()) {
+        let mut fixture = Fixture::new();
         for step in &moves {
-            nation.step(step);
+            fixture.step(step);
         }
-        while nation.province.state.national_goods_upto() < nation.platform.state.goods_changed() {
-            nation.step(&Move::Pull { max: 2, times: 1 });
+        while fixture.province.state.national_goods_upto() < fixture.platform.state.goods_changed() {
+            fixture.step(&Move::Pull { max: 2, times: 1 });
         }
-        assert_eq!(nation.shown(), nation.sold());
+        assert_eq!(fixture.shown(), fixture.sold());
     }
 }

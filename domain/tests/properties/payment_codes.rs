@@ -1,5 +1,5 @@
-//! One-time payment codes (product §3 付费): whatever is asked, by however many machines at once, a code pays once, in
-//! its minute, at most what it is for, from its own account; and who asks again gets the first answer.
+//! One-time payment codes (product §3 付费) under concurrent use: a code pays once, within its minute, up to its amount
+//! and from its own account. A retry gets the first response.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -19,15 +19,15 @@ use crate::properties::world::{RIGHT, World, msisdn, province};
 /// One random step.
 #[derive(Debug, Clone)]
 enum Step {
-    /// Subscriber `who` asks for code `code`, good for so many yuan.
+    /// Subscriber `who` requests the code `code` for up to `yuan`.
     Issue { who: u8, code: u8, yuan: i64 },
-    /// A machine here presents a code for so many rides.
+    /// A local terminal presents a code for a number of rides.
     Buy { code: u8, rides: u32, key: u8 },
-    /// A machine of another province presents a code.
+    /// A terminal in another province presents a code.
     Pay { code: u8, yuan: i64, payment: u8 },
-    /// A payment of another province is reversed, perhaps before it came.
+    /// Another province's payment is reversed, possibly before it arrives.
     Reverse { payment: u8 },
-    /// Log time moves on, and due timers fire.
+    /// Log time advances and due timers fire.
     Wait { ms: u64 },
 }
 
@@ -42,28 +42,28 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// A code as the test's own model keeps it.
+/// A payment code in the model.
 #[derive(Debug, Clone)]
-struct Known {
+struct ModelCode {
     who: u8,
     yuan: i64,
     until: LogTime,
     paid: bool,
 }
 
-struct Gate {
+struct Fixture {
     world: World,
     product: ProductId,
     accounts: [AccountId; 2],
-    codes: BTreeMap<u8, Known>,
-    /// First answers, by request key and by payment.
+    codes: BTreeMap<u8, ModelCode>,
+    /// The first response to each purchase; `paid` holds those of payments.
     bought: BTreeMap<(u8, u8, u32), Outcome>,
     keys: BTreeMap<u8, (u8, u32)>,
     paid: BTreeMap<u8, (u8, u8, i64, Outcome)>,
     reversed: Vec<u8>,
 }
 
-impl Gate {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         let sp = world.admit();
@@ -81,8 +81,8 @@ impl Gate {
         self.world.state.now()
     }
 
-    /// True when the model lets the code pay this amount now.
-    fn is_good(&self, code: u8, yuan: i64) -> bool {
+    /// Returns `true` if the model allows the code to pay this amount now.
+    fn is_valid(&self, code: u8, yuan: i64) -> bool {
         self.codes.get(&code).is_some_and(|known| !known.paid && self.now() < known.until && yuan <= known.yuan)
     }
 
@@ -111,14 +111,14 @@ impl Gate {
                 prop_assert_eq!(issued, open < OPEN_MAX && !remembered, "{:?}", outcome);
                 if issued {
                     let until = self.now().plus_ms(GOOD_MS);
-                    self.codes.insert(code, Known { who, yuan, until, paid: false });
+                    self.codes.insert(code, ModelCode { who, yuan, until, paid: false });
                 }
             }
             Step::Buy { code, rides, key } => {
                 let who = self.owner(code);
                 let price = i64::from(rides) * 2;
                 let known = self.keys.get(&key).copied();
-                let good = self.is_good(code, price) && self.available(who) >= Money::yuan(price);
+                let valid = self.is_valid(code, price) && self.available(who) >= Money::yuan(price);
                 let before = self.available(who);
                 let outcome = self.buy(code, rides, key);
                 let took = before - self.available(who);
@@ -132,9 +132,9 @@ impl Gate {
                         prop_assert_eq!(took, Money::ZERO);
                     }
                     None => {
-                        prop_assert_eq!(matches!(outcome, Outcome::Order(_)), good, "{:?}", outcome);
-                        prop_assert_eq!(took, if good { Money::yuan(price) } else { Money::ZERO });
-                        self.spent(code, good);
+                        prop_assert_eq!(matches!(outcome, Outcome::Order(_)), valid, "{:?}", outcome);
+                        prop_assert_eq!(took, if valid { Money::yuan(price) } else { Money::ZERO });
+                        self.spent(code, valid);
                         self.keys.insert(key, (code, rides));
                         self.bought.insert((key, code, rides), outcome);
                     }
@@ -142,7 +142,7 @@ impl Gate {
             }
             Step::Pay { code, yuan, payment } => {
                 let who = self.owner(code);
-                let good = self.is_good(code, yuan) && self.available(who) >= Money::yuan(yuan);
+                let valid = self.is_valid(code, yuan) && self.available(who) >= Money::yuan(yuan);
                 let before = self.available(who);
                 let outcome = self.pay(code, yuan, payment);
                 let took = before - self.available(who);
@@ -156,9 +156,9 @@ impl Gate {
                     }
                     prop_assert_eq!(took, Money::ZERO);
                 } else {
-                    prop_assert_eq!(matches!(outcome, Outcome::Paid(_)), good, "{:?}", outcome);
-                    prop_assert_eq!(took, if good { Money::yuan(yuan) } else { Money::ZERO });
-                    self.spent(code, good);
+                    prop_assert_eq!(matches!(outcome, Outcome::Paid(_)), valid, "{:?}", outcome);
+                    prop_assert_eq!(took, if valid { Money::yuan(yuan) } else { Money::ZERO });
+                    self.spent(code, valid);
                     self.paid.insert(payment, (who, code, yuan, outcome));
                 }
             }
@@ -180,8 +180,8 @@ impl Gate {
         Ok(())
     }
 
-    fn spent(&mut self, code: u8, good: bool) {
-        if let (true, Some(known)) = (good, self.codes.get_mut(&code)) {
+    fn spent(&mut self, code: u8, valid: bool) {
+        if let (true, Some(known)) = (valid, self.codes.get_mut(&code)) {
             known.paid = true;
         }
     }
@@ -244,7 +244,7 @@ fn digest(code: u8) -> PaymentCode {
     PaymentCode::new(0x1000 + u128::from(code))
 }
 
-/// As the other province would have issued them, lately.
+/// Returns the ids that the other province issued for a payment.
 fn ids(payment: u8) -> (PaymentId, OrderId) {
     let at = crate::properties::world::START;
     (PaymentId::issue(at, province(51), u16::from(payment)), OrderId::issue(at, province(51), u16::from(payment)))
@@ -261,38 +261,38 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_code_pays_once_in_its_minute(steps in proptest::collection::vec(step(), 1..60)) {
-        let mut gate = Gate::new();
+    fn payment_code_pays_once_before_expiry(steps in proptest::collection::vec(step(), 1..60)) {
+        let mut fixture = Fixture::new();
         for step in &steps {
-            gate.run(step)?;
+            fixture.run(step)?;
         }
     }
 }
 
-/// A hundred machines, half of them in another province, present one code in one log entry.
+/// A hundred terminals, half of them in another province, present one code in one log entry.
 #[test]
-fn a_hundred_machines_present_one_code() {
-    let mut gate = Gate::new();
-    gate.run(&Step::Issue { who: 0, code: 1, yuan: 10 }).expect("a code");
+fn concurrent_uses_of_one_code_debit_once() {
+    let mut fixture = Fixture::new();
+    fixture.run(&Step::Issue { who: 0, code: 1, yuan: 10 }).expect("a code");
     let commands = (0..100_u8).map(|machine| {
-        if machine % 2 == 0 { gate.buying(1, 5, machine) } else { Command::internal(gate.paying(1, 10, machine)) }
+        if machine % 2 == 0 { fixture.buying(1, 5, machine) } else { Command::internal(fixture.paying(1, 10, machine)) }
     });
     let commands = commands.collect();
-    let replies = gate.world.batch(commands).replies;
+    let replies = fixture.world.batch(commands).replies;
     let paid = replies.iter().filter(|reply| matches!(reply.outcome, Outcome::Order(_) | Outcome::Paid(_))).count();
     let used = replies.iter().filter(|reply| code_of(&reply.outcome) == "payment_code_used").count();
     assert_eq!((paid, used), (1, 99));
-    assert_eq!(gate.available(0), Money::yuan(190), "one debit");
-    assert_eq!(gate.world.state.check_all(), Ok(()));
+    assert_eq!(fixture.available(0), Money::yuan(190), "one debit");
+    assert_eq!(fixture.world.state.check_all(), Ok(()));
 }
 
-/// Steps in which a fault of codes shows.
+/// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
 pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
-    let mut gate = Gate::new();
-    gate.world.state.set_mutant(Some(mutant));
+    let mut fixture = Fixture::new();
+    fixture.world.state.set_mutant(Some(mutant));
     let buy = |key| Step::Buy { code: 1, rides: 1, key };
     for step in [Step::Issue { who: 0, code: 1, yuan: 10 }, buy(1), buy(2)] {
-        gate.run(&step).unwrap_or_else(|error| panic!("{error}"));
+        fixture.run(&step).unwrap_or_else(|error| panic!("{error}"));
     }
 }

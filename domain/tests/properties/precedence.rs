@@ -1,4 +1,4 @@
-//! The written order of refusals, pair by pair: whatever two things are wrong, the earlier is named.
+//! The documented precedence of refusals: for every pair of faults, the earlier refusal is returned.
 
 use mpss_domain::NumberPlan;
 use mpss_domain::base::ids::IssuedId;
@@ -12,7 +12,7 @@ use mpss_domain::{
 use crate::properties::card_vault::card;
 use crate::properties::world::{RIGHT, START, STORED_VALUE, WRONG, World, buying, code_of, msisdn, province};
 
-/// A purchase about to be made, and what can be wrong with it.
+/// A purchase into which faults can be injected.
 struct Attempt {
     world: World,
     sp: SpId,
@@ -21,17 +21,17 @@ struct Attempt {
     home: ProvinceId,
     location: ProvinceId,
     product: ProductId,
-    /// The product at first: cards from a vault.
+    /// The initial product, which sells cards from the vault.
     cards: ProductId,
     quantity: u32,
     account: AccountSelector,
     verdict: PasswordVerdict,
 }
 
-/// One thing that is wrong: what it is answered with, and how it comes about.
+/// A fault: the expected refusal code and the function that injects it.
 type Fault = (&'static str, fn(&mut Attempt));
 
-/// In the order of precedence. Two faults with one place in the list exclude each other.
+/// The faults in order of precedence. Faults of equal rank are mutually exclusive.
 const FAULTS: [(u8, Fault); 19] = [
     (0, ("duplicate_request", |a| a.key = 1)),
     (1, ("amount_out_of_range", |a| a.quantity = 0)),
@@ -102,15 +102,15 @@ const FAULTS: [(u8, Fault); 19] = [
 ];
 
 impl World {
-    /// A roaming product, which the province's own subscribers do not see; none can be uploaded for a
-    /// suspended SP, so this fault is made first.
+    /// Publishes a roaming product, which local subscribers cannot see. Returns `None` for a suspended SP, which cannot
+    /// upload.
     fn publish_unless_suspended(&mut self, sp: SpId) -> Option<ProductId> {
         (!self.state.sp(sp).expect("admitted").suspended).then(|| self.publish(sp, Scope::Roaming, Money::yuan(1)))
     }
 }
 
 impl Attempt {
-    /// A purchase that would succeed: 30.00 to spend, 10.00 of a daily limit of 50.00 used, 90 cards left.
+    /// Returns a valid purchase: a balance of 30.00, 10.00 used of a daily limit of 50.00, and 90 cards in stock.
     fn new() -> Self {
         let mut world = World::new(44);
         let home = province(44);
@@ -150,7 +150,7 @@ impl Attempt {
         Self { key: 2, quantity: 1, ..first }
     }
 
-    /// Buys more, unless another fault has made it nothing.
+    /// Raises the quantity, unless another fault has set it to zero.
     fn raise(&mut self, quantity: u32) {
         if self.quantity > 0 {
             self.quantity = self.quantity.max(quantity);
@@ -170,14 +170,14 @@ impl Attempt {
             verdict: Some(self.verdict),
             kind: command::PurchaseKind::Plain,
         });
-        // The content of a request is everything but the password.
+        // The content hash of a request excludes the password.
         let request = Request { key: self.key, content: u64::from(self.quantity) };
         self.world.batch(vec![Command::new(Some(request), verb)]).replies.remove(0).outcome
     }
 }
 
 #[test]
-fn of_any_two_faults_the_earlier_is_named() {
+fn purchase_with_two_faults_returns_earlier_refusal() {
     assert_eq!(code_of(&Attempt::new().place()), "ok", "without a fault the purchase succeeds");
     for (at, (place, (earlier, fault))) in FAULTS.iter().enumerate() {
         let mut alone = Attempt::new();
@@ -187,7 +187,7 @@ fn of_any_two_faults_the_earlier_is_named() {
             if place == later_place {
                 continue;
             }
-            // What a fault needs must not be hindered by the other one, so both orders are tried.
+            // One fault may prevent the injection of the other, so both orders are tried.
             let mut both = Attempt::new();
             other(&mut both);
             fault(&mut both);
@@ -204,18 +204,18 @@ fn of_any_two_faults_the_earlier_is_named() {
     }
 }
 
-/// A product that is not seen takes the place of one that is unknown or not on sale: the pair can only
-/// be made in one order.
+/// Returns `true` for pairs that can be injected in only one order, because the invisible product replaces the unknown
+/// or unpublished one, if that order gave the expected refusal.
 fn hindered(earlier: &str, later: &str, first: &str, second: &str) -> bool {
     matches!((earlier, later), ("product_not_found" | "product_not_published", "not_visible"))
         && (first == earlier || second == earlier)
 }
 
 #[test]
-fn home_keeps_the_same_order_when_another_province_asks() {
-    // From the number on: (what is answered, how the request or the world is spoilt).
-    type Spoil = (&'static str, fn(&mut World, &mut PayRequest));
-    let faults: [Spoil; 9] = [
+fn roaming_payment_with_two_faults_returns_earlier_refusal() {
+    // Each fault is the expected refusal code and a function that modifies the request or the state.
+    type PaymentFault = (&'static str, fn(&mut World, &mut PayRequest));
+    let faults: [PaymentFault; 9] = [
         ("amount_out_of_range", |_, pay| pay.amount = Money::ZERO),
         ("wrong_place_for_scope", |_, pay| pay.scope = Scope::National),
         ("not_visible", |_, pay| pay.location = province(44)),
@@ -248,7 +248,7 @@ fn home_keeps_the_same_order_when_another_province_asks() {
                 verdict: RIGHT,
                 kind: command::PaymentKind::Plain,
             };
-            // The later one first: what comes earlier overwrites it where they touch the same field.
+            // Inject the later fault first, so that the earlier one wins if both set the same field.
             other(&mut world, &mut pay);
             fault(&mut world, &mut pay);
             let answer = world.ask(Verb::Pay(Box::new(pay)));

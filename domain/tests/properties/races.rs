@@ -1,5 +1,4 @@
-//! Totals that can not be overrun by requests racing each other, in whatever order and batches the
-//! log takes them (product §4: bounds are accounts, not checks).
+//! Concurrent requests cannot exceed a limit, in any order or batching of the log (product §4).
 
 use mpss_domain::Request;
 use mpss_domain::{Command, Money, Outcome, Refusal, Scope, Verb, command};
@@ -7,8 +6,8 @@ use proptest::prelude::*;
 
 use crate::properties::world::{World, buying, msisdn, province};
 
-/// Applies racing commands in the given order, cut into batches of the given sizes, every one of
-/// them twice under its own request id; gives each command's outcome once.
+/// Applies commands in the given order and batch sizes, each twice with the same request id. Returns one outcome per
+/// command.
 fn race(world: &mut World, verbs: &[Verb], order: &[usize], sizes: &[usize]) -> Vec<Outcome> {
     let mut commands: Vec<_> = order
         .iter()
@@ -28,7 +27,7 @@ fn race(world: &mut World, verbs: &[Verb], order: &[usize], sizes: &[usize]) -> 
             }
         }
     }
-    assert_eq!(outcomes.len(), verbs.len(), "the second of two equal requests is a repetition");
+    assert_eq!(outcomes.len(), verbs.len(), "the second of two equal requests is replayed");
     world.state.check_all().expect("the invariants hold");
     outcomes
 }
@@ -40,10 +39,9 @@ fn orders_of(count: usize) -> impl Strategy<Value = (Vec<usize>, Vec<usize>)> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 12, ..ProptestConfig::default() })]
 
-    /// 1 000 refunds of 0.01 to 3.00 race for an order of 500.00: together they take all of it that
-    /// fits and never a fen more.
+    /// 1,000 refunds of 0.01 to 3.00 race for an order of 500.00. Every refund that fits succeeds, and no other.
     #[test]
-    fn a_thousand_refunds((order, sizes) in orders_of(1_000), amounts in prop::collection::vec(1..300_i64, 1_000)) {
+    fn racing_refunds_never_exceed_the_amount_paid((order, sizes) in orders_of(1_000), amounts in prop::collection::vec(1..300_i64, 1_000)) {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 0), None);
         world.top_up(account, 1_000);
@@ -59,7 +57,7 @@ proptest! {
             .collect();
         let outcomes = race(&mut world, &verbs, &order, &sizes);
 
-        // First come, first served, as long as it fits.
+        // Refunds succeed in log order while they fit.
         let mut left = 50_000;
         for (&at, outcome) in order.iter().zip(&outcomes) {
             if amounts[at] <= left {
@@ -74,9 +72,9 @@ proptest! {
         prop_assert_eq!(world.state.account(account).expect("kept").available, Money::fen(100_000 - left));
     }
 
-    /// 1 000 purchases race for one daily limit of 300.00 and more money than that.
+    /// 1,000 purchases race for a daily limit of 300.00, with ample funds.
     #[test]
-    fn a_thousand_purchases((order, sizes) in orders_of(1_000), pieces in prop::collection::vec(1..5_u32, 1_000)) {
+    fn racing_purchases_never_exceed_the_daily_limit((order, sizes) in orders_of(1_000), pieces in prop::collection::vec(1..5_u32, 1_000)) {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 0), Some((300, 300)));
         world.top_up(account, 2_000);
@@ -100,6 +98,6 @@ proptest! {
         let row = world.state.account(account).expect("kept");
         prop_assert_eq!(row.used, Money::fen(30_000 - left));
         prop_assert_eq!(row.available, Money::fen(200_000 - 30_000 + left));
-        prop_assert!(left < 33, "what is left could still have been spent");
+        prop_assert!(left < 33, "the remaining limit would fit another purchase");
     }
 }

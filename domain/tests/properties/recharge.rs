@@ -1,10 +1,9 @@
-//! 充值卡, each card once: many cards, racing subscribers, a platform that answers late, twice or not at all,
-//! and a crash after every command.
+//! Each recharge card (充值卡) is credited once, despite concurrent subscribers, a platform that responds late, twice
+//! or never, and a crash after every command.
 //!
-//! Everybody who wants something asks under an id of its own until there is an answer. After each command the
-//! state is written down and read back; some commands are lost before they are committed, some answers after.
-//! The platform works each request it gets once by its key, however often and late it comes. At the end what
-//! it has used is held against what was credited, card by card.
+//! Every request has its own id and is retried until it gets a response. Some commands are lost before commit, and some
+//! responses after it. The platform executes each request once by its key. At the end, the cards that it redeemed are
+//! compared with the credits.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -21,22 +20,22 @@ use crate::properties::world::{RIGHT, World, msisdn};
 /// Each card that is in flight when the platform falls silent is retried for a day, which dominates the run time.
 const FEW_CARDS: u128 = 12;
 
-/// A card at the platform.
+/// The status of a card at the platform.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Plastic {
+enum CardStatus {
     Free,
     Expired,
-    /// The call that holds it.
-    SetAside(CallId),
+    /// Held by this call.
+    Held(CallId),
     Used(CallId),
 }
 
 /// The recharge platform.
 #[derive(Default)]
 struct Platform {
-    cards: BTreeMap<u128, Plastic>,
+    cards: BTreeMap<u128, CardStatus>,
     answers: BTreeMap<CallId, Answer>,
-    /// Holds that were undone: they can not come any more.
+    /// Holds that were undone, and are refused from then on.
     forbidden: BTreeSet<CallId>,
 }
 
@@ -61,32 +60,32 @@ impl Platform {
                 let card = u128::from_be_bytes(pin.as_bytes().try_into().expect("a PIN is sent with a hold"));
                 match self.cards.get(&card) {
                     None => Answer::Declined(Refusal::RechargeCardUnknown),
-                    Some(Plastic::Expired) => Answer::Declined(Refusal::RechargeCardExpired),
-                    Some(Plastic::SetAside(_)) => Answer::Declined(Refusal::RechargeCardInUse),
-                    Some(Plastic::Used(_)) => Answer::Declined(Refusal::RechargeCardUsed),
-                    Some(Plastic::Free) => {
-                        self.cards.insert(card, Plastic::SetAside(call.id));
+                    Some(CardStatus::Expired) => Answer::Declined(Refusal::RechargeCardExpired),
+                    Some(CardStatus::Held(_)) => Answer::Declined(Refusal::RechargeCardInUse),
+                    Some(CardStatus::Used(_)) => Answer::Declined(Refusal::RechargeCardUsed),
+                    Some(CardStatus::Free) => {
+                        self.cards.insert(card, CardStatus::Held(call.id));
                         Answer::Worth { reference: "X".into(), amount: worth(card) }
                     }
                 }
             }
             step => {
                 let of = of.expect("it is about a hold");
-                let held = self.cards.values_mut().find(|card| **card == Plastic::SetAside(of));
+                let held = self.cards.values_mut().find(|card| **card == CardStatus::Held(of));
                 match (step, held) {
                     (CallStep::Capture, Some(card)) => {
-                        *card = Plastic::Used(of);
+                        *card = CardStatus::Used(of);
                         approved
                     }
                     (CallStep::Capture, None) => Answer::Declined(Refusal::DeclinedOutside),
                     (CallStep::Release | CallStep::Undo, card) => {
                         self.forbidden.insert(of);
                         if let Some(card) = card {
-                            *card = Plastic::Free;
+                            *card = CardStatus::Free;
                         }
                         approved
                     }
-                    (other, _) => panic!("nobody asks a recharge platform to {}", other.name()),
+                    (other, _) => panic!("unexpected recharge call: {}", other.name()),
                 }
             }
         };
@@ -95,9 +94,9 @@ impl Platform {
     }
 }
 
-/// A request without an answer yet.
+/// A request that has no response yet.
 #[derive(Clone)]
-struct Want {
+struct PendingRequest {
     command: Command,
     card: u128,
 }
@@ -108,16 +107,16 @@ struct Race {
     platform: Platform,
     accounts: Vec<AccountId>,
     cards: u128,
-    wants: Vec<Want>,
+    wants: Vec<PendingRequest>,
     keys: u128,
-    /// Requests and answers that are still on their way.
+    /// Delayed requests and responses.
     late_requests: VecDeque<(Call, SealedPin)>,
     late_answers: VecDeque<CallAnswer>,
     /// Length of the platform's silence, in ms. It begins with the lost response to a capture.
     silence_ms: u64,
     /// `None` until the silence has begun.
     silent_until: Option<LogTime>,
-    /// Accounts are frozen, thawed and closed meanwhile.
+    /// `true` if accounts are frozen, unfrozen and closed during the run.
     owners_act: bool,
     counts: BTreeMap<&'static str, u32>,
 }
@@ -127,9 +126,9 @@ impl Race {
         let mut world = World::new(44);
         let accounts = (0..12).map(|n| world.open(msisdn(44, n), None)).collect();
         let mut platform = Platform::default();
-        // The last cards are none: somebody guesses.
+        // The last four cards do not exist, which simulates guessing.
         for card in 0..cards - 4 {
-            platform.cards.insert(card, if card % 13 == 12 { Plastic::Expired } else { Plastic::Free });
+            platform.cards.insert(card, if card % 13 == 12 { CardStatus::Expired } else { CardStatus::Free });
         }
         let mut race = Self {
             replica: Mortal::of(world),
@@ -160,23 +159,23 @@ impl Race {
         let verb =
             Verb::TopUpByCard(command::TopUpByCard { account, card: RechargeCard::new(card), pin: sealed(card) });
         let request = Some(Request { key: self.keys, content: 7 });
-        self.wants.push(Want { command: Command::new(request, verb), card });
+        self.wants.push(PendingRequest { command: Command::new(request, verb), card });
     }
 
     fn count(&mut self, what: &'static str) {
         *self.counts.entry(what).or_default() += 1;
     }
 
-    fn ask_somebody(&mut self) {
+    fn submit_request(&mut self) {
         let at = self.draw.below(self.wants.len());
         if self.draw.percent(10) {
-            // The leader dies before this is on a quorum: it is asked again.
+            // The leader crashes before the commit, so the request is retried.
             return;
         }
         let want = self.wants[at].clone();
         let outcome = self.replica.commit(want.command);
         if self.draw.percent(10) {
-            // It stands, and nobody has heard: it is asked again, under the same id.
+            // The command is committed but its response is lost, so it is retried with the same id.
             return;
         }
         self.wants.swap_remove(at);
@@ -197,7 +196,7 @@ impl Race {
             return;
         }
         self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![call] }));
-        // The leader dies once it was marked: whether it was sent nobody knows.
+        // The leader may crash after marking the call as sent, before it records the response.
         let dies = self.draw.percent(5);
         let call = self.replica.state.call(call).expect("it is kept").clone();
         let Subject::Recharge(top_up) = call.subject else { panic!("{call:?}") };
@@ -222,7 +221,7 @@ impl Race {
             (Phase::Asking, _) => Some(self.platform.answers.get(&call.id).cloned().unwrap_or(Answer::NeverSeen)),
             _ => return,
         };
-        let used = self.platform.cards.values().filter(|card| matches!(card, Plastic::Used(_))).count();
+        let used = self.platform.cards.values().filter(|card| matches!(card, CardStatus::Used(_))).count();
         let is_midway = call.step == CallStep::Capture && answer.is_some() && used as u128 >= self.cards / 3;
         if is_midway && self.silence_ms > 0 && self.silent_until.is_none() {
             self.silent_until = Some(self.replica.at.plus_ms(self.silence_ms));
@@ -241,7 +240,7 @@ impl Race {
             self.late_answers.push_back(CallAnswer { call: call.id, answer });
         }
         if let Some(answer) = self.late_answers.pop_front() {
-            // Some come twice.
+            // Some responses are duplicated.
             if self.draw.percent(30) {
                 self.late_answers.push_back(answer.clone());
             }
@@ -265,18 +264,18 @@ impl Race {
             let open: Vec<_> = self.replica.state.calls().filter(|call| call.next_at > LogTime(0)).collect();
             let due: Vec<_> = open.iter().filter(|call| call.next_at <= self.replica.at).map(|call| call.id).collect();
             let next = open.iter().map(|call| call.next_at).min();
-            let mail = !self.late_requests.is_empty() || !self.late_answers.is_empty();
+            let has_messages = !self.late_requests.is_empty() || !self.late_answers.is_empty();
             match self.draw.below(10) {
-                0..3 if !self.wants.is_empty() => self.ask_somebody(),
+                0..3 if !self.wants.is_empty() => self.submit_request(),
                 3..8 if !due.is_empty() => {
                     let call = due[self.draw.below(due.len())];
                     self.drive(call);
                 }
-                8 if mail => self.post(),
+                8 if has_messages => self.post(),
                 9 if self.owners_act && self.draw.percent(10) => self.owner_acts(),
                 _ if due.is_empty() && self.wants.is_empty() => match next {
                     Some(next) => self.replica.at = self.replica.at.max(next),
-                    None if mail => self.post(),
+                    None if has_messages => self.post(),
                     None => return,
                 },
                 _ => self.replica.at = self.replica.at.plus_ms(500),
@@ -284,8 +283,8 @@ impl Race {
         }
     }
 
-    /// Card by card: what the platform has used, and what was credited.
-    fn hold_against_each_other(&mut self) -> String {
+    /// Compares the platform's redeemed cards with the credits, card by card, and returns a summary.
+    fn compare_books(&mut self) -> String {
         assert_eq!(self.replica.state.check_all(), Ok(()));
         let state = &self.replica.state;
         let mut sum = Money::ZERO;
@@ -301,12 +300,12 @@ impl Race {
             let calls = credited.map(|row| state.calls_about(Subject::Recharge(row.id)).collect::<Vec<_>>());
             let doubt = calls.is_some_and(|calls| calls.iter().any(|call| call.phase == Phase::Abandoned));
             match self.platform.cards.get(&card) {
-                Some(Plastic::Used(by)) => {
+                Some(CardStatus::Used(by)) => {
                     assert_eq!(hold, Some(*by), "card {card} is used, and was not credited to who used it");
                     used += 1;
                 }
-                // Past the bound it is credited, and nobody else can use the card.
-                Some(Plastic::SetAside(by)) if hold.is_some() => {
+                // After the timeout the card is credited, and its hold prevents any other use.
+                Some(CardStatus::Held(by)) if hold.is_some() => {
                     assert!(doubt && hold == Some(*by), "card {card} is credited, and not used");
                 }
                 other => assert_eq!(hold, None, "card {card} is credited, and it is {other:?}"),
@@ -318,7 +317,7 @@ impl Race {
             }
         }
         let wallets: Money = state.accounts().map(|account| account.available).sum();
-        assert_eq!(wallets, sum, "what was credited is what is there");
+        assert_eq!(wallets, sum, "the wallets equal the credits");
         let owed = |name: &str| {
             let books = state.trial_balance();
             books.lines.iter().find(|line| line.name == name).map_or(0, |line| line.debit - line.credit)
@@ -329,15 +328,15 @@ impl Race {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "what was counted")]
-fn each_card_is_credited_once_and_what_is_used_is_credited() {
+#[expect(clippy::print_stdout, reason = "prints the counts")]
+fn redeemed_cards_are_credited_exactly_once() {
     for seed in 1..=6 {
         let mut race = Race::new(seed, 60, 0);
         race.run();
-        let told = race.hold_against_each_other();
-        println!("seed {seed}: {} entries, {told}", race.replica.state.index());
-        assert!(race.counts["recharge_card_in_use"] > 5 && race.counts["taken"] > 60, "{told}");
-        assert!(told.contains(" 0 in doubt"), "a platform that comes back is heard: {told}");
+        let summary = race.compare_books();
+        println!("seed {seed}: {} entries, {summary}", race.replica.state.index());
+        assert!(race.counts["recharge_card_in_use"] > 5 && race.counts["taken"] > 60, "{summary}");
+        assert!(summary.contains(" 0 in doubt"), "no call stays in doubt without an outage: {summary}");
     }
 }
 
@@ -352,23 +351,23 @@ fn platform_silent_for_days_loses_no_money_at_full_size() {
     silent_for_days(4, 60);
 }
 
-/// The platform is silent for longer than any timeout.
-#[expect(clippy::print_stdout, reason = "what was counted")]
+/// Runs with a platform outage that is longer than any timeout.
+#[expect(clippy::print_stdout, reason = "prints the counts")]
 fn silent_for_days(seeds: u64, cards: u128) {
     let mut in_doubt = false;
     for seed in 1..=seeds {
         let mut race = Race::new(seed, cards, 100);
         race.run();
-        let told = race.hold_against_each_other();
-        println!("seed {seed}: {} entries, {told}", race.replica.state.index());
-        in_doubt |= !told.contains(" 0 in doubt");
+        let summary = race.compare_books();
+        println!("seed {seed}: {} entries, {summary}", race.replica.state.index());
+        in_doubt |= !summary.contains(" 0 in doubt");
     }
-    assert!(in_doubt, "the bound was never reached");
+    assert!(in_doubt, "no call reached its timeout");
 }
 
-/// Who guesses is locked after five, however many are asked at once, whatever the order of the answers.
+/// Five wrong PINs lock the subscriber, regardless of concurrency and response order.
 #[test]
-fn nobody_guesses_faster_by_asking_in_parallel() {
+fn parallel_pin_guesses_do_not_exceed_the_limit() {
     let (mut held_back, mut locked) = (0, 0);
     for seed in 1..=20 {
         let mut race = Race::new(seed, 4, 0);
@@ -408,6 +407,6 @@ pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant, silent_h: u64
         let mut race = Race::new(seed, if silent_h > 0 { FEW_CARDS } else { 60 }, silent_h);
         race.replica.plant(mutant);
         race.run();
-        race.hold_against_each_other();
+        race.compare_books();
     }
 }

@@ -1,6 +1,5 @@
-//! The log alone decides: replayed from the start, or from a snapshot taken anywhere in it, it gives
-//! the same replies, records, digests and rows; and a state that went through its encoding behaves
-//! like the one it was made from.
+//! Determinism: replaying the log from the start or from any snapshot gives the same replies, records, digests and
+//! rows. A serialized and restored state behaves like the original.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Applied, Batch, Command, LogTime, ProvinceId, State, Verb, command};
@@ -26,9 +25,9 @@ fn apply_all(state: &mut State, log: &[(u64, Batch)]) -> Vec<Applied> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
-    /// Logs made by a federation that trades, loses messages, reverses and refunds.
+    /// Uses the logs of a federation with purchases, lost messages, reversals and refunds.
     #[test]
-    fn a_log_replays_from_anywhere(moves in Moves::strategy(300), percent in 0..100_usize) {
+    fn replay_from_any_snapshot_is_deterministic(moves in Moves::strategy(300), percent in 0..100_usize) {
         let mut federation = Federation::new();
         federation.play(&moves);
         for world in federation.worlds() {
@@ -49,7 +48,7 @@ proptest! {
                 prop_assert_eq!(state.content_digest(), world.state.content_digest());
                 prop_assert_eq!(state.trial_balance(), world.state.trial_balance());
             }
-            // The clone has not moved while its origin went on.
+            // The clone is unaffected by later changes to the original.
             prop_assert_eq!(snapshot.content_digest(), frozen);
             prop_assert_eq!(encode(&straight), encode(&restored));
         }
@@ -57,7 +56,7 @@ proptest! {
 }
 
 #[test]
-fn a_replica_that_differs_is_named() {
+fn digest_mismatch_is_reported() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);
     world.top_up(account, 10);
@@ -67,7 +66,7 @@ fn a_replica_that_differs_is_named() {
     assert_eq!(world.batch(vec![compare(ours)]).diverged, None);
     let diverged = world.batch(vec![compare(ours ^ 1)]).diverged.expect("named");
     assert_eq!((diverged.index, diverged.leader, diverged.ours), (index, ours ^ 1, ours));
-    // It survives a snapshot, and an entry before the replica's time is passed over.
+    // The digest history survives a snapshot, and an index that is not in it is skipped.
     let mut restored = decode(&encode(&world.state));
     let batch = Batch { at: START, commands: vec![compare(ours ^ 1)] };
     assert!(restored.apply(restored.index() + 1, &batch).diverged.is_some());
@@ -76,13 +75,13 @@ fn a_replica_that_differs_is_named() {
 }
 
 #[test]
-fn one_fen_more_gives_another_digest_ever_after() {
+fn one_fen_difference_changes_later_digests() {
     let digest = |fen: i64| {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 0), None);
         let amount = mpss_domain::Money::fen(fen);
         world.ask(Verb::TopUpCash(command::TopUpCash { account, amount, agent: String::new() }));
-        // The same in both, so that only the chain tells what went before.
+        // This entry is identical in both runs, so only digest chaining can reveal the earlier difference.
         world.admit();
         (world.state.digest(), world.state.content_digest())
     };
@@ -102,6 +101,6 @@ fn log_time_never_goes_back_and_ids_never_repeat() {
         ids.extend((0..100).map(|_| world.admit()));
         assert!(world.state.now() >= before);
     }
-    assert!(ids.windows(2).all(|pair| pair[0] < pair[1]), "ids ascend whatever the leader's clock says");
+    assert!(ids.windows(2).all(|pair| pair[0] < pair[1]), "ids ascend regardless of the leader's clock");
     assert!(ids.iter().all(|id| id.province() == ProvinceId::new(44)));
 }

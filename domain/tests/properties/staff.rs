@@ -1,4 +1,4 @@
-//! Rights, the second person and the audit log, as the state machine alone enforces them.
+//! Permissions, maker-checker and the audit log, as enforced by the state machine.
 
 use mpss_domain::audit::tree::{Tree, leaf};
 use mpss_domain::base::sealed::SealedSpSecret;
@@ -27,7 +27,7 @@ fn name(text: &str) -> Name {
     text.parse().expect("a name")
 }
 
-/// `mei` is a person, `mei-script` her token, `counter` an agent.
+/// Parses an actor: `mei` is a staff user, `mei-script` her token, and `counter` an agent's token.
 fn actor(text: &str) -> Actor {
     if text.ends_with("-script") || text == "counter" { Actor::Token(name(text)) } else { Actor::Person(name(text)) }
 }
@@ -55,8 +55,8 @@ fn enrol(text: &str) -> Verb {
     Verb::Enrol(Box::new(Enrol { name: name(text), invitation: [1; 32], factors }))
 }
 
-/// A province with those people, a token of each, and a delivered order of 100.00.
-struct Office {
+/// A province with the users in `PEOPLE`, a token for each, and a delivered order of 100.00.
+struct Fixture {
     world: World,
     account: AccountId,
     sp: SpId,
@@ -65,7 +65,7 @@ struct Office {
     asked: Vec<ActId>,
 }
 
-impl Office {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         let (account, sp) = (world.open(msisdn(44, 0), Some((100, 1_000))), world.admit());
@@ -75,14 +75,14 @@ impl Office {
             panic!("no order")
         };
         world.ask(Verb::RecordDeliveries(RecordDeliveries { answers: vec![(order, true)] }));
-        let mut office = Self { world, account, sp, order, lines: Vec::new(), asked: Vec::new() };
+        let mut fixture = Self { world, account, sp, order, lines: Vec::new(), asked: Vec::new() };
         for (who, role) in PEOPLE {
             let script = token(&format!("{who}-script"), Holder::Script { maker: name(who), roles: vec![role] });
             for verb in [change(who, PersonChange::Add(grant(role), [1; 32])), enrol(who), script] {
-                assert_eq!(office.apply(verb), "done");
+                assert_eq!(fixture.apply(verb), "done");
             }
         }
-        office
+        fixture
     }
 
     fn apply(&mut self, verb: Verb) -> &'static str {
@@ -142,128 +142,128 @@ impl Office {
 }
 
 #[test]
-fn a_refund_is_done_once_by_a_second_person_and_its_line_is_frozen() {
-    let mut office = Office::new();
+fn approved_refund_runs_once_and_matches_golden_audit_record() {
+    let mut fixture = Fixture::new();
     assert_eq!(
-        [office.refund("cai", 60), office.refund("lu", 101), office.refund("lu-script", 60)],
+        [fixture.refund("cai", 60), fixture.refund("lu", 101), fixture.refund("lu-script", 60)],
         ["not_permitted", "refund_exceeds_paid", "waits"]
     );
-    let refused = ["lu", "lu-script", "chen-script", "mei"].map(|by| office.decide(by, 0, true));
+    let refused = ["lu", "lu-script", "chen-script", "mei"].map(|by| fixture.decide(by, 0, true));
     assert_eq!(refused, ["decided_by_maker", "decided_by_maker", "not_permitted", "not_permitted"]);
-    assert_eq!(office.refunded(), Money::ZERO);
-    assert_eq!(office.decide("chen", 0, true), "done");
-    assert_eq!(office.lines.last().expect("a line"), include_str!("audit_line.json").trim_end());
-    assert_eq!((office.decide("chen", 0, true), office.refunded()), ("act_decided", Money::yuan(60)));
+    assert_eq!(fixture.refunded(), Money::ZERO);
+    assert_eq!(fixture.decide("chen", 0, true), "done");
+    assert_eq!(fixture.lines.last().expect("a line"), include_str!("audit_line.json").trim_end());
+    assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("act_decided", Money::yuan(60)));
 }
 
 #[test]
-fn an_act_lapses_after_a_day_and_its_row_goes_after_a_week() {
-    let mut office = Office::new();
-    office.refund("mei", 60);
-    office.wait(DAY_MS);
-    assert_eq!(office.decide("chen", 0, true), "act_lapsed", "also before a tick");
-    office.apply(Verb::Tick);
-    assert!(office.lines.last().expect("a line").contains(r#""outcome":"lapsed""#));
-    assert_eq!(office.world.state.asked_act(office.asked[0]).map(|row| row.status), Some(ActStatus::Lapsed));
-    office.wait(6 * DAY_MS);
-    office.apply(Verb::Tick);
-    assert_eq!((office.decide("chen", 0, true), office.refunded()), ("act_not_found", Money::ZERO));
+fn approval_request_expires_after_a_day_and_is_pruned_after_a_week() {
+    let mut fixture = Fixture::new();
+    fixture.refund("mei", 60);
+    fixture.wait(DAY_MS);
+    assert_eq!(fixture.decide("chen", 0, true), "act_lapsed", "also before a tick");
+    fixture.apply(Verb::Tick);
+    assert!(fixture.lines.last().expect("a line").contains(r#""outcome":"lapsed""#));
+    assert_eq!(fixture.world.state.asked_act(fixture.asked[0]).map(|row| row.status), Some(ActStatus::Lapsed));
+    fixture.wait(6 * DAY_MS);
+    fixture.apply(Verb::Tick);
+    assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("act_not_found", Money::ZERO));
 }
 
 #[test]
-fn small_refunds_for_one_customer_add_up_to_one_that_finance_approves() {
-    let mut office = Office::new();
-    (0..11).for_each(|_| assert_eq!(office.refund("mei", 99), "waits"));
-    assert_eq!([office.decide("cai", 9, true), office.decide("chen", 10, true)], ["not_permitted"; 2]);
-    assert_eq!([office.decide("cai", 10, true), office.decide("chen", 9, true)], ["done", "refund_exceeds_paid"]);
+fn accumulated_small_refunds_need_finance_approval() {
+    let mut fixture = Fixture::new();
+    (0..11).for_each(|_| assert_eq!(fixture.refund("mei", 99), "waits"));
+    assert_eq!([fixture.decide("cai", 9, true), fixture.decide("chen", 10, true)], ["not_permitted"; 2]);
+    assert_eq!([fixture.decide("cai", 10, true), fixture.decide("chen", 9, true)], ["done", "refund_exceeds_paid"]);
 }
 
 #[test]
-fn staff_keep_out_of_their_own_affairs_and_an_sp_out_of_anothers() {
-    let mut office = Office::new();
-    office.apply(change("chen", PersonChange::Grant(Grant { msisdn: Some(msisdn(44, 0)), ..grant(Role::Service2) })));
+fn conflict_of_interest_and_foreign_sp_are_refused() {
+    let mut fixture = Fixture::new();
+    fixture.apply(change("chen", PersonChange::Grant(Grant { msisdn: Some(msisdn(44, 0)), ..grant(Role::Service2) })));
     assert_eq!(
-        [office.refund("chen", 1), office.refund("mei", 1), office.decide("chen", 0, true)],
+        [fixture.refund("chen", 1), fixture.refund("mei", 1), fixture.decide("chen", 0, true)],
         ["own_affair", "waits", "own_affair"]
     );
     let with =
         |role| change("bao", PersonChange::Grant(Grant { roles: vec![Role::Security, role], ..Grant::default() }));
     assert_eq!(
-        [office.ask("an", with(Role::Finance)), office.ask("an", with(Role::Reviewer))],
+        [fixture.ask("an", with(Role::Finance)), fixture.ask("an", with(Role::Reviewer))],
         ["roles_conflict", "waits"]
     );
-    assert_eq!(office.decide("bao", 1, true), "own_affair");
-    for (sp, outcome) in [(office.world.admit(), "sp_not_found"), (office.sp, "done")] {
-        office.apply(change("lu", PersonChange::Grant(Grant { sp: Some(sp), ..grant(Role::Sp) })));
-        assert_eq!(office.refund("lu", 1), outcome);
+    assert_eq!(fixture.decide("bao", 1, true), "own_affair");
+    for (sp, outcome) in [(fixture.world.admit(), "sp_not_found"), (fixture.sp, "done")] {
+        fixture.apply(change("lu", PersonChange::Grant(Grant { sp: Some(sp), ..grant(Role::Sp) })));
+        assert_eq!(fixture.refund("lu", 1), outcome);
     }
 }
 
 #[test]
-fn a_token_has_no_more_than_its_maker_and_ends_unused() {
-    let mut office = Office::new();
+fn token_is_limited_to_its_creator_and_expires_when_unused() {
+    let mut fixture = Fixture::new();
     let of = |maker, role| token("x-script", Holder::Script { maker: name(maker), roles: vec![role] });
     assert_eq!(
-        [office.ask("mei", of("cai", Role::Finance)), office.ask("mei-script", of("mei", Role::Service1))],
+        [fixture.ask("mei", of("cai", Role::Finance)), fixture.ask("mei-script", of("mei", Role::Service1))],
         ["not_permitted"; 2]
     );
-    assert_eq!(office.ask("an", Verb::Tick), "not_permitted", "a command without an act");
-    office.wait(30 * DAY_MS);
-    office.apply(Verb::NoteActs(NoteActs { used: vec![name("mei-script")], ..NoteActs::default() }));
-    office.wait(30 * DAY_MS);
-    assert_eq!([office.refund("mei-script", 1), office.refund("lu-script", 1)], ["waits", "not_permitted"]);
-    office.apply(change("mei", PersonChange::Invite([1; 32])));
-    assert_eq!([office.apply(enrol("mei")), office.apply(enrol("mei"))], ["done", "invitation_unknown"]);
-    assert_eq!([office.refund("mei-script", 1), office.decide("chen", 0, true)], ["not_permitted", "act_lapsed"]);
+    assert_eq!(fixture.ask("an", Verb::Tick), "not_permitted", "a command without an act");
+    fixture.wait(30 * DAY_MS);
+    fixture.apply(Verb::NoteActs(NoteActs { used: vec![name("mei-script")], ..NoteActs::default() }));
+    fixture.wait(30 * DAY_MS);
+    assert_eq!([fixture.refund("mei-script", 1), fixture.refund("lu-script", 1)], ["waits", "not_permitted"]);
+    fixture.apply(change("mei", PersonChange::Invite([1; 32])));
+    assert_eq!([fixture.apply(enrol("mei")), fixture.apply(enrol("mei"))], ["done", "invitation_unknown"]);
+    assert_eq!([fixture.refund("mei-script", 1), fixture.decide("chen", 0, true)], ["not_permitted", "act_lapsed"]);
 }
 
 #[test]
-fn an_agent_takes_cash_up_to_its_ceiling_of_the_day() {
-    let mut office = Office::new();
-    let (account, agent) = (office.account, || token("counter", Holder::Channel { cash_a_day: Money::yuan(100) }));
+fn agent_cash_above_daily_limit_is_refused() {
+    let mut fixture = Fixture::new();
+    let (account, agent) = (fixture.account, || token("counter", Holder::Channel { cash_a_day: Money::yuan(100) }));
     let cash = |yuan| Verb::TopUpCash(TopUpCash { account, amount: Money::yuan(yuan), agent: "another".into() });
-    office.apply(agent());
-    assert_eq!([60, 41, 40].map(|yuan| office.ask("counter", cash(yuan))), ["done", "agent_ceiling_exceeded", "done"]);
-    office.apply(agent());
+    fixture.apply(agent());
+    assert_eq!([60, 41, 40].map(|yuan| fixture.ask("counter", cash(yuan))), ["done", "agent_ceiling_exceeded", "done"]);
+    fixture.apply(agent());
     assert_eq!(
-        [office.ask("counter", cash(1)), office.ask("cai", cash(1))],
+        [fixture.ask("counter", cash(1)), fixture.ask("cai", cash(1))],
         ["agent_ceiling_exceeded", "not_permitted"]
     );
-    office.wait(DAY_MS);
-    assert_eq!(office.ask("counter", cash(100)), "done");
+    fixture.wait(DAY_MS);
+    assert_eq!(fixture.ask("counter", cash(100)), "done");
 }
 
 #[test]
-fn each_code_is_taken_once_and_five_wrong_attempts_lock_a_name() {
+fn sign_in_codes_are_single_use_and_five_failures_lock() {
     use SignInVerdict::*;
-    let mut office = Office::new();
+    let mut fixture = Fixture::new();
     let attempts = [Code(5), Code(5), Code(4), Recovery([7; 32]), Recovery([7; 32]), Wrong, Wrong, Wrong, Code(6)];
-    assert_eq!(attempts.map(|verdict| u8::from(office.sign_in(verdict))), [1, 0, 0, 1, 0, 0, 0, 0, 1]);
-    assert_eq!([Wrong, Wrong, Wrong, Wrong, Wrong, Code(7)].map(|verdict| office.sign_in(verdict)), [false; 6]);
-    assert!(office.sign_in(Company));
-    office.wait(15 * 60_000);
-    assert!(office.sign_in(Code(7)));
+    assert_eq!(attempts.map(|verdict| u8::from(fixture.sign_in(verdict))), [1, 0, 0, 1, 0, 0, 0, 0, 1]);
+    assert_eq!([Wrong, Wrong, Wrong, Wrong, Wrong, Code(7)].map(|verdict| fixture.sign_in(verdict)), [false; 6]);
+    assert!(fixture.sign_in(Company));
+    fixture.wait(15 * 60_000);
+    assert!(fixture.sign_in(Code(7)));
     assert_eq!(
-        [mpss_domain::LogTime(1), office.world.at].map(|issued| office.sign_in(Certificate(issued))),
+        [mpss_domain::LogTime(1), fixture.world.at].map(|issued| fixture.sign_in(Certificate(issued))),
         [false, true]
     );
 }
 
 #[test]
-fn a_recovery_takes_two_nodes_within_ten_minutes() {
-    let mut office = Office::new();
+fn recovery_needs_two_nodes_within_ten_minutes() {
+    let mut fixture = Fixture::new();
     let from = |node, who| {
         Verb::RecoverPerson(Box::new(RecoverPerson { name: name(who), node, invitation: [1; 32], salt: 1 }))
     };
-    assert_eq!(office.apply(from(1, "new")), "person_not_found");
-    assert_eq!([office.apply(from(1, "an")), office.apply(from(1, "an"))], ["second_node_needed"; 2]);
-    office.wait(11 * 60_000);
-    assert_eq!([office.apply(from(2, "an")), office.apply(from(3, "an"))], ["second_node_needed", "done"]);
+    assert_eq!(fixture.apply(from(1, "new")), "person_not_found");
+    assert_eq!([fixture.apply(from(1, "an")), fixture.apply(from(1, "an"))], ["second_node_needed"; 2]);
+    fixture.wait(11 * 60_000);
+    assert_eq!([fixture.apply(from(2, "an")), fixture.apply(from(3, "an"))], ["second_node_needed", "done"]);
 }
 
 #[test]
-fn the_approver_of_a_number_plan_sees_the_range_that_moves() {
-    let (mut world, operator) = (Office::new().world, Operator::ChinaTelecom);
+fn number_plan_approval_shows_only_changed_range() {
+    let (mut world, operator) = (Fixture::new().world, Operator::ChinaTelecom);
     let ranges =
         [1_890_000, 1_890_001].map(|first| NumberRange { first, last: first, province: province(44), operator });
     let mut plan = NumberPlan { epoch: 9, ranges: ranges.into(), ported: Default::default() };
@@ -275,71 +275,71 @@ fn the_approver_of_a_number_plan_sees_the_range_that_moves() {
 }
 
 #[test]
-fn a_witness_follows_one_history() {
-    let mut office = Office::new();
+fn witness_refuses_diverging_audit_log() {
+    let mut fixture = Fixture::new();
     let mut show = |history: &str, after: usize| {
         let (leaves, mut tree): (Vec<_>, _) = (history.bytes().map(|line| leaf(&[line])).collect(), Tree::default());
         leaves.iter().for_each(|leaf| tree.push(*leaf));
         let head = (tree.size(), tree.root());
-        office.apply(Verb::WitnessTree(Box::new(WitnessTree {
+        fixture.apply(Verb::WitnessTree(Box::new(WitnessTree {
             province: province(51),
             after: after as u64,
             leaves: leaves[after..].into(),
             head,
         })));
-        office.world.state.witnessed_tree(province(51)) == tree
+        fixture.world.state.witnessed_tree(province(51)) == tree
     };
     let shown = [("abc", 0), ("aXc", 0), ("aXcd", 0), ("aXcd", 3), ("ab", 0), ("abcde", 3)];
     assert_eq!(shown.map(|(history, after)| show(history, after)), [true, false, false, false, false, true]);
 }
 
 #[test]
-fn a_secret_is_resealed_unless_it_has_changed_meanwhile() {
-    let mut office = Office::new();
+fn reencryption_skips_concurrently_changed_secret() {
+    let mut fixture = Fixture::new();
     let (sp, key, material) =
-        (office.sp, "k".parse().expect("an id"), SpKeyMaterial::Secret(SealedSpSecret::new(vec![1])));
+        (fixture.sp, "k".parse().expect("an id"), SpKeyMaterial::Secret(SealedSpSecret::new(vec![1])));
     let set = SetSpKey { sp, key, algorithm: SpKeyAlgorithm::HmacSha256, material, good_from: None, good_until: None };
-    office.apply(Verb::SetSpKey(Box::new(set)));
-    let place = office.world.state.sealed_values().next().expect("the secret").0;
-    office.apply(Verb::Reseal(Reseal {
+    fixture.apply(Verb::SetSpKey(Box::new(set)));
+    let place = fixture.world.state.sealed_values().next().expect("the secret").0;
+    fixture.apply(Verb::Reseal(Reseal {
         values: vec![(place.clone(), vec![1], vec![2]), (place.clone(), vec![1], vec![3])],
     }));
-    assert!(office.world.state.sealed_values().eq([(place, &[2][..])]));
+    assert!(fixture.world.state.sealed_values().eq([(place, &[2][..])]));
 }
 
 proptest! {
-    /// Against a model that knows the rule of refunds alone: service asks, another person of the second line approves, both
-    /// by the roles they have then.
+    /// Compares with a model of the refund rule: customer service initiates, and a different second-level user
+    /// approves. Both need their roles at the time of approval.
     #[test]
-    fn nobody_acts_beyond_their_rights(steps in prop::collection::vec((0..9_u8, 0..4_usize, prop::bool::weighted(0.2), 0..64_usize), 0..60)) {
-        let mut office = Office::new();
+    fn refund_permissions_match_model(steps in prop::collection::vec((0..9_u8, 0..4_usize, prop::bool::weighted(0.2), 0..64_usize), 0..60)) {
+        let mut fixture = Fixture::new();
         let mut roles = PEOPLE.map(|(_, role)| role);
         let (mut waiting, mut refunded) = (Vec::new(), 0);
         for (step, person, is_script, pick) in steps {
             let may_ask = |(person, is_script): (usize, bool)| {
                 matches!(roles[person], Role::Service1 | Role::Service2) && !(is_script && roles[person] != PEOPLE[person].1)
             };
-            let (by, lines) = (format!("{}{}", PEOPLE[person].0, if is_script { "-script" } else { "" }), office.lines.len());
+            let (by, lines) = (format!("{}{}", PEOPLE[person].0, if is_script { "-script" } else { "" }), fixture.lines.len());
             if step == 0 {
                 roles[person] = [Role::Service1, Role::Service2, Role::Finance][pick % 3];
-                office.apply(change(PEOPLE[person].0, PersonChange::Grant(grant(roles[person]))));
+                fixture.apply(change(PEOPLE[person].0, PersonChange::Grant(grant(roles[person]))));
                 continue;
             } else if step < 3 || waiting.is_empty() {
-                prop_assert_eq!(office.refund(&by, 1) == "waits", may_ask((person, is_script)));
-                waiting.resize(office.asked.len(), Some((person, is_script)));
+                prop_assert_eq!(fixture.refund(&by, 1) == "waits", may_ask((person, is_script)));
+                waiting.resize(fixture.asked.len(), Some((person, is_script)));
             } else {
                 let (place, approves, is_second_line) = (pick % waiting.len(), step > 3, roles[person] == Role::Service2);
                 let may = !is_script && waiting[place].is_some_and(|maker| {
                     if approves { is_second_line && maker.0 != person && may_ask(maker) } else { is_second_line || maker.0 == person }
                 });
-                prop_assert_eq!(office.decide(&by, place, approves) == "done", may);
+                prop_assert_eq!(fixture.decide(&by, place, approves) == "done", may);
                 waiting[place].take_if(|_| may);
                 refunded += i64::from(may && approves);
             }
-            prop_assert_eq!((office.refunded(), office.lines.len()), (Money::yuan(refunded), lines + 1));
+            prop_assert_eq!((fixture.refunded(), fixture.lines.len()), (Money::yuan(refunded), lines + 1));
         }
         let mut tree = Tree::default();
-        office.lines.iter().for_each(|line| tree.push(leaf(line.as_bytes())));
-        prop_assert_eq!(office.world.state.audit_tree(), &tree);
+        fixture.lines.iter().for_each(|line| tree.push(leaf(line.as_bytes())));
+        prop_assert_eq!(fixture.world.state.audit_tree(), &tree);
     }
 }

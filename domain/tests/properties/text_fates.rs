@@ -1,5 +1,5 @@
-//! Whatever a centre says of texts, in whatever order, how often and about whatever: rows, outbox and totals agree, an
-//! end that the centre has named stays, and a snapshot gives the same back (source §5.4).
+//! SMS status under arbitrary SMSC reports (source §5.4): rows, outbox and totals agree, a delivered or superseded
+//! status never changes, and a snapshot restores the same state.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -17,15 +17,15 @@ const NUMBERS: u64 = 3;
 /// One random step.
 #[derive(Debug, Clone)]
 enum Move {
-    /// One more text to a number.
+    /// Queues an SMS to a number.
     Text(u64),
-    /// News of a part of one of the last texts.
+    /// Reports on one part of a recent SMS.
     News(u64, u8, PartNews),
-    /// A receipt of a message that may or may not be there; with the right reference, a wrong one, or none.
+    /// A receipt for a message that may not exist, with the right reference, a wrong one, or none.
     Receipt(u64, u8, Option<bool>, ReceiptFate),
-    /// Everything waiting is taken by a centre without receipts.
+    /// An SMSC without receipts accepts every queued SMS.
     Acknowledge,
-    /// Log time moves on, and due timers fire.
+    /// Log time advances and due timers fire.
     Later(u64),
 }
 
@@ -65,7 +65,7 @@ fn number(n: u64) -> Msisdn {
     msisdn(44, n)
 }
 
-/// The newest effect but `back`.
+/// Returns the id of the effect that is `back` positions before the newest.
 fn text(world: &World, back: u64) -> EffectId {
     let last = world.state.effects_from(EffectId(0)).last().map_or(1, |row| row.id.0);
     EffectId(last.saturating_sub(back))
@@ -131,7 +131,7 @@ proptest! {
             prop_assert_eq!(world.state.check_all(), Ok(()));
             let texts: Vec<_> = (0..NUMBERS).flat_map(|n| world.state.texts_of(number(n))).cloned().collect();
             for text in texts {
-                // What the handset has, it has; what failed has failed.
+                // A delivered or superseded status must not change.
                 if let Some(before) = delivered.get(&text.id) {
                     prop_assert_eq!(*before, text.fate);
                 }

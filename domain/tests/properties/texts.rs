@@ -1,4 +1,4 @@
-//! Every text a subscriber may be sent, in both languages, word for word (source §5.4).
+//! The exact wording of every outbound SMS, in both languages (source §5.4).
 
 use mpss_domain::accounts::Language;
 use mpss_domain::base::ids::IssuedId;
@@ -318,20 +318,20 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
 }
 
 #[test]
-fn every_text_reads_as_written() {
+fn every_sms_renders_expected_wording() {
     for (text, chinese, english) in texts() {
         assert_eq!(text.render(Language::Chinese), format!("【移动支付】{chinese}"));
         assert_eq!(text.render(Language::English), format!("[Mobile Payment] {english}"));
     }
 }
 
-/// Holds the list above to the frozen one, which names every text by its place.
+/// Checks the list above against the frozen list of wire tags, which has every SMS variant.
 #[test]
-fn no_text_is_left_out() {
-    let place = |text: &SmsText| bincode::serde::encode_to_vec(text, bincode::config::standard()).expect("bytes")[0];
-    let mut places: Vec<_> = texts().iter().map(|(text, ..)| usize::from(place(text))).collect();
-    places.sort_unstable();
-    places.dedup();
+fn wording_list_covers_every_sms_variant() {
+    let tag = |text: &SmsText| bincode::serde::encode_to_vec(text, bincode::config::standard()).expect("bytes")[0];
+    let mut tags: Vec<_> = texts().iter().map(|(text, ..)| usize::from(tag(text))).collect();
+    tags.sort_unstable();
+    tags.dedup();
     let known = include_str!("../../src/frozen/places.txt").lines().filter(|line| line.starts_with("SmsText "));
-    assert_eq!(places, (0..known.count()).collect::<Vec<_>>());
+    assert_eq!(tags, (0..known.count()).collect::<Vec<_>>());
 }

@@ -1,6 +1,5 @@
-//! 票务: whatever is bought, delivered, checked, reversed and refunded in whatever order, no ticket lets two
-//! gates' requests in, and none that was used is paid back (product §3). A naive model keeps a word for each
-//! ticket.
+//! Ticketing (票务) compared with a simple model under random operations: no ticket admits two gate requests, and no
+//! used ticket is refunded (product §3).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -32,7 +31,7 @@ enum Move {
 }
 
 fn moves() -> impl Strategy<Value = Vec<Move>> {
-    // Few at a time, so that they meet.
+    // Use only the latest few orders, so that operations collide.
     let order = 0..6_usize;
     let one = prop_oneof![
         4 => (any::<bool>(), 1..4_u32).prop_map(|(visitor, quantity)| Move::Buy { visitor, quantity }),
@@ -50,8 +49,8 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Word {
-    Good,
+enum ModelTicket {
+    Unused,
     Used { gate: u8, at: u64 },
     Gone,
 }
@@ -63,22 +62,22 @@ struct Sale {
     paid_at: u64,
     delivered: bool,
     reversed: bool,
-    tickets: Vec<Word>,
-    /// The refund that home has not answered, and the places it is of.
+    tickets: Vec<ModelTicket>,
+    /// The refund that awaits the home province's response, and the indexes of its tickets.
     pending: Option<(RefundId, Vec<usize>)>,
     refunded: bool,
 }
 
-struct House {
+struct Fixture {
     world: World,
     products: [ProductId; 2],
     sent: Vec<(Command, Outcome, u64)>,
     sales: Vec<(OrderId, Sale)>,
-    /// The gate request that each ticket has let in.
+    /// The gate request that each ticket admitted.
     let_in: BTreeMap<TicketId, u8>,
 }
 
-impl House {
+impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 0), None);
@@ -115,7 +114,7 @@ impl House {
                 self.world.at = self.world.at.plus_ms(ms);
                 self.world.ask(Verb::Tick);
                 for (_, sale) in &mut self.sales {
-                    // The SP was silent for too long.
+                    // The delivery deadline has passed.
                     if !sale.delivered && self.world.at.0 - sale.paid_at >= 60_000 {
                         sale.reversed = true;
                     }
@@ -139,7 +138,7 @@ impl House {
                 if !sale.delivered && !sale.reversed {
                     sale.delivered = accepted;
                     sale.reversed = !accepted;
-                    sale.tickets = if accepted { vec![Word::Good; sale.quantity] } else { Vec::new() };
+                    sale.tickets = if accepted { vec![ModelTicket::Unused; sale.quantity] } else { Vec::new() };
                 }
             }
             Move::Check { order, place, gate } => self.check_at_gate(self.newest(order), place, gate),
@@ -189,19 +188,19 @@ impl House {
         let now = self.world.at.0;
         let (order, sale) = &mut self.sales[at];
         let ticket = TicketId { order: *order, place };
-        let word = (place as usize).checked_sub(1).and_then(|at| sale.tickets.get_mut(at));
-        let expected = match word {
+        let modelled = (place as usize).checked_sub(1).and_then(|at| sale.tickets.get_mut(at));
+        let expected = match modelled {
             None => Err("ticket_not_found"),
-            Some(Word::Gone) => Err("ticket_void"),
-            Some(Word::Used { gate: first, at }) if *first == gate => Ok(*at),
-            Some(Word::Used { .. }) => Err("ticket_used"),
-            Some(word) => {
-                *word = Word::Used { gate, at: now };
+            Some(ModelTicket::Gone) => Err("ticket_void"),
+            Some(ModelTicket::Used { gate: first, at }) if *first == gate => Ok(*at),
+            Some(ModelTicket::Used { .. }) => Err("ticket_used"),
+            Some(modelled) => {
+                *modelled = ModelTicket::Used { gate, at: now };
                 Ok(now)
             }
         };
-        let first = match word_at(sale, place) {
-            Some(Word::Used { at, .. }) => Some(at),
+        let first = match ticket_at(sale, place) {
+            Some(ModelTicket::Used { at, .. }) => Some(at),
             _ => None,
         };
         let outcome = self.send(Verb::CheckTicket(command::CheckTicket { ticket, gate: u128::from(gate) }));
@@ -223,7 +222,7 @@ impl House {
         let reason = ReversalReason::Requested;
         let outcome = self.send(Verb::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
         let late = self.world.at.0 - sale.paid_at > self.world.state.policy().reversal_window_ms;
-        let used = sale.tickets.iter().any(|word| matches!(word, Word::Used { .. }));
+        let used = sale.tickets.iter().any(|modelled| matches!(modelled, ModelTicket::Used { .. }));
         let expected = match &sale {
             sale if sale.reversed => "already_reversed",
             sale if sale.refunded || sale.pending.is_some() => "partly_refunded",
@@ -235,7 +234,7 @@ impl House {
         if expected == "ok" {
             let sale = &mut self.sales[at].1;
             sale.reversed = true;
-            sale.tickets.fill(Word::Gone);
+            sale.tickets.fill(ModelTicket::Gone);
         }
     }
 
@@ -246,8 +245,9 @@ impl House {
         }
         let amount = Money::fen(tickets * PRICE);
         let outcome = self.send(Verb::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
-        let gone = sale.tickets.iter().filter(|word| **word == Word::Gone).count();
-        let good: Vec<_> = (0..sale.tickets.len()).rev().filter(|at| sale.tickets[*at] == Word::Good).collect();
+        let gone = sale.tickets.iter().filter(|modelled| **modelled == ModelTicket::Gone).count();
+        let good: Vec<_> =
+            (0..sale.tickets.len()).rev().filter(|at| sale.tickets[*at] == ModelTicket::Unused).collect();
         let tickets = tickets as usize;
         let expected = match &sale {
             sale if sale.reversed => "already_reversed",
@@ -261,7 +261,7 @@ impl House {
         let places = good[..tickets].to_vec();
         let sale = &mut self.sales[at].1;
         for place in &places {
-            sale.tickets[*place] = Word::Gone;
+            sale.tickets[*place] = ModelTicket::Gone;
         }
         if sale.visitor {
             sale.pending = Some((refund, places));
@@ -279,7 +279,7 @@ impl House {
             sale.refunded = true;
         } else {
             for place in places {
-                sale.tickets[place] = Word::Good;
+                sale.tickets[place] = ModelTicket::Unused;
             }
         }
     }
@@ -288,19 +288,19 @@ impl House {
         let state = &self.world.state;
         assert_eq!(state.check_all(), Ok(()));
         for (id, sale) in &self.sales {
-            let words: Vec<_> = state
+            let actual: Vec<_> = state
                 .tickets_of(*id)
                 .unwrap_or_default()
                 .iter()
                 .map(|ticket| match ticket {
-                    Ticket::Valid => Word::Good,
-                    Ticket::Checked { at, gate } => Word::Used { gate: *gate as u8, at: at.0 },
-                    Ticket::Refunded(_) | Ticket::Reversed => Word::Gone,
+                    Ticket::Valid => ModelTicket::Unused,
+                    Ticket::Checked { at, gate } => ModelTicket::Used { gate: *gate as u8, at: at.0 },
+                    Ticket::Refunded(_) | Ticket::Reversed => ModelTicket::Gone,
                 })
                 .collect();
-            assert_eq!(words, sale.tickets, "{sale:?}");
-            // What was used is paid for.
-            let used = words.iter().filter(|word| matches!(word, Word::Used { .. })).count() as i64;
+            assert_eq!(actual, sale.tickets, "{sale:?}");
+            // Every used ticket is paid for.
+            let used = actual.iter().filter(|modelled| matches!(modelled, ModelTicket::Used { .. })).count() as i64;
             let order = state.order(*id).expect("kept");
             let paid = if sale.reversed { 0 } else { (order.amount - order.refunded).as_fen() };
             assert!(paid >= used * PRICE, "{used} tickets were used for {paid} fen");
@@ -308,7 +308,7 @@ impl House {
     }
 }
 
-fn word_at(sale: &Sale, place: u32) -> Option<Word> {
+fn ticket_at(sale: &Sale, place: u32) -> Option<ModelTicket> {
     sale.tickets.get((place as usize).checked_sub(1)?).copied()
 }
 
@@ -316,19 +316,19 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_ticket_lets_one_in_and_is_paid_for(moves in moves()) {
-        let mut house = House::new();
+    fn ticket_admits_once_and_stays_paid(moves in moves()) {
+        let mut fixture = Fixture::new();
         for step in &moves {
-            house.step(step);
+            fixture.step(step);
         }
     }
 }
 
-/// Steps in which a fault of the tickets shows.
+/// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
 pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
-    let mut house = House::new();
-    house.world.state.set_mutant(Some(mutant));
+    let mut fixture = Fixture::new();
+    fixture.world.state.set_mutant(Some(mutant));
     let steps = [
         Move::Buy { visitor: false, quantity: 1 },
         Move::Deliver { order: 0, accepted: true },
@@ -337,6 +337,6 @@ pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
         Move::Reverse(0),
     ];
     for step in &steps {
-        house.step(step);
+        fixture.step(step);
     }
 }

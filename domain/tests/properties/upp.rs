@@ -1,9 +1,8 @@
-//! The UPP and a home province hold each other's books against each other: requests that come twice, late, out
-//! of order or not at all, rails that answer late or never, notices that come twice, and a crash after every
-//! command.
+//! The UPP's books agree with a home province's, despite duplicated, late, reordered or lost requests, rails that
+//! respond late or never, duplicate notifications, and a crash after every command.
 //!
-//! The UPP asks under its own numbers until it has an answer. After each command the state is written down and
-//! read back. At the end nothing is open, and what the UPP believes of each order is what the payer has paid.
+//! The UPP retries each request under its own number until it gets a response. At the end nothing is open, and the
+//! UPP's view of each order equals the amount that the payer paid.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -22,13 +21,13 @@ use crate::properties::world::{RIGHT, World, msisdn};
 
 const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
 
-/// The system behind a rail: executes each call once by its id, however often and late it comes.
+/// A model of the system behind a rail. It executes each call once by its id, even if duplicated or late.
 #[derive(Default)]
 struct Peer {
     answers: BTreeMap<CallId, Answer>,
     /// Calls that were undone, and are refused from then on.
     forbidden: BTreeSet<CallId>,
-    /// What each call has taken and given, in fen.
+    /// The net amount that each call debited, in fen.
     moved: BTreeMap<CallId, i64>,
 }
 
@@ -60,15 +59,15 @@ impl Peer {
     }
 }
 
-/// One order as the UPP keeps it.
+/// One order in the UPP's books.
 struct UppSide {
     ask: PayUpp,
     reversal: Option<UppNumber>,
     /// Each refund the UPP has decided on, and whether it was acknowledged.
     refunds: Vec<(UppNumber, Money, bool)>,
-    /// True once the answer was that the payment is pending.
+    /// `true` once a response reported the payment as pending.
     pending: bool,
-    /// What the last answer, or a notice, said of the payment: paid or not.
+    /// Whether the payment succeeded, according to the last response or a notification.
     paid: Option<bool>,
     reversed: bool,
     notices: Vec<UppEnd>,
@@ -79,7 +78,7 @@ struct Race {
     draw: Draw,
     peer: Peer,
     orders: Vec<UppSide>,
-    /// Requests that have no answer yet, in whatever order they arrive.
+    /// Requests that have no response yet. They are delivered in random order.
     wants: Vec<(usize, Verb)>,
     late: VecDeque<CallAnswer>,
     put_in: i64,
@@ -126,7 +125,7 @@ impl Race {
         race
     }
 
-    /// The UPP takes an order, and will ask for what it comes to in any order, some of it twice.
+    /// Creates a UPP order and queues its requests, some of them twice.
     fn order(&mut self, at: usize) {
         let who = u64::try_from(self.draw.below(4)).expect("small");
         let ask = PayUpp {
@@ -167,20 +166,20 @@ impl Race {
         self.orders.push(UppSide { ask, reversal, refunds, pending, paid, reversed, notices });
     }
 
-    fn ask_something(&mut self) {
-        let place = self.draw.below(self.wants.len());
+    fn submit_request(&mut self) {
+        let index = self.draw.below(self.wants.len());
         if self.draw.percent(10) {
             return;
         }
-        let (at, verb) = self.wants[place].clone();
+        let (at, verb) = self.wants[index].clone();
         let outcome = self.replica.ask(verb.clone());
         if self.draw.percent(10) {
-            // It stands, and the UPP has not heard: it asks again.
+            // The command is committed but its response is lost, so the UPP retries.
             return;
         }
         let side = &mut self.orders[at];
         let what = match (&verb, &outcome) {
-            // Asked again later: it may have ended by then.
+            // The payment is still pending, so the request is retried later.
             (Verb::RefundUpp(_) | Verb::ConfirmUpp(_), Outcome::Refused(Refusal::WrongOrderStatus)) => return,
             (Verb::PayUpp(_), Outcome::Upp(view)) => {
                 assert!(!side.reversed, "{} was reversed, and is answered for as {:?}", view.number, view.status);
@@ -208,7 +207,7 @@ impl Race {
             other => panic!("{other:?}"),
         };
         *self.counts.entry(what).or_default() += 1;
-        self.wants.swap_remove(place);
+        self.wants.swap_remove(index);
     }
 
     fn drive(&mut self, id: CallId) {
@@ -232,8 +231,8 @@ impl Race {
         }
     }
 
-    /// Tells the UPP what the outbox says; whether it heard is not always known.
-    fn tell(&mut self) {
+    /// Delivers one notification to the UPP. The acknowledgement is sometimes lost.
+    fn notify(&mut self) {
         let notices = self.replica.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
             Effect::TellUpp { payment, number, end } => Some((row.id, payment, number, end)),
             _ => None,
@@ -258,10 +257,10 @@ impl Race {
             let open: Vec<_> = self.replica.state.calls().filter(|call| call.next_at > LogTime(0)).collect();
             let due: Vec<_> = open.iter().filter(|call| call.next_at <= self.replica.at).map(|call| call.id).collect();
             let next = open.iter().map(|call| call.next_at).min();
-            let telling =
+            let has_notifications =
                 self.replica.state.effects_from(EffectId(0)).any(|row| matches!(row.effect, Effect::TellUpp { .. }));
             match self.draw.below(10) {
-                0..4 if !self.wants.is_empty() => self.ask_something(),
+                0..4 if !self.wants.is_empty() => self.submit_request(),
                 4..7 if !due.is_empty() => {
                     let call = due[self.draw.below(due.len())];
                     self.drive(call);
@@ -273,18 +272,20 @@ impl Race {
                     }
                     self.replica.ask(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] }));
                 }
-                8 if telling => self.tell(),
-                _ if due.is_empty() && self.wants.is_empty() && self.late.is_empty() && !telling => match next {
-                    Some(next) => self.replica.at = self.replica.at.max(next),
-                    None => return,
-                },
+                8 if has_notifications => self.notify(),
+                _ if due.is_empty() && self.wants.is_empty() && self.late.is_empty() && !has_notifications => {
+                    match next {
+                        Some(next) => self.replica.at = self.replica.at.max(next),
+                        None => return,
+                    }
+                }
                 _ => self.replica.at = self.replica.at.plus_ms(500),
             }
         }
     }
 
-    /// Order by order: what the UPP believes, and what was paid.
-    fn hold_against_each_other(&self) -> String {
+    /// Compares the UPP's books with the payments, order by order, and returns a summary.
+    fn compare_books(&self) -> String {
         let state = &self.replica.state;
         let (mut owed, mut of_wallets) = (0, 0);
         let mut ends = BTreeMap::<&str, u32>::new();
@@ -292,22 +293,22 @@ impl Race {
             let number = side.ask.number;
             let view = state.upp_view(number).expect("every order came at last");
             *ends.entry(view.status.name()).or_default() += 1;
-            let stands = matches!(
+            let is_paid = matches!(
                 view.status,
                 PaymentStatus::Captured
                     | PaymentStatus::Reserved
                     | PaymentStatus::PartlyRefunded
                     | PaymentStatus::Refunded
             );
-            assert_eq!(side.paid, Some(stands), "the UPP believes that of {view:?}");
+            assert_eq!(side.paid, Some(is_paid), "the UPP believes that of {view:?}");
             if let Some(reversal) = side.reversal.filter(|_| side.reversed) {
-                assert_eq!((view.reversal, stands), (Some(reversal), false), "{view:?}");
+                assert_eq!((view.reversal, is_paid), (Some(reversal), false), "{view:?}");
             }
             let acknowledged: Money =
                 side.refunds.iter().filter(|(.., done)| *done).map(|(_, amount, _)| *amount).sum();
             assert_eq!(view.refunded, acknowledged, "{view:?}");
             assert!(acknowledged <= side.ask.amount, "{view:?}");
-            if stands {
+            if is_paid {
                 assert_eq!(view.amount, side.ask.amount);
                 let left = (view.amount - acknowledged).as_fen();
                 owed += i128::from(left);
@@ -316,18 +317,18 @@ impl Race {
             assert!(side.notices.windows(2).all(|pair| pair[0] == pair[1]), "{number}: {:?}", side.notices);
             assert!(
                 !side.pending || !side.notices.is_empty() || side.reversed,
-                "{number} was pending, and the UPP was never told its end"
+                "{number} was pending, and the UPP was never notified of the outcome"
             );
         }
         let books = state.trial_balance();
         let balance =
             |name: &str| books.lines.iter().find(|line| line.name == name).map_or(0, |line| line.debit - line.credit);
-        assert_eq!(-balance("due_to:upp"), owed, "what the UPP is owed");
+        assert_eq!(-balance("due_to:upp"), owed, "amount owed to the UPP");
         let wallets: Money = state.accounts().map(|account| account.available + account.held).sum();
-        assert_eq!(wallets.as_fen(), self.put_in - of_wallets, "what is left in the wallets");
+        assert_eq!(wallets.as_fen(), self.put_in - of_wallets, "wallet balances");
         let clearing: i128 =
             books.lines.iter().filter(|line| line.name.starts_with("rail_")).map(|line| line.debit - line.credit).sum();
-        // What is held and never confirmed is set aside there, and not taken yet.
+        // An unconfirmed hold is in our ledger, but the peer has not debited it yet.
         let held: i64 = state
             .upp_orders()
             .filter_map(|row| state.payment(row.payment))
@@ -335,22 +336,22 @@ impl Race {
             .map(|payment| payment.amount.as_fen())
             .sum();
         let taken: i64 = self.peer.moved.values().sum();
-        assert_eq!(i128::from(taken + held), clearing, "what was taken outside");
+        assert_eq!(i128::from(taken + held), clearing, "external debits");
         assert_eq!(i128::from(taken + held + of_wallets), owed);
         format!("{ends:?}, {owed} fen, {:?}", self.counts)
     }
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "what was counted")]
-fn what_the_upp_believes_is_what_was_paid() {
+#[expect(clippy::print_stdout, reason = "prints the counts")]
+fn upp_books_match_payments_under_faults() {
     for seed in 1..=8 {
         let mut race = Race::new(seed, 60);
         race.run();
-        let told = race.hold_against_each_other();
-        println!("seed {seed}: {} entries, {told}", race.replica.state.index());
+        let summary = race.compare_books();
+        println!("seed {seed}: {} entries, {summary}", race.replica.state.index());
         for what in ["pending", "captured", "reversal", "refund", "confirmation", "already_reversed"] {
-            assert!(race.counts.contains_key(what), "nothing was {what}: {told}");
+            assert!(race.counts.contains_key(what), "nothing was {what}: {summary}");
         }
     }
 }
@@ -361,6 +362,6 @@ pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
         let mut race = Race::new(seed, 60);
         race.replica.plant(mutant);
         race.run();
-        race.hold_against_each_other();
+        race.compare_books();
     }
 }

@@ -1,5 +1,5 @@
-//! A state version changes at one log entry on every replica and survives snapshots. A request that arrives months late is
-//! decided once.
+//! The state version changes at the same log entry on every replica and survives snapshots. A request that arrives
+//! months late is decided once.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ fn raise(to: u16) -> Command {
     Command::internal(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion(to) }))
 }
 
-/// The state as a snapshot restores it.
+/// Returns the state after a round trip through its snapshot encoding.
 pub(crate) fn restored(state: &State) -> State {
     let config = bincode::config::standard();
     let bytes = bincode::serde::encode_to_vec(state, config).expect("a state is encoded");
@@ -32,13 +32,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_rules_change_at_one_entry(moves in Moves::strategy(200), raised in 0..100_usize, taken in 0..100_usize) {
+    fn version_changes_at_the_same_entry_on_all_replicas(moves in Moves::strategy(200), raised in 0..100_usize, taken in 0..100_usize) {
         let mut federation = Federation::new();
         federation.play(&moves);
         for world in federation.worlds() {
             let mut log = world.log.clone();
             let raised = log.len() * raised / 100;
-            // In the middle of an entry's commands, or alone.
+            // Insert the command among the entry's other commands, if it has any.
             let commands = &mut log[raised].1.commands;
             commands.insert(commands.len() / 2, raise(2));
             let at = log.len() * taken / 100;
@@ -46,8 +46,8 @@ proptest! {
             let mut straight = State::new(world.state.province());
             let mut old = straight.clone();
             let mut copy = None;
-            for (place, (index, batch)) in log.iter().enumerate() {
-                if place == at {
+            for (position, (index, batch)) in log.iter().enumerate() {
+                if position == at {
                     copy = Some(restored(&straight));
                 }
                 let applied = straight.apply(*index, batch);
@@ -55,10 +55,10 @@ proptest! {
                     prop_assert_eq!(&copy.apply(*index, batch), &applied);
                     prop_assert_eq!(copy.digest(), straight.digest());
                 }
-                prop_assert_eq!(straight.version(), StateVersion(if place < raised { 1 } else { 2 }));
-                // A replica that never heard of it is found out at that entry, not later.
-                old.apply(*index, &world.log[place].1);
-                prop_assert_eq!(old.digest() == straight.digest(), place < raised);
+                prop_assert_eq!(straight.version(), StateVersion(if position < raised { 1 } else { 2 }));
+                // A replica that misses the change diverges at exactly that entry.
+                old.apply(*index, &world.log[position].1);
+                prop_assert_eq!(old.digest() == straight.digest(), position < raised);
             }
             let copy = copy.expect("it was taken");
             prop_assert_eq!(copy.content_digest(), straight.content_digest());
@@ -78,7 +78,7 @@ proptest! {
 }
 
 #[test]
-fn a_version_is_raised_and_never_lowered_and_shows_in_every_digest() {
+fn version_never_decreases_and_affects_digests() {
     let mut world = World::new(44);
     world.open(msisdn(44, 0), None);
     assert_eq!(world.state.version(), StateVersion::FIRST);
@@ -103,21 +103,21 @@ fn command_of_a_newer_version_is_refused_until_the_version_is_raised() {
 }
 
 #[test]
-fn an_entry_says_what_it_raises_to() {
+fn batch_reports_highest_raised_version() {
     let batch = |commands| Batch { at: START, commands };
     assert_eq!(batch(vec![Command::internal(Verb::Tick)]).raises_to(), None);
     assert_eq!(batch(vec![raise(2), Command::internal(Verb::Tick), raise(7)]).raises_to(), Some(StateVersion(7)));
 }
 
 #[test]
-fn a_version_of_the_future_is_not_applied() {
+fn unknown_future_version_panics() {
     let next = StateVersion::NEWEST.0 + 1;
     let applied = std::panic::catch_unwind(|| World::new(44).batch(vec![Command::internal(Verb::Tick), raise(next)]));
-    let why = applied.expect_err("it is not applied").downcast::<String>().expect("a panic with words");
+    let why = applied.expect_err("it is not applied").downcast::<String>().expect("a panic with a message");
     assert_eq!(*why, format!("log entry 1 asks for state version {next}"));
 }
 
-/// A forwarded request of another province, or a move of log time.
+/// A forwarded request from another province, or an advance of log time.
 #[derive(Debug, Clone)]
 enum Late {
     Credit { id: u16, age_days: u64 },
@@ -137,7 +137,7 @@ fn late() -> impl Strategy<Value = Late> {
     ]
 }
 
-/// A home province, and what it has said of each id.
+/// A home province and its decision for each id.
 struct Home {
     world: World,
     account: mpss_domain::AccountId,
@@ -157,7 +157,7 @@ impl Home {
         Self { world, account, issued, credits, paid, forbidden }
     }
 
-    /// When the id of this kind and number was issued elsewhere, decided at its first mention.
+    /// Returns the issue time of a foreign id, which is fixed at its first use.
     fn issued(&mut self, payment: bool, id: u16, age_days: u64) -> LogTime {
         let at = LogTime(self.world.at.0 - age_days * DAY_MS);
         *self.issued.entry((payment, id)).or_insert(at)
@@ -185,14 +185,14 @@ impl Home {
                     epoch: 0,
                 }));
                 let decided = match answer {
-                    // The one answer on which the payer's province goes on asking.
+                    // This is the only refusal after which the payer's province retries.
                     Outcome::Refused(Refusal::RequestTooOld) => return,
                     Outcome::Refused(refusal) => Err(refusal),
                     Outcome::Credited(_) => Ok(()),
                     other => panic!("{other:?}"),
                 };
                 let first = *self.credits.entry(id).or_insert(decided);
-                assert_eq!(decided, first, "the payer's province may have gone by the first");
+                assert_eq!(decided, first, "the payer's province may have acted on the first decision");
             }
             Late::Reverse { id, age_days } => {
                 let at = self.issued(true, id, age_days);
@@ -242,7 +242,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 600, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_comes_late_is_decided_once(steps in prop::collection::vec(late(), 1..80)) {
+    fn late_request_is_decided_once(steps in prop::collection::vec(late(), 1..80)) {
         let mut home = Home::new();
         for step in &steps {
             home.step(step);

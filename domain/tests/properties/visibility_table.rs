@@ -1,6 +1,5 @@
-//! The whole table home × location × scope, for every province and the national platform (product
-//! §1), by the function, by the catalogue and by both paths that sell, against an independent
-//! statement of the rule.
+//! Checks the full visibility table (home × location × scope, product §1) for every province and the national platform.
+//! The function, the catalogue and both sales paths are compared with an independent statement of the rule.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
@@ -10,7 +9,7 @@ use mpss_domain::{Money, OrderId, Outcome, PaymentId, ProvinceId, Refusal, Scope
 
 use crate::properties::world::{RIGHT, START, STORED_VALUE, World, buying, code_of, msisdn, province};
 
-/// The rule once more, in the words of the specification's table.
+/// An independent statement of the rule, following the specification's table.
 fn may_buy(scope: Scope, of: u8, home: u8, location: u8) -> bool {
     let own_subscriber = home == of;
     let here_now = location == of;
@@ -28,7 +27,7 @@ fn everywhere() -> impl Iterator<Item = u8> + Clone {
 }
 
 #[test]
-fn the_function_says_what_the_table_says() {
+fn visibility_function_follows_the_table() {
     let mut cases = 0;
     for (of, home, location) in everywhere()
         .flat_map(|of| everywhere().flat_map(move |home| everywhere().map(move |location| (of, home, location))))
@@ -77,7 +76,7 @@ fn catalogue_and_sale_follow_the_table_in_every_province() {
 }
 
 #[test]
-fn home_follows_the_table_when_another_province_asks_it_to_pay() {
+fn roaming_payment_follows_the_table() {
     for home in ProvinceId::ALL {
         let mut world = World::new(home);
         let account = world.open(msisdn(home, 0), None);
@@ -103,7 +102,7 @@ fn home_follows_the_table_when_another_province_asks_it_to_pay() {
                     verdict: RIGHT,
                     kind: command::PaymentKind::Plain,
                 })));
-                // National goods are the national platform's, and only those are.
+                // The scope must be national exactly when the national platform is the seller.
                 let expected = if (scope == Scope::National) != (serving == 0) {
                     "wrong_place_for_scope"
                 } else if may_buy(scope, serving, home, location) {

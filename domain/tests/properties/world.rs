@@ -15,15 +15,15 @@ pub(crate) const RIGHT: PasswordVerdict = PasswordVerdict { verifier_version: 1,
 pub(crate) const WRONG: PasswordVerdict = PasswordVerdict { verifier_version: 1, matches: false };
 pub(crate) const STORED_VALUE: AccountSelector = AccountSelector::Kind(AccountKind::StoredValue);
 
-/// A province, its log, and the time of its leader.
+/// A province's state, its log, and its leader's clock.
 #[derive(Debug, Clone)]
 pub(crate) struct World {
     pub(crate) state: State,
     pub(crate) at: LogTime,
     pub(crate) log: Vec<(u64, Batch)>,
-    /// Every order taken here.
+    /// Every order accepted by this province.
     pub(crate) orders: Vec<OrderId>,
-    /// Every transfer that left here.
+    /// Every transfer whose payer is in this province.
     pub(crate) transfers: Vec<TransferId>,
 }
 
@@ -31,7 +31,7 @@ pub(crate) fn province(code: u8) -> ProvinceId {
     ProvinceId::new(code).expect("a province")
 }
 
-/// The `n`-th subscriber of a province.
+/// Returns the number of the `n`-th subscriber of a province.
 pub(crate) fn msisdn(home: u8, n: u64) -> Msisdn {
     Msisdn::new(18_000_000_000 + u64::from(home) * 1_000_000 + n).expect("valid")
 }
@@ -90,7 +90,7 @@ impl World {
         }
     }
 
-    /// Opens an account whose money is elsewhere.
+    /// Opens an account with an external funding source.
     pub(crate) fn open_outside(&mut self, msisdn: Msisdn, tier: Tier, means: FundingSource) {
         let opened = self.ask(Verb::OpenAccount(command::OpenAccount {
             kind: means.account_kind(),
@@ -140,14 +140,14 @@ impl World {
         product
     }
 
-    /// What our side is owed (positive) or owes (negative) under one name of the books.
+    /// Returns the balance of a ledger account, in fen; debit is positive.
     pub(crate) fn balance(&self, name: &str) -> i128 {
         let books = self.state.trial_balance();
         books.lines.iter().find(|line| line.name == name).map_or(0, |line| line.debit - line.credit)
     }
 }
 
-/// A purchase of one piece or more, by a subscriber of this province.
+/// Returns a purchase from stored value with the correct password.
 pub(crate) fn buying(buyer: Msisdn, home: ProvinceId, location: ProvinceId, product: ProductId, quantity: u32) -> Verb {
     Verb::PlaceOrder(command::Purchase {
         msisdn: buyer,
@@ -163,7 +163,7 @@ pub(crate) fn buying(buyer: Msisdn, home: ProvinceId, location: ProvinceId, prod
     })
 }
 
-/// The code of a refusal, or `ok`.
+/// Returns the code of a refusal, or `ok`.
 pub(crate) fn code_of(outcome: &Outcome) -> &'static str {
     match outcome {
         Outcome::Refused(refusal) | Outcome::OrderDeclined(_, refusal) => Refusal::code(*refusal),

@@ -1,7 +1,7 @@
-//! Words for accounting. `day=0` is the day on which the script begins.
+//! Script steps for accounting. `day=0` is the script's first day.
 //!
 //! ```text
-//! records 10=2 20=1 taken=9.00 given=5.00       charging records so far, by type     lines shop sale=1 refund=0
+//! records 10=2 20=1 taken=9.00 given=5.00       CDRs so far, by type                 lines shop sale=1 refund=0
 //! cdr-policy version=1 records=2     close-file     see-file 1 records=2 reason=3     cdr-receipt 1 rejected=1,2 [hash=wrong]
 //! agreement bank [version=2 approval_from=10.00 reserve_ppm=50000 wait=0 …]           fee-plan shop from=1 ppm=6000 min=0.01
 //! adjust j1 o1 way=write_off by=mei     check-adjustment j1 by=lan [no]     undo-adjustment j1 as=j2 by=mei
@@ -10,7 +10,8 @@
 //! check-day 0     positions 0 with=51 owes=1.00     certify 0     see-day 0 status=checked     alarms file_missing=1
 //! ```
 //!
-//! `named=0` and `purchase_named=0` on a line that records another province's answer are the days that the answer names.
+//! On a step that records another province's response, `named=0` and `purchase_named=0` are the response's clearing
+//! days.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +39,7 @@ use mpss_domain::{
 use super::words::{Words, duration_ms, money, province, same};
 use super::{START, Stage};
 
-/// Ids by the names that lines gave them.
+/// Accounting ids by their script names.
 #[derive(Default)]
 pub(super) struct Named {
     adjustments: BTreeMap<String, AdjustmentId>,
@@ -65,7 +66,7 @@ pub(super) fn lines(journal: &[JournalRecord]) -> impl Iterator<Item = (LogTime,
     })
 }
 
-/// What the leader says of the CDR files that have ended.
+/// Returns the command with which the leader would record the digests of the closed CDR files.
 pub(crate) fn rendered(state: &State, journal: &[JournalRecord]) -> Verb {
     let files = state.cdr_files_after(0).filter(|row| row.rendered.is_none()).map(|row| {
         let bytes = render(&row.file, records(journal).skip_while(|(_, cdr)| cdr.number < row.file.first))
@@ -75,7 +76,7 @@ pub(crate) fn rendered(state: &State, journal: &[JournalRecord]) -> Verb {
     Verb::RecordCdrFiles(RecordCdrFiles { rendered: files.collect(), pushed: 0 })
 }
 
-/// What the leader says of a day that is cut.
+/// Returns the check report that the leader would compute for a cut day.
 pub(crate) fn checked(state: &State, journal: &[JournalRecord], day: BusinessDay) -> Option<RecordDayCheck> {
     let mut checker = DayChecker::new(state, day)?;
     records(journal).filter(|(at, _)| at.business_day() == day).for_each(|(_, cdr)| checker.cdr(cdr));
@@ -83,7 +84,7 @@ pub(crate) fn checked(state: &State, journal: &[JournalRecord], day: BusinessDay
     Some(checker.finish())
 }
 
-/// The origin with the days that another province's answer names, if the line gives any.
+/// Returns the command's origin, with the clearing days of another province's response if the step has any.
 pub(super) fn origin(words: &Words<'_>) -> Result<mpss_domain::Origin, String> {
     let days = ClearingDays {
         purchase: words.get("purchase_named").map(day).transpose()?,
@@ -120,7 +121,7 @@ impl Stage {
         }
     }
 
-    /// `None` when the line is none of accounting's.
+    /// Returns the command of an accounting step, or `None` for any other step.
     pub(super) fn accounting_verb(&mut self, words: &Words<'_>) -> Result<Option<Verb>, String> {
         let by = words.get("by").unwrap_or("mei").to_owned();
         let approved = !words.names.contains(&"no");
@@ -287,7 +288,7 @@ impl Stage {
         })
     }
 
-    /// False when the line is none of accounting's.
+    /// Checks an accounting assertion. Returns `false` for any other step.
     pub(super) fn see_accounting(&mut self, words: &Words<'_>) -> Result<bool, String> {
         for (key, expected) in &words.values {
             let is = match words.verb {

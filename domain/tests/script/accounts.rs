@@ -1,4 +1,4 @@
-//! Words for accounts, for the password and for the account that pays.
+//! Script steps for accounts, passwords and the selection of the paying account.
 //!
 //! ```text
 //! open alice msisdn=18900000001 tier=full daily=100.00 per_payment=60.00
@@ -6,7 +6,7 @@
 //! freeze alice for=1h
 //! sign-in msisdn=18900000001 password=wrong -> refused wrong_password
 //! close alice agent=a1
-//! checked msisdn=18900000001 tier=full           the subscriber's identity was checked
+//! checked msisdn=18900000001 tier=full           the subscriber's identity was verified
 //! account alice balance=100.00 held=0.00 used=0.00 open_orders=0 status=active
 //! ```
 
@@ -88,7 +88,7 @@ impl Stage {
         })
     }
 
-    /// What the edge would find when it compares the password that is typed.
+    /// Returns the result with which the HTTP layer would verify the step's password.
     pub(super) fn verdict(&self, words: &Words<'_>, msisdn: Msisdn) -> PasswordVerdict {
         let version = self.state.subscriber(msisdn).map_or(0, |subscriber| subscriber.credential.version);
         match words.get("password") {

@@ -1,11 +1,11 @@
-//! Words for awards.
+//! Script steps for awards.
 //!
 //! ```text
-//! fund-pool lottery amount=100.00        (fund-pool … out=yes takes out)
+//! fund-pool lottery amount=100.00        (fund-pool … out=yes withdraws)
 //! award w1 sp=lottery bet=o1 winner=alice prize=10.00 wanted=virtual reference=L-1
 //! approve w1 by=ben                      reject w1 by=ben
-//! credit-award w2 winner=alice amount=10.00 wanted=bank from=51    another province gives
-//! record-award w1 ok                     what the winner's home answered
+//! credit-award w2 winner=alice amount=10.00 wanted=bank from=51    an award from another province
+//! record-award w1 ok                     the response of the winner's home province
 //! see-award w1 status=accepted tax=0.00
 //! see-prize w1 status=paid                status=waiting waits=account
 //! award-policy version=1 tax_free=100.00 tax_ppm=200000 approval=50.00 fallback=bank,virtual
@@ -19,7 +19,7 @@ use mpss_domain::{AwardId, LogTime, OrderId, SpId, Verb, command};
 use super::words::{Words, answer, duration_ms, kind, money, province, same};
 use super::{START, Stage};
 
-/// What the edge makes of SP and reference; any function that keeps them apart does here.
+/// Returns a key that distinguishes SPs and references. It need not equal the one that the HTTP layer computes.
 fn key(sp: SpId, reference: &str) -> u128 {
     let hash = reference.bytes().fold(7_u128, |hash, byte| hash.wrapping_mul(131).wrapping_add(u128::from(byte)));
     hash ^ (u128::from(sp.bits()) << 64)

@@ -1,10 +1,10 @@
-//! Words for top-ups by bank card.
+//! Script steps for top-ups by bank card.
 //!
 //! ```text
-//! bank-top-up b1 account=alice amount=50.00       asks the bank for the money; `send`, `answer b1 take approved` and
-//!                                                 `answer b1 hold …`, `capture`, `undo`, `release` are those of `rails.rs`
+//! bank-top-up b1 account=alice amount=50.00       requests the debit; `send`, `answer b1 take approved` and
+//!                                                 `answer b1 hold …`, `capture`, `undo`, `release` are in `rails.rs`
 //! see-bank-top-up b1 status=credited amount=50.00 balance=150.00 because=…
-//!                                                 (status=forgotten once it is kept no more)
+//!                                                 (status=forgotten once it is pruned)
 //! ```
 
 use mpss_domain::Verb;
@@ -17,7 +17,7 @@ impl Stage {
     pub(super) fn bank_top_up_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
         let account = self.account(words.need("account")?)?;
         let owner = self.state.account(account).map(|account| account.msisdn);
-        // Whoever names an account that does not exist is judged as somebody all the same.
+        // An unknown account still needs a verification result, so a placeholder number is used.
         let verdict = self.verdict(words, owner.map_or_else(|| self.msisdn("10000000000"), Ok)?);
         Ok(Verb::TopUpByBank(Box::new(TopUpByBank { account, amount: words.money("amount")?, verdict })))
     }

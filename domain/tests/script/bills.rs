@@ -1,12 +1,12 @@
-//! Words for bills.
+//! Script steps for bill payment.
 //!
 //! ```text
 //! order o1 buyer=alice product=power bill=E-10 amount=86.50      pays a bill
-//!       … customer=flat7                                         whose it is, as its SP says
+//!       … customer=flat7                                         the SP's customer id
 //!       … password=none                                          without the password
-//! see-bill power E-10 o1                                         which order has a bill of an SP; or `nobody`
+//! see-bill power E-10 o1                                         the order that holds an SP's bill; or `nobody`
 //! see-order o1 …                                                 as for any order
-//! bill-use alice virtual all=86.50 without_password=0.00         what bills have used of today
+//! bill-use alice virtual all=86.50 without_password=0.00         the current day's bill usage
 //! bill-policy version=1 free=200.00 free_daily=500.00 known=400d basic=3000.00 basic_daily=10000.00
 //! ```
 
@@ -16,7 +16,7 @@ use mpss_domain::fulfilment::bills::{BillCustomer, BillPolicy};
 use super::Stage;
 use super::words::{Words, duration_ms, kind, money, same};
 
-/// The billed customer, made from any name.
+/// Returns the bill's customer, derived from the name in `customer=`.
 pub(super) fn customer(words: &Words<'_>) -> Option<BillCustomer> {
     let digest = |name: &str| name.bytes().fold(0, |digest: u128, byte| digest * 256 + u128::from(byte));
     words.get("customer").map(|name| BillCustomer::new(digest(name)))

@@ -1,9 +1,9 @@
-//! Words for cards that subscribers ask to be bound.
+//! Script steps for card binding requests.
 //!
 //! ```text
-//! wish w1 msisdn=18900000001 card=1234      the subscriber asks; the bank is to be told
-//! bind b1 msisdn=18900000001 wish=w1        the bank binds, naming the wish
-//! refuse-wish w1 because=not_the_holder     the bank does not
+//! wish w1 msisdn=18900000001 card=1234      the subscriber applies; the request is queued for the bank
+//! bind b1 msisdn=18900000001 wish=w1        the bank binds the requested card
+//! refuse-wish w1 because=not_the_holder     the bank refuses
 //! see-wish w1 status=told number=forgotten
 //! ```
 

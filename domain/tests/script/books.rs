@@ -1,4 +1,4 @@
-//! Words for the books: balances by account.
+//! Script step for ledger balances.
 
 use mpss_domain::LedgerAccount;
 
@@ -6,7 +6,7 @@ use super::Stage;
 use super::words::{Words, money, same};
 
 impl Stage {
-    /// `books sp_payable:lottery=12.00 due_to:51=1.00`: what we owe, less what we are owed.
+    /// Checks `books sp_payable:lottery=12.00 due_to:51=1.00`. Credit balances are positive.
     pub(super) fn see_books(&self, words: &Words<'_>) -> Result<(), String> {
         let balance = self.state.trial_balance();
         for (name, value) in &words.values {

@@ -1,4 +1,4 @@
-//! Words for SPs and what they sell.
+//! Script steps for SPs and their products.
 //!
 //! ```text
 //! admit lottery
@@ -7,7 +7,7 @@
 //! publish ticket
 //! withdraw ticket
 //! delete ticket
-//! list r1 sp=lottery price=10.00 by=lucy as=ticket      under the SP's own number r1
+//! list r1 sp=lottery price=10.00 by=lucy as=ticket      imports under the SP's own reference r1
 //! suspend lottery
 //! ```
 

@@ -1,4 +1,4 @@
-//! A journal's cold records, in memory.
+//! An in-memory store for a journal's cold records.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use mpss_domain::state::journal::JournalBody;
 pub(crate) struct Disk(BTreeMap<(u64, u64), ColdRecord>);
 
 impl Disk {
-    /// Keeps the cold records, and gives the others.
+    /// Stores the cold records and returns the others.
     pub(crate) fn feed(&mut self, journal: Vec<JournalRecord>) -> Vec<JournalRecord> {
         let other = |record: JournalRecord| match record.body {
             JournalBody::Cold(cold) => self.0.insert(cold.stream().expect("it is found by one"), *cold).and(None),

@@ -1,5 +1,5 @@
-//! A province whose rows leave memory as soon as they may, beside one that keeps all of them: the same log has to give both the
-//! same answers and the same journal.
+//! Two copies of a province, one that evicts rows as early as possible and one that never does. The same log must
+//! produce the same responses and journal in both.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::{ColdPolicy, Name, Recall};
@@ -12,7 +12,7 @@ pub(crate) struct Twins {
     warm: State,
     cold: State,
     disk: Disk,
-    /// Proofs that were needed so far.
+    /// Number of proofs needed so far.
     pub(crate) recalled: usize,
 }
 
@@ -29,7 +29,7 @@ impl Twins {
         self.disk.feed(applied.journal);
     }
 
-    /// Applies an entry to both.
+    /// Applies a log entry to both states and compares the results.
     pub(crate) fn apply(&mut self, batch: &Batch) -> Result<(), String> {
         let index = self.warm.index() + 1;
         let proofs = batch
@@ -48,7 +48,8 @@ impl Twins {
         }
         cold.replies.remove(0);
         [&mut warm, &mut cold].into_iter().for_each(without_digests);
-        // Cold rows outlive the retention, on purpose: a refusal may know more, but nothing else happens.
+        // Cold rows deliberately outlive the retention period, so a refusal may be more specific. The effects must be
+        // equal.
         if self.warm.now().ms_since(super::START) >= self.warm.policy().retention_ms && warm.journal == cold.journal {
             return Ok(());
         }
@@ -65,7 +66,7 @@ impl Twins {
             return Err("the day's sales differ".to_owned());
         }
         let look = |name: Name| self.cold.clone().with_cold_rows(&[name], &self.disk).expect("on disk");
-        // The newest few; some scripts have thousands.
+        // Compare only the newest orders, because some scripts have thousands.
         for order in warm.orders().skip(warm.row_counts().orders.saturating_sub(8)) {
             let (id, cold) = (order.id, look(order.id.into()));
             let rows = |state: &State| {
@@ -82,7 +83,8 @@ impl Twins {
         for id in warm.payments().map(|payment| payment.id).skip(warm.row_counts().payments.saturating_sub(8)) {
             let rows = |state: &State| {
                 let calls = Vec::from_iter(state.calls_of(id));
-                // What was declined has no line; a script may give its bits to an id that has.
+                // A declined payment has no clearing entry, but a script may reuse its id bits for an event that has
+                // one.
                 let days = state.payment(id).and_then(|row| row.account).map(|_| state.clearing_days(Some(id), None));
                 format!("{:?} {calls:?} {days:?}", state.payment(id))
             };
@@ -101,7 +103,7 @@ fn same(id: impl IssuedId, warm: String, cold: String) -> Result<(), String> {
     if warm == cold { Ok(()) } else { Err(format!("{id} is\n{warm}\nand, from the disk,\n{cold}")) }
 }
 
-/// The running digest covers what leaves, so it is another.
+/// Clears the running digests, which differ because they cover evictions.
 fn without_digests(applied: &mut Applied) {
     for record in &mut applied.journal {
         if let JournalBody::DayCut(cut) = &mut record.body {

@@ -1,12 +1,12 @@
-//! Words for purchases that their subscriber is asked about, and for what is reserved.
+//! Script steps for purchases confirmed by SMS, and for reservations.
 //!
 //! ```text
-//! ask o1 buyer=alice product=ticket quantity=2 code=111111      an SP, or a page, begins; `reserve` sets aside only
-//! ask-for p1 payer=alice amount=10.00 code=222222               another province wants her to be asked
-//! agree alice code=111111                                       her word
+//! ask o1 buyer=alice product=ticket quantity=2 code=111111      an SP or web page initiates; `reserve` only holds
+//! ask-for p1 payer=alice amount=10.00 code=222222               another province requests a confirmation
+//! agree alice code=111111                                       the subscriber confirms
 //! disagree alice code=111111
-//! charge o1 quantity=1                                          the SP takes of what is reserved
-//! see-asked alice o1,p1                                         what she is asked about
+//! charge o1 quantity=1                                          the SP charges the reservation
+//! see-asked alice o1,p1                                         the pending confirmations
 //! ```
 
 use mpss_domain::Verb;

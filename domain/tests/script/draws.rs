@@ -1,9 +1,9 @@
-//! Words for draws.
+//! Script steps for lottery draws.
 //!
 //! ```text
-//! draw lotto id=26130 closes=30m          bets on a product are for this draw, which closes in so long
-//! cancel-draw lotto id=26130              the SP cancels a draw: every bet gets its money back
-//! see-draw o1 26130                       the draw that a bet is for; or `none`
+//! draw lotto id=26130 closes=30m          sets the product's current draw and the time until it closes
+//! cancel-draw lotto id=26130              the SP cancels a draw: every bet is refunded
+//! see-draw o1 26130                       the draw of a bet; or `none`
 //! ```
 
 use mpss_domain::Verb;

@@ -1,4 +1,4 @@
-//! Words for the outbox: texts to subscribers, and notices.
+//! Script steps for the outbox: SMS to subscribers and other pending effects.
 
 use mpss_domain::{Effect, EffectId};
 
@@ -6,7 +6,7 @@ use super::Stage;
 use super::words::{Words, same};
 
 impl Stage {
-    /// `told alice "words"`: the newest text to her has these words.
+    /// Checks `told alice "words"`: the subscriber's latest SMS contains the string.
     pub(super) fn see_text(&self, words: &Words<'_>) -> Result<(), String> {
         let to = self.msisdn(words.name(0)?)?;
         let texts = self.state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
@@ -18,7 +18,7 @@ impl Stage {
         if last.contains(expected) { Ok(()) } else { Err(format!("the newest text is {last}")) }
     }
 
-    /// `waiting deliver=1 cancel=0`: how many effects of a kind are not done.
+    /// Checks `waiting deliver=1 cancel=0`: the number of pending effects of each kind.
     pub(super) fn see_effects(&self, words: &Words<'_>) -> Result<(), String> {
         for (kind, value) in &words.values {
             if !Effect::NAMES.contains(kind) {

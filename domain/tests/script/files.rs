@@ -1,11 +1,11 @@
-//! Words for counterparties' files. A file begins as a copy of our own lines of its day; then lines are changed.
+//! Script steps for counterparty files. A file starts as a copy of our clearing entries of its day, and is then edited.
 //!
 //! ```text
 //! file bank day=0 [empty] [opening=0.00 closing=1.00]
-//! their o1 gone | twice | amount=10.01 | fee=0.05 | status=failed | kind=gift      our line of an order, by any of its calls
-//! their o1 has [step=capture]      adds it: a line of another day, or a call that has none of ours
-//! their x1 new [our_id=77] [kind=take] amount=5.66      a line that is nothing of ours, under their id x1
-//! take-file [layout_version=1]     takes it, and the leader matches whatever is to be matched
+//! their o1 gone | twice | amount=10.01 | fee=0.05 | status=failed | kind=gift      edits the line of an order or its calls
+//! their o1 has [step=capture]      adds another day's entry, or a call that has no entry
+//! their x1 new [our_id=77] [kind=take] amount=5.66      adds an unknown line with their id x1
+//! take-file [layout_version=1]     imports the file and runs all pending matching
 //! see-run bank day=0 status=differs matched=191     difference o1 class=ours_only status=open item=-10.00     suspense items=6
 //! ```
 
@@ -43,7 +43,7 @@ struct File {
     balances: Option<(Money, Money)>,
 }
 
-/// The file being written, and those that were taken.
+/// The file being edited, and the imported files.
 #[derive(Default)]
 pub(super) struct Files {
     writing: Option<File>,
@@ -63,7 +63,7 @@ fn copy_of(line: &ClearingLine) -> Line {
 }
 
 impl Stage {
-    /// Every id that a line about this order, prize, top-up or settlement can have.
+    /// Returns every id that a line about this order, prize, top-up or settlement can have.
     fn ids_of(&self, name: &str) -> Vec<String> {
         let calls = self
             .subject(name)
@@ -78,7 +78,7 @@ impl Stage {
             .collect()
     }
 
-    /// The newest difference about it.
+    /// Returns the latest difference that concerns `name`.
     pub(super) fn difference(&self, name: &str) -> DifferenceId {
         let ids = self.ids_of(name);
         let about = self.state.differences_after(None).filter(|row| {
@@ -149,7 +149,7 @@ impl Stage {
         matcher.finish()
     }
 
-    /// The leader's work. Each result is computed twice, from the file read both ways, and each part is proposed twice.
+    /// Matches runs as the leader would. Each result is computed in both line orders, and each part is proposed twice.
     pub(super) fn match_runs(&mut self) -> Result<(), String> {
         for _ in 0..20 {
             let Some(run) = self.state.next_to_match() else { return Ok(()) };
@@ -182,7 +182,7 @@ impl Stage {
                     .calls_about(self.subject(name)?)
                     .find(|call| call.step.name() == step)
                     .ok_or("it has no such call")?;
-                // As a bank names it: by field 37.
+                // A bank identifies a call by field 37.
                 let (our_id, amount_fen) = (format!("{:012}", call.keys.serial), call.amount.as_fen().unsigned_abs());
                 file.lines.push(Line {
                     our_id,
@@ -234,7 +234,7 @@ impl Stage {
         Ok(())
     }
 
-    /// False when the line is none of these.
+    /// Checks a reconciliation assertion. Returns `false` for any other step.
     pub(super) fn see_files(&mut self, words: &Words<'_>) -> Result<bool, String> {
         match words.verb {
             "file" => {

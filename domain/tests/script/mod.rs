@@ -1,32 +1,23 @@
-//! Runs business scripts: one step a line, words and `key=value`, what is expected after `->`.
+//! The business script runner. Each line is one step: a keyword, names and `key=value` pairs, with the expected outcome
+//! after `->`.
 //!
 //! ```text
 //! province 44                       a fresh province; log time starts at 2026-11-23 10:00 China time
 //! open alice msisdn=18900000001 -> ok
 //! top-up alice amount=100.00 -> ok
 //! order o1 buyer=alice product=ticket -> refused insufficient_funds
-//! later 1h                          time passes, and the timers that are due fire
-//! unseen 1h                         time passes, and nobody has looked at the timers yet
+//! later 1h                          time advances, and due timers fire
+//! unseen 1h                         time advances without a tick
 //! 64 times: order o1 buyer=alice product=ticket
 //! account alice balance=100.00 status=active
 //! ```
 //!
-//! How a line is read is in `words.rs`, what the names in it stand for in `names.rs`. Words for accounts are in
-//! `accounts.rs`, those for accounts whose money is outside in `rails.rs`, for SPs and products in `catalogue.rs`,
-//! for orders in `orders.rs`, for payments that another province asks for in `payments.rs`, for transfers in
-//! `transfers.rs`, for the number plan and the policy in `rules.rs`, for the books in `books.rs`, for texts and
-//! whatever else waits to be done outside in `effects.rs`, for awards in `awards.rs`, for the vault of cards in
-//! `cards.rs`, for tickets in `tickets.rs`, for bills in `bills.rs`, for recharge cards in `recharge.rs`, for orders
-//! of the UPP in `upp.rs`, for goods that are sent in `shipping.rs`, for draws in `draws.rs`, for cards
-//! that subscribers ask to be bound in `binding_requests.rs`, for one-time codes in `payment_codes.rs`, for top-ups by
-//! bank card in `bank_top_ups.rs`, for what subscribers are asked to confirm in `confirmations.rs`,
-//! for the keys of SPs and what SPs are told by number in `sp_keys.rs`, for what becomes of texts and what subscribers
-//! send in `texts.rs`, for national goods on their way to provinces in `national_goods.rs`, for SPs that come with
-//! documents in `admission.rs`, for accounting in `accounting.rs`, for counterparties' files in `files.rs`.
+//! `words.rs` parses a step, and `names.rs` resolves its names. The other modules each implement and document the steps
+//! of one topic, such as `accounts.rs`, `orders.rs` or `rails.rs`.
 //!
-//! Names (`alice`, `o1`) are given by the line that makes the thing. A step without `->` must not be
-//! refused. `password=wrong` and `password=stale` stand for a wrong password and for a verdict about
-//! a password that was changed since. `key=K` is the caller's request id.
+//! A name (`alice`, `o1`) is defined by the step that creates the object. A step without `->` must succeed.
+//! `password=wrong` is a wrong password, and `password=stale` a verification of a password that has since changed.
+//! `key=K` is the caller's request id.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,7 +68,7 @@ use words::{Words, duration_ms, operator, province, same};
 /// Log time at the start of a script: 2026-11-23 10:00 in China.
 pub(crate) const START: LogTime = LogTime(1_795_399_200_000);
 
-/// One script being played.
+/// The state of a running script.
 pub(crate) struct Stage {
     state: State,
     refused: BTreeSet<&'static str>,
@@ -102,22 +93,22 @@ pub(crate) struct Stage {
     journal: Vec<mpss_domain::JournalRecord>,
     named: accounting::Named,
     files: files::Files,
-    /// The log of every province that the script has played.
+    /// The log of every province in the script so far.
     logs: Vec<(ProvinceId, Vec<Batch>)>,
 }
 
-/// What a script has left behind.
+/// The results of running a script.
 pub(crate) struct Played {
-    /// The codes of every refusal it saw.
+    /// The codes of all refusals that occurred.
     pub(crate) refused: BTreeSet<&'static str>,
-    /// The log of each province that it played.
+    /// The log of each province in the script.
     pub(crate) logs: Vec<(ProvinceId, Vec<Batch>)>,
 }
 
-/// Plays a script.
+/// Runs a script.
 ///
 /// # Panics
-/// When a step has an unexpected result, after printing every such line.
+/// Panics if any step has an unexpected result, after printing all such steps.
 pub(crate) fn play(name: &str, text: &str) -> Played {
     let (mut stage, mut first_failure) = (Stage::new(44), None);
     for (number, line) in text.lines().enumerate() {
@@ -337,7 +328,7 @@ impl Stage {
                 let effects = self.state.effects_from(EffectId(0)).map(|row| row.id).collect();
                 Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })
             }
-            other => self.accounting_verb(words)?.ok_or_else(|| format!("nobody knows how to {other}"))?,
+            other => self.accounting_verb(words)?.ok_or_else(|| format!("unknown step: {other}"))?,
         })
     }
 }

@@ -1,5 +1,5 @@
-//! The names that lines give to what they make, and what a name stands for later. A product, an order or a refund
-//! that nobody has named has an id that does not exist.
+//! Resolution of script names to ids. An undefined name of a product, order or refund resolves to an id that does not
+//! exist.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, LogTime, Msisdn, OrderId, Outcome, PaymentId, ProductId, ProvinceId, RefundId};
@@ -8,7 +8,7 @@ use super::words::{Words, duration_ms, province};
 use super::{START, Stage};
 
 impl Stage {
-    /// Gives what was made the name the line has for it.
+    /// Binds the step's name to the object that it created.
     pub(super) fn learn(&mut self, words: &Words<'_>, outcome: Outcome) -> Result<(), String> {
         let name = words.names.first().map(|name| (*name).to_owned()).unwrap_or_default();
         match outcome {
@@ -66,7 +66,7 @@ impl Stage {
         }
     }
 
-    /// An account by its name; `unknown` is one that does not exist.
+    /// Returns the account with this name; `unknown` is an account that does not exist.
     pub(super) fn account(&self, name: &str) -> Result<AccountId, String> {
         if name == "unknown" {
             return Ok(AccountId::issue(LogTime(START.0 - 1), self.state.province(), 1));
@@ -90,7 +90,7 @@ impl Stage {
         self.refunds.get(name).copied().unwrap_or(unknown)
     }
 
-    /// The ids of a payment that another province asks for, made at the first mention of its name.
+    /// Returns the ids of another province's payment, creating them at the first use of the name.
     pub(super) fn foreign_payment(&mut self, words: &Words<'_>) -> Result<(PaymentId, OrderId), String> {
         let name = words.name(0)?.to_owned();
         if let Some(known) = self.payments.get(&name) {

@@ -1,4 +1,4 @@
-//! Words for national goods on their way to the provinces.
+//! Script steps for the distribution of national products to provinces.
 //!
 //! ```text
 //! see-changes after=0 are="sp:airline on:flight:1" upto=2     at the national platform
@@ -14,7 +14,7 @@ use mpss_domain::{Money, ProductId, ProvinceId, Scope, SpId, Verb};
 use super::words::{Words, same};
 use super::{START, Stage};
 
-/// Ids of the national platform, by name.
+/// Derives an id of the national platform from a name.
 fn national<I: IssuedId>(name: &str) -> I {
     let serial = name.bytes().fold(0_u16, |sum, byte| sum.wrapping_mul(31).wrapping_add(u16::from(byte)));
     I::issue(START, ProvinceId::NATIONAL, serial)

@@ -1,8 +1,8 @@
-//! Words for orders.
+//! Script steps for orders.
 //!
 //! ```text
 //! order o1 buyer=alice product=ticket quantity=6
-//! record-payment o1 insufficient_funds      what the home province answered; `ok` when it paid
+//! record-payment o1 insufficient_funds      the home province's response; `ok` if it paid
 //! deliver o1 accepted
 //! reverse o1 reason=sp_asked
 //! refund o1 amount=5.00 as=r1

@@ -1,10 +1,10 @@
-//! Words for one-time payment codes.
+//! Script steps for one-time payment codes.
 //!
 //! ```text
-//! code c1 account=alice amount=20.00            alice asks for a code that pays at most so much
-//! buy o1 product=ride code=c1                   a machine presents it with an order
+//! code c1 account=alice amount=20.00            alice requests a code for up to this amount
+//! buy o1 product=ride code=c1                   a terminal presents it with an order
 //! pay-by-code p1 code=c1 amount=5.00            another province presents it
-//! guess by=51 times=3                           codes that nobody has; by an SP's name, or a province
+//! guess by=51 times=3                           an SP or a province presents unknown codes
 //! see-code c1 open
 //! ```
 
@@ -17,7 +17,7 @@ use mpss_domain::{AccountId, AccountSelector, Channel, Command, LogTime, Msisdn,
 use super::words::{Words, province, same};
 use super::{START, Stage};
 
-/// The digest of a code, made from its name; there are no digits.
+/// Derives the digest of a code from its name. Scripts do not use the digits.
 fn code(name: &str) -> PaymentCode {
     let digest = name.bytes().fold(0xcbf2_9ce4_8422_2325_u128, |hash, byte| {
         (hash ^ u128::from(byte)).wrapping_mul(0x0100_0000_0000_0000_0000_013b)
@@ -26,7 +26,7 @@ fn code(name: &str) -> PaymentCode {
 }
 
 impl Stage {
-    /// The owner of the code; with `buyer` it is presented as another's.
+    /// Returns the owner of the code. `buyer=` presents it as another subscriber's.
     fn owner(&self, words: &Words<'_>, code: PaymentCode) -> Result<(Msisdn, AccountSelector), String> {
         let row = self.state.payment_code(code);
         let msisdn = match (words.get("buyer"), row) {

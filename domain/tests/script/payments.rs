@@ -1,4 +1,4 @@
-//! Words for payments of orders in other provinces.
+//! Script steps for payments of other provinces' orders.
 //!
 //! ```text
 //! pay p1 payer=alice serving=51 amount=10.00 scope=roaming age=5m
@@ -19,7 +19,7 @@ use super::{Stage, bills};
 impl Stage {
     pub(super) fn payment_verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
         let (payment, order) = match self.orders.get(words.name(0)?) {
-            // A payment of an order of our own.
+            // The payment of one of this province's orders.
             Some(order) => (self.state.order(*order).expect("made").payment, *order),
             None => self.foreign_payment(words)?,
         };

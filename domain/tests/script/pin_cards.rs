@@ -1,11 +1,11 @@
-//! Words for the vault of PIN cards.
+//! Script steps for the PIN card vault.
 //!
 //! ```text
 //! load card batch=B1 cards="88880001/2026-12-31 rubbish" -> ok loaded,malformed
-//!                                       number and last day of each card; what is no card is malformed
+//!                                       number and last day of each card; anything else is malformed
 //! stock card loaded=1 in_stock=1 reserved=0 sold=0 shown=0 expired=0
-//! reveal o1 by=alice                    the buyer looks at the cards of an order
-//! see-cards o1 88880001                 the numbers that go with an order; `none` when there are none
+//! reveal o1 by=alice                    the buyer reveals the cards of an order
+//! see-cards o1 88880001                 the card numbers of an order, or `none`
 //! ```
 
 use mpss_domain::base::sealed::SealedPin;
@@ -15,13 +15,13 @@ use mpss_domain::{ProductId, Verb, command};
 use super::Stage;
 use super::words::{Words, same};
 
-/// The result of each line of a batch.
+/// Formats the result of each card in a batch.
 pub(super) fn results(results: &[CardResult]) -> String {
     let results: Vec<_> = results.iter().map(|result| result.name()).collect();
     format!("ok {}", results.join(","))
 }
 
-/// `NUMBER/LAST-DAY`, with `/nothing` behind for a card whose PIN is missing.
+/// Parses `NUMBER/LAST-DAY`. The suffix `/nothing` omits the PIN.
 fn card(text: &str) -> CardLine {
     let mut parts = text.split('/');
     let (Some(Ok(number)), Some(Ok(expires))) = (parts.next().map(str::parse), parts.next().map(str::parse)) else {
@@ -71,7 +71,7 @@ impl Stage {
                 "sold" => stock.sold,
                 "shown" => stock.shown,
                 "expired" => stock.expired,
-                // Rows, and not what is counted of them.
+                // Count the rows instead of reading the stock counters.
                 "kept" => self.state.cards().filter(|card| card.product == product).count() as u64,
                 "pins" => {
                     let kept = self.state.cards().filter(|card| card.product == product);

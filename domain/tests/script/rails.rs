@@ -1,13 +1,13 @@
-//! Words for accounts whose money is outside.
+//! Script steps for accounts with an external funding source.
 //!
 //! ```text
 //! open-bill alice msisdn=18900000001 billing=postpaid     an account on the phone bill
 //! open-card bob msisdn=18900000002 mode=pre-freeze        an account on a bank card
-//! open-upp carol msisdn=18900000003                       a virtual account that the UPP keeps
-//! send                                  whoever drives calls sends what is due
-//! answer o1 hold approved               what came of the call of order or payment o1
+//! open-upp carol msisdn=18900000003                       a virtual account held by the UPP
+//! send                                  sends all due calls
+//! answer o1 hold approved               the response to a call of order or payment o1
 //!                                       (approved, declined=CODE, worth=AMOUNT, not-sent, no-answer, never-seen)
-//! change-card b1 card=5678              the bank puts another card in the place of a bound one
+//! change-card b1 card=5678              the bank replaces a bound card
 //! see-call o1 hold phase=sent sent=1 asked=0 next=3s late=no
 //! ```
 
@@ -25,7 +25,7 @@ use super::accounts::verifier;
 use super::words::{Words, duration_ms, money, refusal, same};
 use super::{START, Stage};
 
-/// The card of a line: `card=5678` says its last digits.
+/// Returns the step's bank card; `card=5678` sets its last four digits.
 fn named_card(words: &Words<'_>) -> Card {
     let last_four = words.get("card").unwrap_or("1234");
     Card {
@@ -156,7 +156,7 @@ impl Stage {
         })
     }
 
-    /// The newest call of a step; `NAME STEP`.
+    /// Returns the latest call that matches `NAME STEP`.
     fn call(&self, words: &Words<'_>) -> Result<CallId, String> {
         let (subject, step) = match words.name(1)? {
             "give-back" => (Subject::GiveBack(self.difference(words.name(0)?)), "refund"),
@@ -193,7 +193,7 @@ impl Stage {
         if call.phase == Phase::Sent { Ok(()) } else { self.keys_are_unique() }
     }
 
-    /// No two calls share what a peer knows them by.
+    /// Checks that no two calls share the keys by which a peer identifies them.
     fn keys_are_unique(&self) -> Result<(), String> {
         let mut seen = BTreeSet::new();
         match self.state.calls().find(|call| !seen.insert(call.keys.serial)) {

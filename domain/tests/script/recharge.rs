@@ -1,8 +1,8 @@
-//! Words for top-ups by recharge card.
+//! Script steps for top-ups by recharge card.
 //!
 //! ```text
-//! recharge r1 account=alice card=7         asks for the card; `send` and `answer r1 hold worth=50.00`
-//!                                          are those of `rails.rs`
+//! recharge r1 account=alice card=7         requests the top-up; `send` and `answer r1 hold worth=50.00`
+//!                                          are in `rails.rs`
 //! see-recharge r1 status=credited amount=50.00 balance=150.00 because=… pin=gone
 //! ```
 

@@ -1,4 +1,4 @@
-//! Words for what a province is told to go by: the number plan and the policy.
+//! Script steps for a province's number plan and policy.
 //!
 //! ```text
 //! plan epoch=1 1890000-1890099=44:telecom
@@ -18,7 +18,7 @@ impl Stage {
         words.get("epoch").map_or(Ok(self.state.plan().epoch), str::parse).map_err(|_| "epoch is a number".into())
     }
 
-    /// `plan epoch=1 1890000-1890099=44:telecom …`
+    /// Parses `plan epoch=1 1890000-1890099=44:telecom …`.
     pub(super) fn plan_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
         let mut ranges = Vec::new();
         for (key, value) in &words.values {

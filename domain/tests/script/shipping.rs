@@ -1,10 +1,10 @@
-//! Words for goods that are sent.
+//! Script steps for shipped products.
 //!
 //! ```text
-//! order o1 buyer=alice product=shoes to=王芳             buys goods that are sent to somebody
-//! ship o1 carrier=顺丰 tracking=SF1                       the goods are on their way
-//! receive o1 by=alice                                     the goods are there
-//! see-shipment o1 shipped to=known                        where they are, and whether the recipient is still known
+//! order o1 buyer=alice product=shoes to=王芳             buys a product for a recipient
+//! ship o1 carrier=顺丰 tracking=SF1                       the SP ships it
+//! receive o1 by=alice                                     the buyer confirms receipt
+//! see-shipment o1 shipped to=known                        the status, and whether the recipient is still stored
 //! ```
 
 use mpss_domain::Verb;
@@ -36,7 +36,7 @@ impl Stage {
     }
 }
 
-/// Somebody of this name; of the name `-` nothing is known.
+/// Returns a recipient with this name; `-` gives one with empty fields.
 pub(super) fn recipient(name: &str) -> Recipient {
     let text = |text: &str| if name == "-" { String::new() } else { text.to_owned() };
     Recipient { name: text(name), phone: text("02088886666"), address: text("广州市天河区五山路381号") }

@@ -1,12 +1,12 @@
-//! Words for the keys that SPs sign with, and for what they are told by number.
+//! Script steps for SP signing keys and SP events.
 //!
 //! ```text
-//! key shop a algorithm=ed25519 from=1h until=24h      a public key of SP `shop`, good in this time
-//! key shop b algorithm=hmac-sha256                    a secret; `fits=no` gives it what does not fit
+//! key shop a algorithm=ed25519 from=1h until=24h      a public key of SP `shop`, valid in this period
+//! key shop b algorithm=hmac-sha256                    a secret; `fits=no` supplies unsuitable key material
 //! end-key shop a
 //! see-key shop a good=yes ended=no secret=kept
-//! see-events shop deliver:o1 delivered:o1             everything it was told, in order
-//! see-notice o1 2                                     the event that the open notice about an order is about
+//! see-events shop deliver:o1 delivered:o1             all of the SP's events, in order
+//! see-notice o1 2                                     the event number of the order's pending webhook
 //! ```
 
 use mpss_domain::Effect;
@@ -65,7 +65,7 @@ impl Stage {
         Ok(())
     }
 
-    /// Keeps what SPs were told; their numbers must follow one another.
+    /// Collects the SP events, and checks that their numbers are consecutive.
     pub(super) fn hear(&mut self, journal: &[JournalRecord]) -> Result<(), String> {
         for record in journal {
             let JournalBody::SpTold { sp, number, event } = &record.body else { continue };

@@ -1,4 +1,4 @@
-//! Words for staff. Any line with `staff=mei` or `token=counter` is asked in that name; `act=` names the act that waits.
+//! Script steps for staff users. `staff=mei` or `token=counter` sets the caller of any step; `act=` names its approval request.
 //!
 //! ```text
 //! person mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-person mei
@@ -21,7 +21,7 @@ fn named(text: &str) -> Result<Name, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
 }
 
-/// A person, or with `?` in front a name that nobody has proved.
+/// Parses a staff user, or an unauthenticated name if it starts with `?`.
 fn actor(text: &str) -> Result<Actor, String> {
     match text.strip_prefix('?') {
         Some(claimed) => Actor::claimed(claimed).map_err(|error| error.to_string()),
@@ -33,7 +33,7 @@ fn number(words: &Words<'_>, key: &str) -> Result<u64, String> {
     words.need(key)?.parse().map_err(|_| format!("{key}= is a number"))
 }
 
-/// The command as an act, if the line names a caller.
+/// Wraps the command in a staff request if the step names a caller.
 pub(super) fn in_name(words: &Words<'_>, verb: Verb) -> Result<Verb, String> {
     let by = match (words.get("staff"), words.get("token")) {
         (Some(person), _) => actor(person)?,

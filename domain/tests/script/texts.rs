@@ -1,14 +1,14 @@
-//! Words for what becomes of texts, and for what subscribers send.
+//! Script steps for SMS delivery status and inbound SMS.
 //!
 //! ```text
-//! submit alice part=0 of=2             the centre is about to be asked for a part of the oldest text to her
-//! taken alice part=0 as=m1             it has it, and calls it m1; not-taken, refused (why=…), unknown likewise
-//! receipt alice m1 delivered           what the centre tells later: there, delivered, deleted, unknown, failed
-//! hears alice "YE" as=h1               alice sends words; the same again within two minutes are the same
-//! hears alice "DJ" order=setting       … of which is known what it asks for: a payment, a setting, a question, or idempotent
+//! submit alice part=0 of=2             a part of alice's oldest pending SMS is about to be submitted
+//! taken alice part=0 as=m1             the SMSC accepts it as m1; not-taken, refused (why=…), unknown likewise
+//! receipt alice m1 delivered           a delivery receipt: there, delivered, deleted, unknown, failed
+//! hears alice "YE" as=h1               an inbound SMS; a repeat within two minutes is a duplicate
+//! hears alice "DJ" order=setting       … with its command class: payment, setting, question or idempotent
 //! reply alice help
-//! see-text alice sending tries=1       what became of the oldest text to her that is not final, else of the newest
-//! texts delivered=1 unknown=0          how many texts came to what
+//! see-text alice sending tries=1       the status of her oldest non-final SMS, else of the newest
+//! texts delivered=1 unknown=0          the number of SMS in each status
 //! ```
 
 use mpss_domain::accounts::Language;
@@ -21,11 +21,11 @@ use super::Stage;
 use super::words::{Words, same};
 
 impl Stage {
-    /// The oldest text to a number that is to be sent.
+    /// Returns the oldest pending SMS to a number.
     fn text_to(&self, to: Msisdn) -> Result<EffectId, String> {
         let mut texts = self.state.effects_from(EffectId(0));
         let found = texts.find(|row| matches!(&row.effect, Effect::Sms { to: whom, .. } if *whom == to));
-        // Its words may be gone while its parts are asked about.
+        // The effect may be gone while the SMS still has no final status.
         let rows = || self.state.texts_of(to).find(|text| !text.fate.is_final()).map(|text| text.id);
         found.map(|row| row.id).or_else(rows).ok_or_else(|| "nothing waits to be sent to this number".into())
     }

@@ -1,8 +1,8 @@
-//! Words for tickets.
+//! Script steps for tickets.
 //!
 //! ```text
-//! check o1 2 gate=G1 -> ok 0s ago       a gate checks the second ticket of an order; its own request id
-//! see-tickets o1 valid,checked          where the tickets of an order stand
+//! check o1 2 gate=G1 -> ok 0s ago       a gate checks the second ticket of an order; G1 is the gate's request id
+//! see-tickets o1 valid,checked          the status of an order's tickets
 //! ```
 
 use mpss_domain::Verb;

@@ -1,8 +1,8 @@
-//! Words for transfers from one person to another.
+//! Script steps for transfers between subscribers.
 //!
 //! ```text
 //! transfer t1 payer=alice payee=bob payee_home=51 amount=10.00
-//! record-transfer t1 payee_not_found        what the other province answered
+//! record-transfer t1 payee_not_found        the other province's response
 //! credit-transfer t2 payee=alice from=51 amount=10.00
 //! see-transfer t1 status=returned
 //! ```

@@ -1,4 +1,4 @@
-//! Words for orders of the UPP. An order has the number it is called by.
+//! Script steps for UPP orders. An order's script name is also its UPP number.
 //!
 //! ```text
 //! upp-pay u1 payer=alice amount=20.00 account=bank title=ticket      `send` and `answer u1 hold approved` as in `rails.rs`
@@ -6,7 +6,7 @@
 //! upp-refund u1 payer=alice refund=r1 amount=5.00
 //! upp-confirm u1 payer=alice
 //! see-upp u1 status=captured amount=20.00 refunded=5.00 confirmed=10s reversal=v1
-//! told-upp u1 paid                      what the notice says that the UPP is to have; or `nothing`
+//! told-upp u1 paid                      the outcome in the latest notification; or `nothing`
 //! ```
 
 use mpss_domain::UppNumber;
@@ -81,7 +81,7 @@ impl Stage {
         Ok(())
     }
 
-    /// `told-upp u1 paid`: what the newest notice about it says.
+    /// Checks `told-upp u1 paid`: the outcome in the latest notification about the order.
     pub(super) fn see_upp_notice(&mut self, words: &Words<'_>) -> Result<(), String> {
         let order = number(words.name(0)?)?;
         let notices = self.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {

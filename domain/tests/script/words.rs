@@ -1,4 +1,4 @@
-//! How a line is read: its verb, its names and its `key=value`, and what a single word means.
+//! Parsing of a script step into its keyword, names and `key=value` pairs, and of single values.
 //!
 //! ```text
 //! 12.30  5m  44  roaming  telecom  insufficient_funds      an amount, a time, a province, a scope, an operator, a refusal
@@ -51,7 +51,7 @@ impl<'a> Words<'a> {
     }
 }
 
-/// Splits at spaces outside double quotes.
+/// Splits at spaces that are not within double quotes.
 fn split_quoted(line: &str) -> Vec<&str> {
     let (mut words, mut start, mut quoted) = (Vec::new(), 0, false);
     for (at, c) in line.char_indices() {
@@ -120,7 +120,7 @@ pub(super) fn operator(text: &str) -> Result<Operator, String> {
     })
 }
 
-/// A refusal by its name, as another province would answer it.
+/// Parses the code of a refusal that another province can return.
 pub(super) fn refusal(code: &str) -> Result<Refusal, String> {
     let known = [
         Refusal::InsufficientFunds,

@@ -79,7 +79,9 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
         return Err(Refusal::WayNotPossible);
     }
     command.decisions.iter().try_for_each(|decision| state.check_adjusting(decision))?;
-    if command.decisions.iter().map(|decision| decision.difference).collect::<BTreeSet<_>>().len() < command.decisions.len() {
+    if command.decisions.iter().map(|decision| decision.difference).collect::<BTreeSet<_>>().len()
+        < command.decisions.len()
+    {
         return Err(Refusal::DifferenceOver);
     }
     // No refusal is possible after this point.

@@ -124,7 +124,9 @@ impl FieldWriter {
             AccountKind::StoredValue => "2",
             AccountKind::Bank => "3",
         });
-        self.field(cdr.source.name()).number(cdr.amount.as_fen().unsigned_abs()).number(cdr.tax.as_fen().unsigned_abs());
+        self.field(cdr.source.name())
+            .number(cdr.amount.as_fen().unsigned_abs())
+            .number(cdr.tax.as_fen().unsigned_abs());
         let goods = cdr.goods;
         self.id(cdr.order.map(AnyId::of)).id(cdr.payment.map(AnyId::of)).id(cdr.event);
         self.id(goods.map(|goods| AnyId::of(goods.sp))).id(goods.map(|goods| AnyId::of(goods.product)));
@@ -139,9 +141,13 @@ impl FieldWriter {
         });
         // Only the order has the buyer's location. For events without an order, it is the serving province.
         let location = goods.map(|goods| goods.location).or(cdr.order.is_none().then_some(cdr.serving));
-        self.province(cdr.serving).maybe(location, Self::province).field(goods.map_or("", |goods| goods.channel.name()));
+        self.province(cdr.serving)
+            .maybe(location, Self::province)
+            .field(goods.map_or("", |goods| goods.channel.name()));
         self.field(cdr.billing.map_or("", |billing| if billing == Billing::Prepaid { "0" } else { "1" }));
-        self.id(cdr.call.map(AnyId::of)).escaped(&cdr.reference, EXTERNAL_BYTES_MAX).escaped(&cdr.outside, EXTERNAL_BYTES_MAX);
+        self.id(cdr.call.map(AnyId::of))
+            .escaped(&cdr.reference, EXTERNAL_BYTES_MAX)
+            .escaped(&cdr.outside, EXTERNAL_BYTES_MAX);
         let capacity = (RECORD_BYTES_MAX - 2).saturating_sub(self.0.len() - begin);
         self.escaped(&cdr.reason, capacity).0.push(b'\n');
     }

@@ -67,7 +67,8 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
     // No refusal is possible after this point.
     let id: PayoutFileId = state.ids.issue(state.now, state.province);
     let payouts = paying.into_iter().map(|(row, account)| instruct(state, row, account)).collect();
-    let file = PayoutFile { id, format: command.format, payouts, from, by: command.by.clone(), at: state.now, sha256: None };
+    let file =
+        PayoutFile { id, format: command.format, payouts, from, by: command.by.clone(), at: state.now, sha256: None };
     state.entry.digest.feed(&file);
     state.accounting.settlements.files.insert(id, file);
     Ok(Outcome::PayoutFile(id))

@@ -133,8 +133,10 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
     let moves = |row: &Settlement| {
         row.sums.lines.0 != 0 || [row.payout, row.expected, row.reserve, row.sums.fees] != [Money::ZERO; 4]
     };
-    let row =
-        state.settlement_preview(&command.counterparty, command.upto_day).filter(moves).ok_or(Refusal::NothingToSettle)?;
+    let row = state
+        .settlement_preview(&command.counterparty, command.upto_day)
+        .filter(moves)
+        .ok_or(Refusal::NothingToSettle)?;
     // No refusal is possible after this point.
     let row = Settlement { id: state.ids.issue(state.now, state.province), by: command.by.clone(), ..row };
     let id = row.id;
