@@ -1,7 +1,7 @@
 //! Balancing (平账, accounting 4): differences, their items in `suspense`, and the adjustments that resolve them.
 //!
 //! ```text
-//!  a file differs ───▶ parked ─┐                 ┌─ automatically, or by one user ─▶ decided
+//!  a file differs ────▶ parked ─┐                 ┌─ automatically, or by one user ─▶ decided
 //!  a call is abandoned ▶ doubt ─┴─▶ open item ────┴─ proposed ─▶ checker ───────────▶ decided ─▶ reversed (maker-checker)
 //!                                    └─ a later file explains it ─▶ gone
 //! ```
