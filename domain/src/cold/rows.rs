@@ -246,7 +246,7 @@ fn order_is_final(state: &State, order: &Order, since: LogTime) -> bool {
 fn payment_is_final(state: &State, payment: &Payment, since: LogTime) -> bool {
     // A call with an uncertain result may still get a response, or appear in a reconciliation file.
     let has_ended = |call: &Call| {
-        matches!(call.phase, Phase::Approved | Phase::Declined(_) | Phase::RequestError) && call.id.issued_at() <= since
+        matches!(call.phase, Phase::Approved | Phase::Declined(_) | Phase::NotDone) && call.id.issued_at() <= since
     };
     !matches!(payment.status, PaymentStatus::Reserved | PaymentStatus::Pending | PaymentStatus::Reversing)
         && payment.at <= since

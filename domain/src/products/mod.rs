@@ -17,7 +17,6 @@ use crate::number_plan::visibility::Scope;
 pub(crate) struct ProductRows {
     pub(crate) by_id: Table<ProductId, Product, 32>,
     pub(crate) references: GoodsReferences,
-    pub(crate) national: national_goods::NationalGoods,
 }
 
 /// Default uploader name, used if the caller gives none.

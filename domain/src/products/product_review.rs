@@ -59,8 +59,42 @@ pub(crate) fn upload(
     match *target {
         UploadTarget::New => upload_product(state, None, terms, by),
         UploadTarget::Existing(product) => upload_product(state, Some(product), terms, by),
-        UploadTarget::Referenced(reference) => super::goods_reference::upload_referenced(state, reference, upload),
+        UploadTarget::Referenced(reference) => upload_referenced(state, reference, upload),
     }
+}
+
+impl State {
+    /// Returns the product created by an identical earlier upload, or `None` if the upload has no reference or an
+    /// unused one.
+    ///
+    /// # Errors
+    /// [`Refusal::GoodsReferenceUsed`] if the reference was used with different terms.
+    pub fn uploaded_before(
+        &self,
+        UploadProduct { target, terms, .. }: &UploadProduct,
+    ) -> Result<Option<ProductId>, Refusal> {
+        let UploadTarget::Referenced(reference) = *target else { return Ok(None) };
+        let Some(id) = self.product_by_reference(terms.sp, reference) else { return Ok(None) };
+        // Compare with the first version, since the product may have changed after the upload.
+        let first = self.product(id).and_then(|product| product.versions.first());
+        if first == Some(&terms.with_deadline()) { Ok(Some(id)) } else { Err(Refusal::GoodsReferenceUsed) }
+    }
+}
+
+/// Uploads a product under the SP's own reference. Idempotent, even if the SP or the product has changed since.
+///
+/// # Errors
+/// In this order: [`Refusal::GoodsReferenceUsed`]; then the errors of [`upload_product`].
+fn upload_referenced(state: &mut State, reference: GoodsReference, upload: &UploadProduct) -> Result<Outcome, Refusal> {
+    if let Some(known) = state.uploaded_before(upload)? {
+        return Ok(Outcome::Product(known));
+    }
+    let outcome = upload_product(state, None, &upload.terms, &upload.by)?;
+    let Outcome::Product(id) = outcome else { unreachable!("a new product waits for its review") };
+    let key = (upload.terms.sp, reference);
+    state.entry.digest.feed(&(key, id));
+    state.products.references.rows.insert(key, id);
+    Ok(outcome)
 }
 
 /// Uploads a product, or a new version of a product of the same SP.

@@ -152,7 +152,7 @@ pub enum Phase {
     /// Declined by the provider; it will never take effect. Final.
     Declined(Refusal),
     /// Never reached the provider. Final.
-    RequestError,
+    NotDone,
     /// Result unknown; reversed by another call. Final.
     Superseded,
     /// Result still unknown at the deadline; left to reconciliation. Final.
@@ -171,7 +171,7 @@ impl Phase {
             Self::Asking => "asking",
             Self::Approved => "approved",
             Self::Declined(_) => "declined",
-            Self::RequestError => "not_done",
+            Self::NotDone => "not_done",
             Self::Superseded => "superseded",
             Self::Abandoned => "abandoned",
         }
@@ -180,7 +180,7 @@ impl Phase {
     /// Returns `true` if nothing more will be sent for the call.
     #[must_use]
     pub const fn is_final(self) -> bool {
-        matches!(self, Self::Approved | Self::Declined(_) | Self::RequestError | Self::Superseded | Self::Abandoned)
+        matches!(self, Self::Approved | Self::Declined(_) | Self::NotDone | Self::Superseded | Self::Abandoned)
     }
 
     /// Returns `true` if the call was sent and its result is unknown.

@@ -122,7 +122,7 @@ pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
         }
         // Conclusive only for the first attempt; on a retry, an earlier attempt may have arrived.
         (Phase::Sent, Answer::NotSent) if is_authorization && sent == 1 => {
-            rails::calls::end_call(state, id, Phase::RequestError, "");
+            rails::calls::end_call(state, id, Phase::NotDone, "");
             subjects::call_ended(state, id, End::Failed);
             rails::calls::next_call(state, id);
         }
@@ -130,7 +130,7 @@ pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
         (Phase::Sent, Answer::NoAnswer)
             if is_authorization && state.is_mutant(crate::base::mutant::Mutant::TimeoutTakenForRefusal) =>
         {
-            rails::calls::end_call(state, id, Phase::RequestError, "");
+            rails::calls::end_call(state, id, Phase::NotDone, "");
             subjects::call_ended(state, id, End::Failed);
         }
         (Phase::Sent | Phase::Asking, Answer::NotSent | Answer::NoAnswer) => unanswered(state, id),
@@ -191,7 +191,7 @@ fn drop_undo_of(state: &mut State, id: CallId) {
             && call.original.as_ref().is_some_and(|original| original.call == id)
     });
     if let Some(undo) = undo.map(|call| call.id) {
-        rails::calls::end_call(state, undo, Phase::RequestError, "");
+        rails::calls::end_call(state, undo, Phase::NotDone, "");
         subjects::call_ended(state, undo, End::Failed);
         rails::calls::next_call(state, undo);
     }

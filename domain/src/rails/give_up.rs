@@ -22,7 +22,7 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
     let call = state.call(id).expect("the caller has found it");
     assert!(call.step.is_asked(), "only an authorization can be superseded");
     if matches!(call.phase, Phase::Queued | Phase::Ready) {
-        rails::calls::end_call(state, id, Phase::RequestError, "");
+        rails::calls::end_call(state, id, Phase::NotDone, "");
         subjects::call_ended(state, id, End::GivenUp);
         return;
     }

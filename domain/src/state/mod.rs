@@ -48,6 +48,7 @@ use crate::orders::Order;
 use crate::orders::OrderRows;
 use crate::orders::payment::Payment;
 use crate::products::ProductRows;
+use crate::products::national_goods::NationalGoods;
 use crate::products::{Product, ProductStatus, Terms};
 use crate::rails::RailRows;
 use crate::sms::Texts;
@@ -86,6 +87,7 @@ pub struct State {
     pub(crate) accounts: AccountRows,
     pub(crate) sps: SpRows,
     pub(crate) products: ProductRows,
+    pub(crate) national_products: NationalGoods,
     pub(crate) orders: OrderRows,
     pub(crate) rails: RailRows,
     pub(crate) bills: Bills,
@@ -145,6 +147,7 @@ impl State {
             accounts: AccountRows::default(),
             sps: SpRows::default(),
             products: ProductRows::default(),
+            national_products: NationalGoods::default(),
             orders: OrderRows::default(),
             rails: RailRows::default(),
             bills: Bills::default(),

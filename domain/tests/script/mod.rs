@@ -324,6 +324,7 @@ impl Stage {
             }),
             "policy" => self.policy_verb(words)?,
             "bill-policy" => self.bill_policy_verb(words)?,
+            "no-op" => Verb::NoOp,
             "acknowledge" => {
                 let effects = self.state.effects_from(EffectId(0)).map(|row| row.id).collect();
                 Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })

@@ -16,6 +16,7 @@ mod ca;
 pub mod caller;
 mod check;
 mod clearing;
+mod client_runtime;
 mod exit;
 mod group;
 mod init;
@@ -42,6 +43,7 @@ pub use arguments::{
     RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments,
 };
 pub use books::Books;
+pub use client_runtime::client_runtime;
 pub use exit::{Exit, Failure, told};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
 
@@ -88,14 +90,4 @@ pub fn exit_code(done: Result<(), Failure>, printer: &mut Printer) -> ExitCode {
             failure.exit.into()
         }
     }
-}
-
-/// A runtime for a subcommand that is no node: a client, a simulator, the demo's own part.
-pub fn client_runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(1)
-        .thread_name("mpss-client")
-        .enable_all()
-        .build()
-        .map_err(|error| Failure::start(format!("no threads for the runtime: {error}")))
 }

@@ -91,7 +91,6 @@ const MUST_BE_SEEN: &[&str] = &[
     "payment given up",
     "late payment",
     "late acceptance",
-    "not_yet",
     "cards loaded",
     "card duplicate",
     "card expired",

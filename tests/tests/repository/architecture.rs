@@ -22,8 +22,6 @@ const EXCEPTIONS: &[(&str, Limit, usize)] = &[
     ("mpss-channels", Limit::CycleFiles, 127),
     ("mpss-channels", Limit::Lines, 28_000),
     ("mpss-devtools", Limit::CycleFiles, 64),
-    ("mpss-domain", Limit::CycleFiles, 2),
-    ("mpss-node", Limit::CycleFiles, 20),
 ];
 
 /// The workspace crates that each crate may depend on, without the `mpss-` prefix. Dev-dependencies are not restricted.

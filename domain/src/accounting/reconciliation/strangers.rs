@@ -100,7 +100,7 @@ fn classify_call<'a>(state: &'a State, run: &Run, kind: LineKind, named: &'a Cal
         (Phase::Abandoned, Some(row)) if row.verdict == Verdict::Done && row.run != Some(run.id) => Class::RepeatedLine,
         // If the item was resolved differently meanwhile, the money is on none of the counterparty's accounts.
         (Phase::Abandoned, Some(row)) if !row.status.is_over() || row.is_booked() => return Stranger::Doubt(row),
-        (Phase::Declined(_) | Phase::RequestError, _) => Class::StatusDiffers,
+        (Phase::Declined(_) | Phase::NotDone, _) => Class::StatusDiffers,
         _ => Class::TheirsOnly,
     };
     Stranger::Plain(class, Some(AnyId::of(call.id)))

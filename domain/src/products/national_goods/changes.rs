@@ -9,13 +9,13 @@ impl State {
     /// Returns the number of the latest change; 0 before the first change, and always in a province.
     #[must_use]
     pub fn goods_changed(&self) -> u64 {
-        self.products.national.changes.last
+        self.national_products.changes.last
     }
 
     /// Returns up to `max` changes after number `after`, and the number of the last one (`after` if there are none).
     #[must_use]
     pub fn goods_changes_after(&self, after: u64, max: usize) -> (Vec<GoodsChange>, u64) {
-        let changes = &self.products.national.changes;
+        let changes = &self.national_products.changes;
         let mut upto = after;
         let rows = changes.by_number.iter_from(after.saturating_add(1)).take(max);
         let changes = rows.map(|(number, changed)| {
@@ -40,7 +40,7 @@ fn number_change(state: &mut State, changed: Changed) {
     if !state.province.is_national() {
         return;
     }
-    let changes = &mut state.products.national.changes;
+    let changes = &mut state.national_products.changes;
     changes.last += 1;
     if let Some(before) = changes.of.insert(changed, changes.last) {
         changes.by_number.remove(&before);

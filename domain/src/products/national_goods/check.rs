@@ -8,7 +8,7 @@ use crate::state::State;
 /// Checks that, at the national platform, changes and subjects map one to one and every SP and published product has a
 /// change; and that a province has no feed and copies only national products.
 pub(crate) fn check_national_goods(state: &State) -> Result<(), String> {
-    let (changes, copies) = (&state.products.national.changes, &state.products.national.copies);
+    let (changes, copies) = (&state.national_products.changes, &state.national_products.copies);
     for (number, changed) in changes.by_number.iter() {
         if changes.of.get(changed) != Some(number) || *number > changes.last {
             return Err(format!("change {number} of {} is not the newest of {changed:?}", changes.last));

@@ -35,18 +35,18 @@ impl State {
     /// Returns the number of the last change imported here, or 0 if there is none.
     #[must_use]
     pub fn national_goods_upto(&self) -> u64 {
-        self.products.national.copies.upto
+        self.national_products.copies.upto
     }
 
     /// Returns the copies of national products that are on sale, by id, each with its SP.
     pub fn national_goods(&self) -> impl Iterator<Item = (&NationalProduct, &NationalSp)> {
-        self.products.national.copies.on_sale()
+        self.national_products.copies.on_sale()
     }
 
     /// Returns what [`State::national_goods`] would return after importing `changes`, without importing them.
     #[must_use]
     pub fn national_goods_with(&self, changes: &[GoodsChange]) -> Vec<(NationalProduct, NationalSp)> {
-        let mut copies = self.products.national.copies.clone();
+        let mut copies = self.national_products.copies.clone();
         changes.iter().for_each(|change| copies.apply(change));
         copies.on_sale().map(|(product, sp)| (product.clone(), sp.clone())).collect()
     }
@@ -62,7 +62,7 @@ pub(crate) fn take_national_goods(state: &mut State, command: &TakeGoods) -> Res
     if state.province.is_national() {
         return Err(Refusal::WrongPlaceForScope);
     }
-    let known = state.products.national.copies.upto;
+    let known = state.national_products.copies.upto;
     let in_order = if command.anew { command.after == 0 } else { command.after <= known };
     if !in_order || command.upto < command.after || command.changes.len() > CHANGES_PER_TAKE_MAX {
         return Err(Refusal::GoodsChangesOutOfOrder);
@@ -73,7 +73,7 @@ pub(crate) fn take_national_goods(state: &mut State, command: &TakeGoods) -> Res
 
     // All checks have passed; nothing below may fail.
     state.entry.digest.feed(command);
-    let copies = &mut state.products.national.copies;
+    let copies = &mut state.national_products.copies;
     if command.anew {
         *copies = Copies::default();
     }
