@@ -2,11 +2,11 @@
 
 use rust_decimal::Decimal;
 
-/// The largest amount of a line, and the largest sum of a file: eighteen digits, as in ISO 20022. Several of them still
-/// add up within `i64`.
+/// Largest amount of a line and largest sum of a file, in fen: eighteen digits, as in ISO 20022. Several such values
+/// still add up within `i64`.
 pub(crate) const FEN_MAX: u64 = 999_999_999_999_999_999;
 
-/// A number of digits alone, up to [`FEN_MAX`].
+/// Parses a string of ASCII digits into a number up to [`FEN_MAX`].
 pub(crate) fn digits(text: &str) -> Option<u64> {
     let mut number = 0_u64;
     for byte in text.bytes() {

@@ -1,4 +1,4 @@
-//! The canonical reconciliation file, written and read (accounting 3.2).
+//! Writer and reader for the canonical reconciliation file (accounting 3.2).
 
 use std::io::Read;
 
@@ -13,7 +13,7 @@ use crate::{Fault, KINDS, Line, ReadError, Status, statement, time};
 
 const COLUMNS: [&str; 9] = ["line", "kind", "our_id", "their_id", "time", "amount_fen", "fee_fen", "status", "day"];
 
-/// Writes a canonical file: numbers its lines and ends it with their total.
+/// Writer for a canonical file. It numbers the lines and appends their total.
 #[derive(Debug)]
 pub struct CanonicalWriter {
     csv: Writer,
@@ -29,7 +29,7 @@ impl Default for CanonicalWriter {
 }
 
 impl CanonicalWriter {
-    /// Writes a line under the next number. One without a time gets the start of its day.
+    /// Writes a line with the next line number. A missing time defaults to the start of the line's day.
     pub fn line(&mut self, line: &Line<'_>) {
         self.lines += 1;
         self.sums.add(line);
@@ -61,7 +61,7 @@ impl CanonicalWriter {
     }
 }
 
-/// The plain sums over `done` lines.
+/// Sums over `done` lines, regardless of direction.
 #[derive(Debug, Clone, Copy, Default)]
 struct Sums {
     amount_fen: u64,
@@ -71,7 +71,7 @@ struct Sums {
 impl Sums {
     fn add(&mut self, line: &Line<'_>) {
         if line.status == Status::Done {
-            // No total that can be read is as large as a saturated sum.
+            // Saturating is safe: a saturated sum exceeds every total that can be parsed.
             self.amount_fen = self.amount_fen.saturating_add(line.amount_fen);
             self.fee_fen = self.fee_fen.saturating_add(line.fee_fen);
         }
@@ -105,7 +105,7 @@ pub(crate) fn read(file: &mut dyn Read, intake: &mut Intake<'_>) -> Result<(), R
             intake.fault(Fault::new(at, "", "LF and CRLF are mixed: this line ends otherwise than the header"))?;
         }
         if line.kind == "total" {
-            if intake.is_sound() {
+            if intake.is_valid() {
                 total(at, &line, sums).or_else(|fault| intake.fault(fault))?;
             }
             break (at, line.our_id.to_owned(), line.day);
@@ -115,18 +115,18 @@ pub(crate) fn read(file: &mut dyn Read, intake: &mut Intake<'_>) -> Result<(), R
             balances.note(at, &line).or_else(|fault| intake.fault(fault))?;
             continue;
         }
-        let nameless = custody && line.our_id.is_empty() && line.their_id.is_empty();
-        let place = nameless.then(|| statement::place(intake));
-        let line = Line { their_id: place.as_deref().unwrap_or(line.their_id), ..line };
-        let unreadable = meaningless(at, &line);
+        let has_no_id = custody && line.our_id.is_empty() && line.their_id.is_empty();
+        let fallback_id = has_no_id.then(|| statement::fallback_id(intake));
+        let line = Line { their_id: fallback_id.as_deref().unwrap_or(line.their_id), ..line };
+        let unreadable = semantic_fault(at, &line);
         balances.moved_fen += i128::from(statement::movement_fen(&line));
         intake.line(at, &Line { unreadable: unreadable.as_ref(), ..line })?;
     };
     if let Some(text) = lines.next()? {
         return Err(Fault::new(text.number, "", "nothing may stand behind the total line").into());
     }
-    if intake.is_sound() {
-        balances.add_up()?;
+    if intake.is_valid() {
+        balances.verify()?;
     }
     intake.summary.opening_fen = balances.opening.map(|(_, fen)| fen);
     intake.summary.closing_fen = balances.closing.map(|(_, fen)| fen);
@@ -144,13 +144,13 @@ fn header(line: &TextLine<'_>, fields: &mut Fields) -> Result<(), Fault> {
     }
 }
 
-/// The column `line`. After a gap it counts on from what it found, so that a check reports the gap once.
+/// Counter for the `line` column. After a gap it resumes from the number found, so that a check reports the gap once.
 #[derive(Default)]
 struct Numbering {
     last: u64,
 }
 
-/// The form of a line, column by column.
+/// Parses a line and validates the syntax of each column.
 fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Numbering) -> Result<Line<'a>, Fault> {
     let at = text.number;
     if text.bytes.is_empty() {
@@ -160,7 +160,7 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
     fields.split_ours(text, &COLUMNS)?;
     fields.one_for_each(at, &COLUMNS)?;
     let fields = &*fields;
-    let not = |column: usize, wanted: &str| Fault::not(at, COLUMNS[column], fields.get(column), wanted);
+    let not = |column: usize, expected_form: &str| Fault::not(at, COLUMNS[column], fields.get(column), expected_form);
     let word =
         |column: usize| Some(fields.get(column)).filter(|word| !word.is_empty()).ok_or_else(|| not(column, "a word"));
     let fen =
@@ -185,11 +185,12 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
     })
 }
 
-/// Events that have no id on either side.
+/// Line kinds that have no id on either side.
 const KINDS_WITHOUT_ID: [&str; 2] = ["pool_in", "pool_out"];
 
-/// What makes a well-formed line unreadable; that refuses nothing (accounting 3.4).
-fn meaningless(at: u64, line: &Line<'_>) -> Option<Fault> {
+/// Returns the reason why a well-formed line cannot be interpreted. Such a line does not reject the file (accounting
+/// 3.4).
+fn semantic_fault(at: u64, line: &Line<'_>) -> Option<Fault> {
     if !KINDS.contains(&line.kind) {
         Some(Fault::not(at, "kind", line.kind, "a kind of line"))
     } else if line.status == Status::Unknown {
@@ -202,11 +203,11 @@ fn meaningless(at: u64, line: &Line<'_>) -> Option<Fault> {
 }
 
 fn total(at: u64, line: &Line<'_>, sums: Sums) -> Result<(), Fault> {
-    for (column, said, sum) in
+    for (column, stated, sum) in
         [("amount_fen", line.amount_fen, sums.amount_fen), ("fee_fen", line.fee_fen, sums.fee_fen)]
     {
-        if said != sum {
-            return Err(Fault::new(at, column, format!("the total says {said}, the done lines add up to {sum}")));
+        if stated != sum {
+            return Err(Fault::new(at, column, format!("the total says {stated}, the done lines add up to {sum}")));
         }
     }
     if line.status != Status::Done {
@@ -215,7 +216,7 @@ fn total(at: u64, line: &Line<'_>, sums: Sums) -> Result<(), Fault> {
     Ok(())
 }
 
-/// The balances of the custody account, each with its line (accounting 5.7).
+/// Opening and closing balance of the custody account, each with its line number (accounting 5.7).
 #[derive(Default)]
 struct Balances {
     opening: Option<(u64, i64)>,
@@ -235,7 +236,7 @@ impl Balances {
         }
     }
 
-    fn add_up(&self) -> Result<(), Fault> {
+    fn verify(&self) -> Result<(), Fault> {
         let (Some((_, opening_fen)), Some((at, closing_fen))) = (self.opening, self.closing) else { return Ok(()) };
         statement::closes(i128::from(opening_fen) + self.moved_fen, closing_fen, at, "amount_fen")
     }

@@ -1,52 +1,52 @@
-//! Errors: what is wrong with a file, a layout or a thing to be written, and where.
+//! Errors for invalid files, invalid layouts and values that cannot be written.
 
 use std::{fmt, io};
 
-/// Characters of somebody else's text that a reason repeats at most.
+/// Maximum number of input characters quoted in an error.
 const SHOWN_CHARS_MAX: usize = 40;
 
-/// A place in a file, and what is wrong there.
+/// An error in a file, with its position.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, thiserror::Error)]
 pub struct Fault {
-    /// The line as an editor counts it, so a header is line 1; 0 for the file as a whole.
+    /// One-based line number, counting the header; 0 for the file as a whole.
     pub line: u64,
-    /// The name of the column, field or element; empty for the line as a whole.
+    /// Name of the column, field or element; empty for the line as a whole.
     pub column: String,
-    /// What is wrong, for a person.
+    /// Human-readable description of the error.
     pub reason: String,
 }
 
-/// Why a file is not taken (accounting 3.4).
+/// Reason why a file is not imported (accounting 3.4).
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// `file_incomplete`, with the first place that is wrong. It goes before [`Self::NotThisOne`] (accounting 8.1).
+    /// `file_incomplete`, with the first error found. Takes precedence over [`Self::NotThisOne`] (accounting 8.1).
     #[error("the file is incomplete: {0}")]
     Incomplete(Fault),
-    /// `file_not_this_one`: a sound file of another day or counterparty.
+    /// `file_not_this_one`: a valid file for a different day or counterparty.
     #[error("the file is another one: {0}")]
     NotThisOne(Fault),
-    /// The reader failed. That says nothing about the file, which may be read again.
+    /// An I/O error. The file itself may be valid, so the read can be retried.
     #[error("the file could not be read: {0}")]
     Io(#[source] io::Error),
 }
 
-/// Why a text is no layout.
+/// An error in a layout definition.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct LayoutError {
-    /// The key, such as `table.kinds[1].kind`; `.` for the text as a whole.
+    /// The invalid key, such as `table.kinds[1].kind`; `.` for the document as a whole.
     pub key: String,
-    /// What is wrong with it.
+    /// Description of the error.
     pub reason: String,
 }
 
-/// A value that a bank's format has no room for. The reason never repeats it: it may be an account's number.
+/// A value that does not fit a bank's format. The reason never quotes the value, which may be an account number.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {reason}")]
 pub struct Unwritable {
-    /// Which value.
+    /// Name of the field.
     pub field: &'static str,
-    /// What the format asks of it.
+    /// The requirement that the value violates.
     pub reason: String,
 }
 
@@ -55,7 +55,7 @@ impl Fault {
         Self { line, column: column.into(), reason: reason.into() }
     }
 
-    /// A field that holds `found` where `wanted` belongs.
+    /// Creates the error "`found` is not `wanted`".
     pub(crate) fn not(line: u64, column: impl Into<String>, found: &str, wanted: impl fmt::Display) -> Self {
         let shown: String = found.chars().take(SHOWN_CHARS_MAX).collect();
         Self::new(line, column, format!("{shown:?} is not {wanted}"))
@@ -80,7 +80,7 @@ impl From<Fault> for ReadError {
 }
 
 impl From<io::Error> for ReadError {
-    /// Readers of this crate send a [`Fault`] through libraries inside an `io::Error`; here it comes out again.
+    /// Unwraps a [`Fault`] that a reader of this crate passed through a library inside an `io::Error`.
     fn from(error: io::Error) -> Self {
         error.downcast::<Fault>().map_or_else(Self::Io, Self::Incomplete)
     }
@@ -93,7 +93,7 @@ impl LayoutError {
 }
 
 impl Unwritable {
-    /// Passes a text of 1 to `chars_max` characters without control characters.
+    /// Checks that `text` is not blank and has at most `chars_max` characters, none of them control characters.
     pub(crate) fn unless_fits(field: &'static str, text: &str, chars_max: usize) -> Result<(), Self> {
         if text.trim().is_empty() || text.chars().count() > chars_max || text.contains(char::is_control) {
             return Err(Self { field, reason: format!("must be 1 to {chars_max} printable characters") });

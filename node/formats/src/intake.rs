@@ -1,64 +1,64 @@
-//! Where the reader of every format puts what it finds: lines are counted and summed, and a fault either ends the reading
-//! or, in a check, is noted.
+//! Common sink for the readers of all formats. It counts and sums lines; a fault aborts the read or, in check mode, is
+//! recorded.
 
 use mpss_domain::BusinessDay;
 
 use crate::amount::FEN_MAX;
 use crate::{Fault, Line, ReadError, Status};
 
-/// Faults that a check lists at most (accounting 3.4).
+/// Maximum number of faults that a check lists (accounting 3.4).
 const LISTED_MAX: usize = 100;
 
-/// Whose file it should be.
+/// The counterparty, day and opening balance that a file must match.
 #[derive(Debug, Clone, Copy)]
 pub struct Expected<'a> {
-    /// Such as `bank` or `sp:S…`. Only a canonical file names it.
+    /// The counterparty, such as `bank` or `sp:S…`. Only canonical files state it.
     pub counterparty: &'a str,
     /// The accounting day.
     pub day: BusinessDay,
-    /// The closing balance of the statement before, which this one's opening balance must equal (accounting 5.7).
+    /// Closing balance of the previous statement in fen, which the opening balance must equal (accounting 5.7).
     pub last_closing_fen: Option<i64>,
 }
 
-/// How much of a file is read before it is refused (accounting 8.2).
+/// Size limits beyond which a file is rejected (accounting 8.2).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// Bytes of the file, and of each file in a ZIP archive when unpacked.
+    /// Maximum size in bytes of the file, and of each unpacked file in a ZIP archive.
     pub file_bytes_max: u64,
-    /// Bytes of a line without its end, or of one tag or text in XML.
+    /// Maximum size in bytes of a line without its terminator, or of one XML tag or text node.
     pub line_bytes_max: usize,
 }
 
 impl Default for Bounds {
-    /// 1 GiB and 64 KiB.
+    /// Returns limits of 1 GiB per file and 64 KiB per line.
     fn default() -> Self {
         Self { file_bytes_max: 1 << 30, line_bytes_max: 64 << 10 }
     }
 }
 
-/// What a file holds, in figures.
+/// Counts and sums of a file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Summary {
-    /// Lines handed over: no header, total or balance, and no pair that dropped out.
+    /// Number of lines emitted, excluding the header, totals, balances and cancelled pairs.
     pub lines: u64,
-    /// How many of them are unreadable.
+    /// Number of emitted lines that are unreadable.
     pub unreadable: u64,
-    /// The plain sum of their amounts over `done` lines, whatever the kind.
+    /// Sum of the amounts of `done` lines in fen, regardless of kind.
     pub sum_fen: u64,
-    /// The same of their fees.
+    /// Sum of the fees of `done` lines in fen.
     pub fee_fen: u64,
-    /// Of a statement: the balance before its entries, positive when the account holds money.
+    /// Opening balance of a bank statement in fen; positive if the account is in credit.
     pub opening_fen: Option<i64>,
-    /// The balance after them.
+    /// Closing balance of a bank statement in fen.
     pub closing_fen: Option<i64>,
 }
 
-/// What a check has noted.
+/// Faults collected in check mode.
 #[derive(Default)]
 pub(crate) struct Notes {
     pub(crate) listed: Vec<Fault>,
     pub(crate) count: u64,
-    /// The first fault that refuses the file.
+    /// The first fault that rejects the file.
     pub(crate) refusal: Option<Fault>,
 }
 
@@ -75,10 +75,10 @@ pub(crate) struct Intake<'a> {
     pub(crate) expected: Expected<'a>,
     pub(crate) bounds: Bounds,
     pub(crate) summary: Summary,
-    /// There in a check only.
+    /// Present only in check mode.
     pub(crate) notes: Option<Notes>,
     each: &'a mut dyn FnMut(&Line<'_>),
-    /// Amounts and fees of all lines, whatever their status.
+    /// Sum of the amounts and fees of all lines in fen, regardless of status.
     volume_fen: u64,
 }
 
@@ -87,7 +87,7 @@ impl<'a> Intake<'a> {
         Self { expected, bounds, summary: Summary::default(), notes: None, each, volume_fen: 0 }
     }
 
-    /// Hands over a line that stands at line `at` of the file.
+    /// Emits a line found at line number `at` of the file.
     pub(crate) fn line(&mut self, at: u64, line: &Line<'_>) -> Result<(), ReadError> {
         self.volume_fen = self.volume_fen.saturating_add(line.amount_fen).saturating_add(line.fee_fen);
         if self.volume_fen > FEN_MAX {
@@ -108,7 +108,7 @@ impl<'a> Intake<'a> {
         Ok(())
     }
 
-    /// A fault that refuses the file, but after which a check can go on.
+    /// Reports a fault that rejects the file. In check mode, records it and lets reading continue.
     pub(crate) fn fault(&mut self, fault: Fault) -> Result<(), ReadError> {
         let Some(notes) = &mut self.notes else { return Err(fault.into()) };
         notes.list(&fault);
@@ -116,13 +116,14 @@ impl<'a> Intake<'a> {
         Ok(())
     }
 
-    /// Whether nothing was refused so far. After a line that could not be read, sums are bound to differ, and saying so
-    /// would only mislead.
-    pub(crate) fn is_sound(&self) -> bool {
+    /// Returns `true` if no fault has rejected the file so far. After an unparsable line the sums necessarily differ,
+    /// and reporting that would mislead.
+    pub(crate) fn is_valid(&self) -> bool {
         self.notes.as_ref().is_none_or(|notes| notes.refusal.is_none())
     }
 
-    /// Ends a file whose own day stands at `line` and `column`. A statement of the right day must also follow the last one.
+    /// Checks the file's day, stated at `line` and `column`, and then that a statement's opening balance continues the
+    /// previous statement.
     pub(crate) fn of_day(&mut self, day: BusinessDay, line: u64, column: &str) -> Result<(), ReadError> {
         if day != self.expected.day {
             let reason = format!("the file is of {day}, not of {}", self.expected.day);

@@ -1,4 +1,4 @@
-//! Layouts: a counterparty's file format as data (accounting 3.3).
+//! Layouts: declarative descriptions of counterparty file formats (accounting 3.3).
 
 use serde::Deserialize;
 
@@ -6,7 +6,7 @@ use crate::LayoutError;
 use crate::table::Table;
 use crate::text_lines::Encoding;
 
-/// How a counterparty's file is read. `docs/LAYOUTS.md` explains the keys.
+/// Description of a counterparty's file format. `docs/LAYOUTS.md` explains the keys.
 #[derive(Debug, Clone)]
 pub struct Layout {
     pub(crate) format: Format,
@@ -25,7 +25,7 @@ macro_rules! built_in {
 }
 
 impl Layout {
-    /// Name and text of the layouts that come with the program.
+    /// Name and TOML source of each built-in layout.
     pub const BUILT_IN: &[(&str, &str)] = built_in![
         "canonical",
         "unionpay_com",
@@ -37,33 +37,33 @@ impl Layout {
         "mt940"
     ];
 
-    /// The canonical CSV (accounting 3.2), for a counterparty without a format of its own.
+    /// Returns the canonical CSV layout (accounting 3.2), for counterparties without a format of their own.
     #[must_use]
     pub const fn canonical() -> Self {
         Self { format: Format::Canonical }
     }
 
-    /// The built-in layout of this name.
+    /// Returns the built-in layout called `name`, if any.
     #[must_use]
     pub fn built_in(name: &str) -> Option<Self> {
         let (_, text) = Self::BUILT_IN.iter().find(|(known, _)| *known == name)?;
         Some(Self::parse(text).expect("a test reads a golden file with each built-in layout"))
     }
 
-    /// Reads a layout from TOML.
+    /// Parses a layout from TOML.
     ///
     /// # Errors
-    /// The first key that is unknown, missing, or does not fit the others.
+    /// Names the first key that is unknown, missing or inconsistent with the others.
     pub fn parse(toml: &str) -> Result<Self, LayoutError> {
         let document = toml::Deserializer::parse(toml).map_err(|error| LayoutError::new(".", error.to_string()))?;
-        let Written { format, currency, encoding, table } = serde_path_to_error::deserialize(document)
+        let RawLayout { format, currency, encoding, table } = serde_path_to_error::deserialize(document)
             .map_err(|error| LayoutError::new(error.path().to_string(), error.inner().message()))?;
-        let idle = [
+        let unused = [
             ("table", table.is_some() && format != Name::Table),
             ("currency", currency.is_some() && !matches!(format, Name::Camt053 | Name::Mt940)),
             ("encoding", encoding.is_some() && !matches!(format, Name::Table | Name::Mt940)),
         ];
-        if let Some((key, _)) = idle.into_iter().find(|(_, idle)| *idle) {
+        if let Some((key, _)) = unused.into_iter().find(|(_, unused)| *unused) {
             return Err(LayoutError::new(key, "has no meaning in this format"));
         }
         let (currency, encoding) = (currency.unwrap_or_else(|| "CNY".to_owned()), encoding.unwrap_or_default());
@@ -87,7 +87,7 @@ impl Layout {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct RawLayout {
     format: Name,
     currency: Option<String>,
     encoding: Option<Encoding>,

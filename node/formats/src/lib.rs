@@ -1,4 +1,4 @@
-//! Counterparties' files: reconciliation files, bank statements, payout instructions and CDR receipts.
+//! Counterparty file formats: reconciliation files, bank statements, payout instructions and CDR receipts.
 //!
 //! ```text
 //! file ─ Layout ─┬─ canonical CSV ──────────────┐
@@ -6,8 +6,8 @@
 //!                └─ camt.053, MT940 ────────────┘
 //! ```
 //!
-//! The crate knows form only. It never decides what a line means for the books, and has no clock, disk or thread: the
-//! same bytes give the same lines on every replica. `docs/LAYOUTS.md` describes the formats.
+//! The crate handles syntax only and never decides how a line affects the ledger. It uses no clock, disk or thread, so
+//! the same bytes yield the same lines on every replica. `docs/LAYOUTS.md` describes the formats.
 
 pub mod amount;
 mod canonical;

@@ -1,10 +1,10 @@
-//! A line of a reconciliation file in canonical form, whatever its layout was (accounting 3.2).
+//! A reconciliation file line in canonical form, independent of the file's layout (accounting 3.2).
 
 use mpss_domain::{BusinessDay, LogTime};
 
 use crate::Fault;
 
-/// The kinds a line may have. Amounts are never negative: the kind gives the direction.
+/// The valid line kinds. Amounts are never negative: the kind determines the direction.
 pub const KINDS: &[&str] = &[
     "sale",
     "reversal",
@@ -28,49 +28,49 @@ pub const KINDS: &[&str] = &[
     "expected_in",
 ];
 
-/// One thing that a counterparty has in its books.
+/// One transaction as recorded by a counterparty.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Line<'a> {
-    /// The column `line` of a canonical file; in other layouts 1, 2, 3 … as the lines are handed over.
+    /// The `line` column of a canonical file; in other layouts, the one-based position among the emitted lines.
     pub number: u64,
     /// One of [`KINDS`], unless the line is unreadable.
     pub kind: &'a str,
-    /// What we call it; empty when the file does not say.
+    /// The platform's transaction id; empty if the file has none.
     pub our_id: &'a str,
-    /// What they call it; empty when the file does not say.
+    /// The counterparty's transaction id; empty if the file has none.
     pub their_id: &'a str,
-    /// When it happened, where the file has more than a date.
+    /// Transaction time, if the file gives more than a date.
     pub time: Option<LogTime>,
-    /// The amount. The sum over all lines of a file fits `i64`.
+    /// Amount in fen. The sum over all lines of a file fits in `i64`.
     pub amount_fen: u64,
-    /// The fee, likewise.
+    /// Fee in fen. The sum over all lines of a file fits in `i64`.
     pub fee_fen: u64,
-    /// Whether it happened.
+    /// Outcome of the transaction.
     pub status: Status,
-    /// The day they count it to, which need not be the file's.
+    /// The counterparty's accounting day for the transaction, which may differ from the file's day.
     pub day: BusinessDay,
-    /// Of a bank statement: the other side's name and the remittance text.
+    /// In a bank statement, the other party's name and the remittance information.
     pub party: &'a str,
-    /// Set when the line is well-formed but a word in it means nothing here, or it has no id at all.
+    /// Set if the line is well-formed but has an unknown kind or status, or no id at all.
     pub unreadable: Option<&'a Fault>,
 }
 
-/// Whether a line happened.
+/// Outcome of a transaction according to the counterparty.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Status {
-    /// It did. Only these lines count in sums.
+    /// Succeeded. Only these lines count in sums.
     #[default]
     Done,
-    /// It did not; on a bank statement: it came back.
+    /// Failed; in a bank statement, returned.
     Failed,
-    /// They do not know yet.
+    /// Still pending at the counterparty.
     Open,
-    /// A word that means nothing here; the line is unreadable.
+    /// An unrecognized status, which makes the line unreadable.
     Unknown,
 }
 
 impl Status {
-    /// The word in files.
+    /// Returns the status as written in files.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -81,7 +81,7 @@ impl Status {
         }
     }
 
-    /// The status that `done`, `failed` or `open` stands for.
+    /// Parses `done`, `failed` or `open`.
     #[must_use]
     pub fn from_word(word: &str) -> Option<Self> {
         [Self::Done, Self::Failed, Self::Open].into_iter().find(|status| status.word() == word)

@@ -1,7 +1,7 @@
-//! Payout instructions 出款指令 to the custody bank: ISO 20022 `pain.001.001.09`, or plain CSV (accounting 5.6).
+//! Payout instructions (出款指令) to the custody bank: ISO 20022 `pain.001.001.09` or plain CSV (accounting 5.6).
 //!
-//! The same batch gives the same bytes for ever, since their SHA-256 stands in the log. Nothing here is `Debug`: account
-//! numbers must not reach a log.
+//! The output for a batch must never change, because its SHA-256 is recorded in the replicated log. No type here
+//! implements `Debug`, which keeps account numbers out of log messages.
 
 use mpss_domain::{BusinessDay, LogTime};
 
@@ -13,52 +13,53 @@ use crate::{Unwritable, china_time};
 /// A bank account.
 #[derive(Clone, Copy)]
 pub struct Account<'a> {
-    /// Its holder; up to 140 characters.
+    /// Account holder, up to 140 characters.
     pub name: &'a str,
-    /// The bank's name or code; up to 140 characters.
+    /// Bank name or code, up to 140 characters.
     pub bank: &'a str,
-    /// Its number; up to 34 characters.
+    /// Account number, up to 34 characters.
     pub number: &'a str,
 }
 
 /// One credit transfer.
 #[derive(Clone, Copy)]
 pub struct Payout<'a> {
-    /// Who is paid.
+    /// The payee's account.
     pub to: Account<'a>,
-    /// How much.
+    /// Amount in fen.
     pub amount_fen: u64,
-    /// The payout reference, which comes back on the statement (accounting 5.6).
+    /// Payout reference, which the bank repeats in its statement (accounting 5.6).
     pub reference: &'a str,
-    /// What the payee reads.
+    /// Remittance information shown to the payee.
     pub note: &'a str,
 }
 
 /// The payouts of one file.
 #[derive(Clone, Copy)]
 pub struct Batch<'a> {
-    /// `I…`; the bank tells a repeated file by it.
+    /// Instruction id (`I…`), by which the bank detects a duplicate file.
     pub id: &'a str,
-    /// When it was instructed.
+    /// Creation time of the instruction.
     pub made_at: LogTime,
-    /// When the bank is to pay.
+    /// Requested execution date.
     pub pay_on: BusinessDay,
     /// The custody account.
     pub from: Account<'a>,
-    /// At least one.
+    /// The payouts; at least one.
     pub payouts: &'a [Payout<'a>],
 }
 
-/// The batch as `pain.001.001.09`.
+/// Serializes the batch as `pain.001.001.09`.
 ///
 /// # Errors
-/// What the schema would refuse: no payout, or a name, number, id or reference that is empty or too long.
+/// Fails if the schema would reject the document: there is no payout, the sum exceeds 18 digits, or a name, number, id
+/// or reference is empty or too long.
 pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
     Unwritable::unless_fits("id", batch.id, 35)?;
-    fits(&batch.from)?;
+    validate_account(&batch.from)?;
     let mut sum_fen = 0_u64;
     for payout in batch.payouts {
-        fits(&payout.to)?;
+        validate_account(&payout.to)?;
         Unwritable::unless_fits("reference", payout.reference, 35)?;
         sum_fen = sum_fen.saturating_add(payout.amount_fen);
     }
@@ -79,7 +80,7 @@ pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
         xml.element("PmtInf", |xml| {
             xml.leaf("PmtInfId", batch.id);
             xml.leaf("PmtMtd", "TRF");
-            // Each payout is to have an entry of its own on the statement.
+            // Request a separate statement entry for each payout.
             xml.leaf("BtchBookg", "false");
             totals(xml);
             xml.leaf("ReqdExctnDt/Dt", &batch.pay_on.to_string());
@@ -93,7 +94,7 @@ pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
     }))
 }
 
-/// The batch as CSV with the columns `name`, `bank`, `account`, `amount_fen`, `reference` and `note`.
+/// Serializes the batch as CSV with the columns `name`, `bank`, `account`, `amount_fen`, `reference` and `note`.
 #[must_use]
 pub fn csv(batch: &Batch<'_>) -> Vec<u8> {
     let mut csv = Writer::new(&["name", "bank", "account", "amount_fen", "reference", "note"]);
@@ -104,7 +105,7 @@ pub fn csv(batch: &Batch<'_>) -> Vec<u8> {
     csv.take()
 }
 
-fn fits(account: &Account<'_>) -> Result<(), Unwritable> {
+fn validate_account(account: &Account<'_>) -> Result<(), Unwritable> {
     Unwritable::unless_fits("name", account.name, 140)?;
     Unwritable::unless_fits("bank", account.bank, 140)?;
     Unwritable::unless_fits("number", account.number, 34)
@@ -116,6 +117,6 @@ fn transfer(xml: &mut Xml, payout: &Payout<'_>) {
     xml.leaf("CdtrAgt/FinInstnId/Nm", payout.to.bank);
     xml.leaf("Cdtr/Nm", payout.to.name);
     xml.leaf("CdtrAcct/Id/Othr/Id", payout.to.number);
-    // Some banks give back the remittance text only, so the reference stands there too.
+    // Some banks report only the remittance information, so it repeats the reference.
     xml.free_text("RmtInf/Ustrd", format!("{} {}", payout.reference, payout.note).trim_end());
 }

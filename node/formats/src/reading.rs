@@ -1,4 +1,4 @@
-//! Reading and checking a counterparty's file, in any layout (accounting 3.4).
+//! Entry points for reading and checking a counterparty's file in any layout (accounting 3.4).
 
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -6,25 +6,25 @@ use crate::intake::{Intake, Notes};
 use crate::layout::Format;
 use crate::{Bounds, Expected, Fault, Layout, Line, ReadError, Summary, canonical, statement, table};
 
-/// What a file would give if it were taken (accounting 3.4).
+/// Result of a dry-run import (accounting 3.4).
 #[derive(Debug)]
 pub struct Checked {
-    /// The lines that can be read.
+    /// Summary of the lines that could be parsed.
     pub summary: Summary,
-    /// The first hundred places that can not: those that refuse the file, and unknown words, which do not.
+    /// The first 100 faults, both those that reject the file and unknown values, which do not.
     pub unreadable: Vec<Fault>,
-    /// How many there are in all.
+    /// Total number of faults.
     pub faults: u64,
-    /// What [`read`] would refuse the file with; never [`ReadError::Io`].
+    /// The error that [`read`] would return; never [`ReadError::Io`].
     pub refusal: Option<ReadError>,
 }
 
-/// Streams a file from its start and calls `each` with every line. Memory does not grow with the file.
+/// Streams a file from its start and calls `each` with every line. Memory use does not grow with the file.
 ///
-/// Lines come before the file is known to be whole: keep nothing of them unless the result is `Ok`.
+/// Lines are emitted before the file is fully validated: discard them unless the result is `Ok`.
 ///
 /// # Errors
-/// See [`ReadError`].
+/// A [`ReadError`] if the file is malformed, is for another day or counterparty, or cannot be read.
 pub fn read(
     layout: &Layout,
     mut file: impl Read + Seek,
@@ -37,10 +37,10 @@ pub fn read(
     Ok(intake.summary)
 }
 
-/// Reads a file as [`read`] does, but goes on after a fault wherever the format allows it.
+/// Reads a file like [`read`], but continues after a fault where the format allows it.
 ///
 /// # Errors
-/// Only those of `file` itself.
+/// Only I/O errors from `file`.
 pub fn check(
     layout: &Layout,
     mut file: impl Read + Seek,

@@ -1,4 +1,4 @@
-//! Billing's receipt 回执 for a CDR file (accounting 1.6).
+//! The billing system's receipt (回执) for a CDR file (accounting 1.6).
 //!
 //! ```text
 //! H|MPSS-CDR-RECEIPT|1|44|57|<SHA-256 of the whole file>|<accepted>|<rejected>
@@ -12,37 +12,37 @@ use crate::Fault;
 use crate::amount::digits;
 use crate::text_lines::Encoding;
 
-/// What billing says of one file. Whether it fits that file is for the caller to see.
+/// The billing system's result for one CDR file. The caller must verify that it matches that file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Receipt {
-    /// The province's two digits.
+    /// Two-digit province code.
     pub province: u8,
-    /// The number of the CDR file.
+    /// Sequence number of the CDR file.
     pub file_number: u64,
     /// SHA-256 of the whole CDR file.
     pub sha256: [u8; 32],
-    /// How many records were accepted.
+    /// Number of accepted records.
     pub accepted: u64,
-    /// The others, in the receipt's order.
+    /// Rejected records, in the receipt's order.
     pub rejected: Vec<Rejected>,
 }
 
-/// A record that billing did not take.
+/// A record that the billing system rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rejected {
     /// The record's number.
     pub cdr_number: u64,
-    /// Billing's code for the reason.
+    /// The billing system's reason code.
     pub code: String,
-    /// Its words for it. They may hold `|`.
+    /// Description of the reason. May contain `|`.
     pub text: String,
 }
 
 impl Receipt {
-    /// Reads a receipt in UTF-8, with LF or CRLF.
+    /// Parses a UTF-8 receipt with LF or CRLF line endings.
     ///
     /// # Errors
-    /// The first place that is out of form, a count that is not that of the `R` lines, or a record named twice.
+    /// The first syntax error, a count that differs from the number of `R` lines, or a record listed twice.
     pub fn parse(bytes: &[u8]) -> Result<Self, Fault> {
         let text = std::str::from_utf8(bytes).map_err(|error| {
             let before = bytes[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count();
@@ -50,21 +50,21 @@ impl Receipt {
         })?;
         let mut lines = (1_u64..).zip(text.strip_prefix('\u{feff}').unwrap_or(text).lines());
         let (mut receipt, announced) = header(lines.next().map_or("", |(_, line)| line))?;
-        let mut named = BTreeSet::new();
+        let mut listed = BTreeSet::new();
         while let Some((at, line)) = lines.next() {
             match line.splitn(4, '|').collect::<Vec<_>>()[..] {
                 ["R", cdr_number, code, text] => {
                     let cdr_number = number(at, "cdr_number", cdr_number)?;
-                    if !named.insert(cdr_number) {
+                    if !listed.insert(cdr_number) {
                         return Err(Fault::new(at, "cdr_number", format!("record {cdr_number} is rejected twice")));
                     }
                     receipt.rejected.push(Rejected { cdr_number, code: code.to_owned(), text: text.to_owned() });
                 }
                 ["T", count] => {
-                    let found = named.len() as u64;
-                    for (at, said) in [(1, announced), (at, number(at, "rejected", count)?)] {
-                        if said != found {
-                            return Err(Fault::new(at, "rejected", format!("it says {said}, but {found} are listed")));
+                    let found = listed.len() as u64;
+                    for (at, stated) in [(1, announced), (at, number(at, "rejected", count)?)] {
+                        if stated != found {
+                            return Err(Fault::new(at, "rejected", format!("it says {stated}, but {found} are listed")));
                         }
                     }
                     return match lines.next() {
@@ -75,10 +75,10 @@ impl Receipt {
                 _ => return Err(Fault::not(at, "", line, "R|number|code|text or T|count")),
             }
         }
-        Err(Fault::new(named.len() as u64 + 2, "", "the receipt ends without its trailer"))
+        Err(Fault::new(listed.len() as u64 + 2, "", "the receipt ends without its trailer"))
     }
 
-    /// The receipt as a file. A control character, and `|` in a code, is written as a space.
+    /// Serializes the receipt. Control characters, and `|` in a code, are written as spaces.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let Self { province, file_number, sha256, accepted, rejected } = self;
@@ -93,7 +93,7 @@ impl Receipt {
     }
 }
 
-/// The receipt without its records, and how many of them it announces.
+/// Parses the header into a receipt without records and the declared number of rejected records.
 fn header(line: &str) -> Result<(Receipt, u64), Fault> {
     let ["H", "MPSS-CDR-RECEIPT", version, province, file_number, hash, accepted, rejected] =
         line.splitn(9, '|').collect::<Vec<_>>()[..]

@@ -1,4 +1,4 @@
-//! The lines of a text file, one at a time and within bounds (accounting 8.2).
+//! Line reader for text files, with size limits (accounting 8.2).
 
 use std::borrow::Cow;
 use std::io::{BufRead, BufReader, Read};
@@ -7,13 +7,13 @@ use crate::{Bounds, Fault, ReadError};
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// How a text is stored.
+/// Character encoding of a file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize)]
 pub(crate) enum Encoding {
     #[default]
     #[serde(rename = "utf-8")]
     Utf8,
-    /// Read as GB 18030, which contains it.
+    /// Decoded as GB 18030, a superset of GBK.
     #[serde(rename = "gbk", alias = "gb18030")]
     Gbk,
 }
@@ -31,18 +31,18 @@ impl Encoding {
     }
 }
 
-/// How a line ends.
+/// Line terminator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Ending {
     Lf,
     CrLf,
-    /// With the file.
+    /// The file ends without a terminator.
     Missing,
 }
 
-/// A line without its end.
+/// A line without its terminator.
 pub(crate) struct TextLine<'a> {
-    /// From 1.
+    /// One-based line number.
     pub(crate) number: u64,
     pub(crate) bytes: &'a [u8],
     pub(crate) ending: Ending,
@@ -62,13 +62,13 @@ impl<'a> TextLines<'a> {
         Self { file: BufReader::with_capacity(64 << 10, file), bounds, line: Vec::new(), bytes: 0, count: 0 }
     }
 
-    /// The next line; the first one without a byte order mark. After an error nothing more can be read.
+    /// Returns the next line, stripping a byte order mark from the first. Must not be called again after an error.
     pub(crate) fn next(&mut self) -> Result<Option<TextLine<'_>>, ReadError> {
         let Bounds { file_bytes_max, line_bytes_max } = self.bounds;
         self.line.clear();
-        // Room for the longest line with a byte order mark and CRLF, and no more: a longer one is never held.
-        let room = (line_bytes_max as u64).saturating_add(5);
-        let read = (&mut self.file).take(room).read_until(b'\n', &mut self.line)?;
+        // Read at most the longest line plus a byte order mark and CRLF, so a longer line is never buffered.
+        let limit = (line_bytes_max as u64).saturating_add(5);
+        let read = (&mut self.file).take(limit).read_until(b'\n', &mut self.line)?;
         if read == 0 {
             return Ok(None);
         }

@@ -1,4 +1,4 @@
-//! Dates and times as files write them.
+//! Parsing and formatting of dates and times in files.
 
 use std::fmt;
 
@@ -6,10 +6,10 @@ use mpss_domain::{BusinessDay, LogTime};
 
 use crate::amount::digits;
 
-/// China's offset from UTC, all year.
+/// China's offset from UTC in seconds; there is no daylight saving time.
 pub(crate) const CHINA_OFFSET_S: i64 = 8 * 3_600;
 
-/// A time as our files have it: `2026-11-23T15:42:10+08:00`. Milliseconds are cut off.
+/// Formats a time as in the platform's files: `2026-11-23T15:42:10+08:00`. Milliseconds are truncated.
 #[must_use]
 pub fn china_time(time: LogTime) -> impl fmt::Display {
     fmt::from_fn(move |f| {
@@ -18,7 +18,7 @@ pub fn china_time(time: LogTime) -> impl fmt::Display {
     })
 }
 
-/// An RFC 3339 time. One without an offset is taken to have `offset_s`, or refused when that is `None`.
+/// Parses an RFC 3339 time. A missing offset defaults to `offset_s`, and is an error if that is `None`.
 pub(crate) fn rfc3339(text: &str, offset_s: Option<i64>) -> Option<LogTime> {
     let &[b'T', _, _, b':', _, _, b':', _, _] = text.as_bytes().get(10..19)? else { return None };
     let part = |from: usize| digits(text.get(from..from + 2)?);
@@ -32,7 +32,7 @@ pub(crate) fn rfc3339(text: &str, offset_s: Option<i64>) -> Option<LogTime> {
     let offset_s = match rest.as_bytes() {
         [] => offset_s?,
         [b'Z'] => 0,
-        // The basic form, `+0800`, is that of our CDRs.
+        // The platform's CDRs use the basic form, `+0800`.
         [sign @ (b'+' | b'-'), _, _, b':', _, _] | [sign @ (b'+' | b'-'), _, _, _, _] => {
             let hours = digits(rest.get(1..3)?).filter(|hours| *hours < 24)?;
             let minutes = digits(rest.get(rest.len() - 2..)?).filter(|minutes| *minutes < 60)?;
@@ -43,8 +43,8 @@ pub(crate) fn rfc3339(text: &str, offset_s: Option<i64>) -> Option<LogTime> {
     Some(moment(text.get(..10)?.parse().ok()?, [part(11)?, part(14)?, part(17)?], offset_s)?.plus_ms(ms))
 }
 
-/// Reads China time by a pattern of `Y`, `M`, `D`, `h`, `m` and `s`, one letter a digit; other characters stand for
-/// themselves. Without a year it is the date nearest to `around`. Also gives what follows in the text.
+/// Parses a China time and returns it with the remaining text. In `pattern`, each `Y`, `M`, `D`, `h`, `m` and `s`
+/// matches one digit and other characters are literals. Without a year, picks the date nearest to `around`.
 pub(crate) fn by_pattern<'a>(text: &'a str, pattern: &str, around: BusinessDay) -> Option<(LogTime, &'a str)> {
     let mut parts = [0_u64; 6];
     let mut rest = text.chars();
@@ -59,7 +59,7 @@ pub(crate) fn by_pattern<'a>(text: &'a str, pattern: &str, around: BusinessDay) 
     let [year, month, day, hour, minute, second] = parts;
     let date = match pattern.matches('Y').count() {
         0 => around.nearest(month.try_into().ok()?, day.try_into().ok()?)?,
-        // SWIFT's two digits.
+        // SWIFT's two-digit year.
         2 => format!("{}-{month:02}-{day:02}", year + if year < 80 { 2000 } else { 1900 }).parse().ok()?,
         _ => format!("{year:04}-{month:02}-{day:02}").parse().ok()?,
     };

@@ -1,4 +1,4 @@
-//! Writing ISO 20022 documents: one element a line, every text escaped.
+//! Writer for ISO 20022 documents: one element per line, with all text escaped.
 
 use quick_xml::escape::escape;
 
@@ -10,7 +10,7 @@ pub(crate) struct Xml {
 }
 
 impl Xml {
-    /// A whole document of a `message` such as `pain.001.001.09`.
+    /// Builds a document for a `message` type such as `pain.001.001.09`.
     pub(crate) fn document(message: &str, root: &str, inside: impl FnOnce(&mut Self)) -> Vec<u8> {
         let text = format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Document xmlns=\"urn:iso:std:iso:20022:tech:xsd:{message}\">\n"
@@ -28,7 +28,8 @@ impl Xml {
         self.line(&format!("</{name}>"));
     }
 
-    /// A text inside the elements of a `path` such as `Id/Othr/Id`. An empty one is left out: ISO 20022 has none.
+    /// Writes `text` nested in the elements of a `path` such as `Id/Othr/Id`. Empty text is omitted, as ISO 20022
+    /// requires.
     pub(crate) fn leaf(&mut self, path: &str, text: &str) {
         if text.is_empty() {
             return;
@@ -38,7 +39,7 @@ impl Xml {
         self.line(&path.rsplit('/').fold(inner, |inner, name| format!("<{name}>{inner}</{name}>")));
     }
 
-    /// Free text, cut to the 140 characters that it may have.
+    /// Writes free text, truncated to the limit of 140 characters.
     pub(crate) fn free_text(&mut self, path: &str, text: &str) {
         self.leaf(path, &text.chars().take(140).collect::<String>());
     }

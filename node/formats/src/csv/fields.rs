@@ -1,18 +1,18 @@
-//! One line split into its fields, with quotes as in RFC 4180. A field never holds a line break.
+//! Splits a CSV line into fields, with RFC 4180 quoting. Fields cannot contain line breaks.
 
 use std::ops::Range;
 
 use crate::Fault;
 use crate::text_lines::{Encoding, TextLine};
 
-/// What a quote means in a field that does not begin with one.
+/// Handling of a quote inside an unquoted field.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StrayQuote {
     Refused,
     Text,
 }
 
-/// The fields of one line. It is used again for the next, so that reading allocates nothing.
+/// The fields of one line. The buffers are reused across lines to avoid allocation.
 #[derive(Default)]
 pub(crate) struct Fields {
     text: String,
@@ -24,7 +24,7 @@ impl Fields {
         self.ranges.len()
     }
 
-    /// The field at this place, from 0; empty when there is none.
+    /// Returns the field at a zero-based index, or an empty string if there is none.
     pub(crate) fn get(&self, at: usize) -> &str {
         self.ranges.get(at).map_or("", |range| &self.text[range.clone()])
     }
@@ -40,7 +40,7 @@ impl Fields {
         self.ranges.push(from..self.text.len());
     }
 
-    /// Splits at an ASCII `delimiter`. After an error, [`Self::len`] is the place of the field that is wrong.
+    /// Splits `line` at an ASCII `delimiter`. After an error, [`Self::len`] is the index of the invalid field.
     pub(crate) fn split(&mut self, line: &str, delimiter: u8, stray: StrayQuote) -> Result<(), &'static str> {
         self.clear();
         self.text.push_str(line);
@@ -49,7 +49,7 @@ impl Fields {
         loop {
             let mut field = at..at;
             if bytes.get(at) == Some(&b'"') {
-                // Its text without the quotes goes behind the line.
+                // Append the unquoted value to the buffer, after the raw line.
                 field.start = self.text.len();
                 loop {
                     let length = line[at + 1..].find('"').ok_or("the quote is not closed in this line")?;
@@ -81,19 +81,19 @@ impl Fields {
         }
     }
 
-    /// Splits a line of our own dialect. `columns` name the fields in a fault.
+    /// Splits a line in the platform's CSV dialect. `columns` supplies the column names for errors.
     pub(crate) fn split_ours(&mut self, line: &TextLine<'_>, columns: &[impl AsRef<str>]) -> Result<(), Fault> {
         let column = |at: usize| columns.get(at).map_or("", AsRef::as_ref);
         let valid_part = |_| line.bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
         let text = std::str::from_utf8(line.bytes).unwrap_or_else(valid_part);
         let is_control = |byte: u8| byte < b' ' && byte != b'\t';
-        // Without an early end the processor looks at many bytes at once.
+        // A fold without early exit can be vectorized.
         let has_any = text.bytes().fold(false, |found, byte| found | is_control(byte));
         let control = has_any.then(|| text.bytes().position(is_control)).flatten();
-        let sound = control.unwrap_or(text.len());
-        let split = self.split(&text[..sound], b',', StrayQuote::Refused);
-        if sound < line.bytes.len() {
-            // Splitting ended in the field that holds the byte.
+        let valid_len = control.unwrap_or(text.len());
+        let split = self.split(&text[..valid_len], b',', StrayQuote::Refused);
+        if valid_len < line.bytes.len() {
+            // Splitting stopped in the field that contains the invalid byte.
             let column = column(self.len() - usize::from(split.is_ok()));
             return Err(match control {
                 Some(_) => Fault::new(line.number, column, "a line break or control character in a field"),
@@ -103,7 +103,7 @@ impl Fields {
         split.map_err(|reason| Fault::new(line.number, column(self.len()), reason))
     }
 
-    /// Passes a line with one field for each column.
+    /// Checks that the line has exactly one field per column.
     pub(crate) fn one_for_each(&self, line: u64, columns: &[impl AsRef<str>]) -> Result<(), Fault> {
         if self.len() == columns.len() {
             return Ok(());
@@ -113,7 +113,7 @@ impl Fields {
     }
 }
 
-/// A field without the `'` that keeps spreadsheets from interpreting it (accounting 3.2).
+/// Strips the leading `'` that stops spreadsheets from interpreting a field (accounting 3.2).
 pub(crate) fn unguarded(field: &str) -> &str {
     field.strip_prefix('\'').unwrap_or(field)
 }

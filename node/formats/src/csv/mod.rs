@@ -1,4 +1,4 @@
-//! CSV in the dialect of all our files (accounting 3.2), written, and read by the names in its header.
+//! The platform's CSV dialect (accounting 3.2): a writer, and a reader that accesses columns by header name.
 
 pub(crate) mod fields;
 mod rows;

@@ -1,4 +1,4 @@
-//! Reading a CSV that a person has filled in, such as decisions on differences (accounting 4.3).
+//! Reader for hand-edited CSV files, such as resolutions of reconciliation differences (accounting 4.3).
 
 use std::io::Read;
 
@@ -6,7 +6,7 @@ use super::fields::{Fields, unguarded};
 use crate::text_lines::TextLines;
 use crate::{Bounds, Fault, ReadError};
 
-/// One line below the header.
+/// A data row.
 #[derive(Clone, Copy)]
 pub struct Row<'a> {
     line: u64,
@@ -15,24 +15,25 @@ pub struct Row<'a> {
 }
 
 impl<'a> Row<'a> {
-    /// Its line in the file; the header is line 1.
+    /// Returns the row's line number; the header is line 1.
     #[must_use]
     pub const fn line(&self) -> u64 {
         self.line
     }
 
-    /// The field in this column without a leading `'`; empty when the file has no such column.
+    /// Returns the field in `column` without a leading `'`, or an empty string if the file has no such column.
     #[must_use]
     pub fn get(&self, column: &str) -> &'a str {
         self.header.iter().position(|name| name == column).map_or("", |at| unguarded(self.fields.get(at)))
     }
 }
 
-/// Calls `each` with every row, or with what is wrong with it. Columns may stand in any order, with others between them.
-/// Empty lines are passed over, as spreadsheets leave them.
+/// Calls `each` with every row or its parse error. Columns may be in any order, and extra columns are allowed. Empty
+/// rows, which spreadsheets often leave, are skipped.
 ///
 /// # Errors
-/// [`ReadError::Incomplete`] when the header does not have each `required` column once, or a bound is passed.
+/// [`ReadError::Incomplete`] if the header does not contain each `required` column exactly once, or a size limit is
+/// exceeded.
 pub fn read(
     mut file: impl Read,
     required: &[&str],

@@ -1,21 +1,22 @@
-//! What a statement means in any format: entries become lines, and must lead from the opening to the closing balance.
+//! Format-independent statement logic: converts entries to lines and checks that they lead from the opening to the
+//! closing balance.
 
 use mpss_domain::{BusinessDay, LogTime};
 
 use crate::intake::Intake;
 use crate::{Fault, Line, ReadError, Status};
 
-/// Digits of a payout reference (accounting 5.6).
+/// Number of digits in a payout reference (accounting 5.6).
 const REFERENCE_DIGITS: usize = 16;
 
-/// One movement, as the bank tells it.
+/// One account movement as reported by the bank.
 #[derive(Default)]
 pub(super) struct Booking<'a> {
-    /// Its line in the file.
+    /// Line number in the file.
     pub(super) at: u64,
-    /// Money came in.
+    /// `true` for a credit, `false` for a debit.
     pub(super) credit: bool,
-    /// It takes an earlier entry back.
+    /// `true` if the entry reverses an earlier one.
     pub(super) reversal: bool,
     pub(super) pending: bool,
     pub(super) amount_fen: u64,
@@ -28,13 +29,13 @@ pub(super) struct Booking<'a> {
     pub(super) text: &'a str,
 }
 
-/// The account through the pages of a file.
+/// Running state of the account across the pages of a file.
 #[derive(Default)]
 pub(super) struct Account {
     number: Option<String>,
-    /// The balance so far, while a page is open.
+    /// Running balance in fen, while a page is open.
     balance_fen: Option<i128>,
-    /// Line and date of the last closing balance.
+    /// Line number and date of the last closing balance.
     closed: Option<(u64, BusinessDay)>,
 }
 
@@ -65,14 +66,14 @@ impl Account {
         let no_opening = || Fault::new(booking.at, "", "an entry without an opening balance before it");
         let balance_fen = self.balance_fen.as_mut().ok_or_else(no_opening)?;
         let (number, payout) = (intake.summary.lines + 1, booking.credit == booking.reversal);
-        let place = place(intake);
+        let fallback_id = fallback_id(intake);
         let party = format!("{} {}", booking.name, booking.text);
         let reference = payout_reference(booking.reference).or_else(|| payout_reference(booking.text));
         let line = Line {
             number,
             kind: if payout { "payout" } else { "expected_in" },
             our_id: reference.filter(|_| payout).unwrap_or(""),
-            their_id: if booking.bank_reference.is_empty() { &place } else { booking.bank_reference },
+            their_id: if booking.bank_reference.is_empty() { &fallback_id } else { booking.bank_reference },
             time: booking.time,
             amount_fen: booking.amount_fen,
             status: match booking {
@@ -93,13 +94,13 @@ impl Account {
         let no_opening = || Fault::new(at, column, "a closing balance without an opening one");
         let reached_fen = self.balance_fen.take().ok_or_else(no_opening)?;
         (intake.summary.closing_fen, self.closed) = (Some(fen), Some((at, day)));
-        if intake.is_sound() {
+        if intake.is_valid() {
             closes(reached_fen, fen, at, column).or_else(|fault| intake.fault(fault))?;
         }
         Ok(())
     }
 
-    /// The file has ended at line `end`. Its day is that of its last closing balance.
+    /// Finishes a file that ended at line `end`. The file's day is the date of its last closing balance.
     pub(super) fn end(self, end: u64, column: &str, intake: &mut Intake<'_>) -> Result<(), ReadError> {
         match (self.closed, self.balance_fen) {
             (Some((at, day)), None) => intake.of_day(day, at, column),
@@ -108,7 +109,7 @@ impl Account {
     }
 }
 
-/// A balance with its line and date.
+/// A balance with its line number and date.
 #[derive(Clone, Copy)]
 pub(super) struct Balance {
     pub(super) at: u64,
@@ -116,12 +117,13 @@ pub(super) struct Balance {
     pub(super) day: BusinessDay,
 }
 
-/// What tells the next entry from an equal one where the bank gives no reference: its place (accounting 5.7).
-pub(crate) fn place(intake: &Intake<'_>) -> String {
+/// Returns a position-based id for the next entry, which distinguishes equal entries without a bank reference
+/// (accounting 5.7).
+pub(crate) fn fallback_id(intake: &Intake<'_>) -> String {
     format!("{}#{}", intake.expected.day, intake.summary.lines + 1)
 }
 
-/// What a line adds to the custody account. One that failed is the entry that brought the money back.
+/// Returns the line's effect on the custody balance in fen. A failed line is the entry that returned the money.
 pub(crate) fn movement_fen(line: &Line<'_>) -> i64 {
     let fen = line.amount_fen.cast_signed();
     match (line.kind, line.status) {
@@ -138,7 +140,8 @@ pub(crate) fn closes(reached_fen: i128, closing_fen: i64, at: u64, column: &str)
     Err(Fault::new(at, column, format!("the closing balance is {closing_fen} fen, the entries lead to {reached_fen}")))
 }
 
-/// The first run of exactly sixteen digits. In free text that may be a card's number too, so the date in it must exist.
+/// Returns the first run of exactly sixteen digits. In free text such a run could be a card number, so it must also
+/// contain a valid date.
 fn payout_reference(text: &str) -> Option<&str> {
     let dated = |run: &str| crate::time::by_pattern(&run[2..], "YYMMDD", BusinessDay::default()).is_some();
     let mut runs = text.split(|letter: char| !letter.is_ascii_digit());

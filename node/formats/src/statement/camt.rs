@@ -1,4 +1,5 @@
-//! Reading `camt.053.001.02` and `.08`: the elements that reconciliation needs, one entry at a time (accounting 5.7).
+//! Streaming reader for `camt.053.001.02` and `.08`, limited to the elements that reconciliation needs (accounting
+//! 5.7).
 
 use std::io::Read;
 
@@ -13,7 +14,7 @@ use crate::{Fault, ReadError};
 
 const NAMESPACES: &[&str] =
     &["urn:iso:std:iso:20022:tech:xsd:camt.053.001.02", "urn:iso:std:iso:20022:tech:xsd:camt.053.001.08"];
-/// Bytes kept for the transactions of one entry at most.
+/// Maximum bytes buffered for the transactions of one entry.
 const ENTRY_BYTES_MAX: usize = 32 << 20;
 
 pub(crate) fn read(file: &mut dyn Read, currency: &str, intake: &mut Intake<'_>) -> Result<(), ReadError> {
@@ -28,7 +29,7 @@ pub(crate) fn read(file: &mut dyn Read, currency: &str, intake: &mut Intake<'_>)
     page.account.end(end, "Bal", intake)
 }
 
-/// The `Stmt` that is being read.
+/// The `Stmt` being read.
 #[derive(Default)]
 struct Page<'a> {
     currency: &'a str,
@@ -42,7 +43,7 @@ struct Page<'a> {
 /// A `Bal` or an `Ntry`.
 #[derive(Default)]
 struct Item {
-    /// The type of a balance, the status of an entry.
+    /// Balance type, or entry status.
     code: String,
     amount_fen: Option<u64>,
     credit: Option<bool>,
@@ -53,7 +54,7 @@ struct Item {
     text: String,
     transactions: Vec<Transaction>,
     bytes: usize,
-    /// Something in it was refused already.
+    /// `true` if a fault was already reported for this item.
     faulty: bool,
 }
 
@@ -111,7 +112,7 @@ impl Page<'_> {
                 item.bytes += size_of::<Transaction>();
                 item.transactions.push(std::mem::take(transaction));
             }
-            // Before conversion it may be in another currency; it is needed only to divide a batch.
+            // This may be a pre-conversion amount in another currency; it is needed only to split a batch.
             Some("/Amt" | "/AmtDtls/TxAmt/Amt") => {
                 transaction.amount_fen = transaction.amount_fen.or(amount().ok().flatten())
             }
@@ -132,14 +133,14 @@ impl Page<'_> {
                 ("RvslInd", _) => return Err(not("true or false")),
                 ("Tp/CdOrPrtry/Cd" | "Sts" | "Sts/Cd", _) => text.clone_into(&mut item.code),
                 ("Dt/Dt" | "BookgDt/Dt", _) => {
-                    // A date of XML Schema may have an offset behind it.
+                    // An XML Schema date may end with an offset.
                     item.day = Some(text.get(..10).and_then(|day| day.parse().ok()).ok_or_else(|| not("a date"))?);
                 }
                 ("Dt/DtTm" | "BookgDt/DtTm", _) => {
                     item.time = Some(rfc3339(text, Some(CHINA_OFFSET_S)).ok_or_else(|| not("a time"))?);
                     item.day = item.time.map(LogTime::business_day);
                 }
-                // The bank's own reference stands second, and is the better one.
+                // The bank's own reference (`AcctSvcrRef`) is preferred; it comes second and overwrites the other.
                 ("NtryRef" | "AcctSvcrRef", _) => text.clone_into(&mut item.bank_reference),
                 ("AddtlNtryInf", _) => text.clone_into(&mut item.text),
                 _ => {}
@@ -155,7 +156,7 @@ impl Page<'_> {
         };
         let fen = if credit { fen.cast_signed() } else { -fen.cast_signed() };
         match item.code.as_str() {
-            // Some banks open with the closing balance before, some give both.
+            // Some banks open with the previous closing balance (`PRCD`), and some give both.
             "OPBD" | "PRCD" if !self.opened => {
                 self.opened = true;
                 self.account.open(at, "Bal", fen, intake)?;
@@ -166,7 +167,7 @@ impl Page<'_> {
         Ok(())
     }
 
-    /// An entry gives one line for each of its transactions: a bank may book a whole batch as one.
+    /// Emits one line per transaction of the entry, because a bank may book a whole batch as one entry.
     fn entry(&mut self, at: u64, intake: &mut Intake<'_>) -> Result<(), ReadError> {
         let mut item = std::mem::take(&mut self.item);
         if item.faulty {
@@ -184,9 +185,9 @@ impl Page<'_> {
         if sum_fen != Some(amount_fen) {
             return intake.fault(Fault::new(at, "TxDtls", "the transactions do not add up to their entry"));
         }
-        for (place, part) in (1_u64..).zip(&item.transactions) {
+        for (position, part) in (1_u64..).zip(&item.transactions) {
             let reversal = item.reversal || part.returned;
-            let numbered = format!("{}/{place}", item.bank_reference);
+            let numbered = format!("{}/{position}", item.bank_reference);
             let booking = Booking {
                 at,
                 credit,
@@ -197,7 +198,7 @@ impl Page<'_> {
                 day: item.day,
                 reference: &part.reference,
                 bank_reference: if batch && !item.bank_reference.is_empty() { &numbered } else { &item.bank_reference },
-                // A return keeps the roles of the payment that it undoes.
+                // A return keeps the debtor and creditor of the original payment.
                 name: if credit == reversal { &part.creditor } else { &part.debtor },
                 text: if part.text.is_empty() { &item.text } else { &part.text },
             };

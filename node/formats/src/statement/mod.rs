@@ -1,6 +1,6 @@
-//! Statements of the custody account: ISO 20022 `camt.053`, SWIFT MT940 and canonical CSV (accounting 5.7).
+//! Custody account statements: ISO 20022 `camt.053`, SWIFT MT940 and canonical CSV (accounting 5.7).
 //!
-//! They are read through [`crate::read`]. The writers here are for whoever plays the bank.
+//! Statements are read through [`crate::read`]. The writers here are for bank simulators.
 
 mod account;
 mod camt;
@@ -8,7 +8,7 @@ mod swift;
 mod written;
 mod xml_events;
 
-pub(crate) use account::{closes, movement_fen, place};
+pub(crate) use account::{closes, movement_fen, fallback_id};
 pub(crate) use camt::read as read_camt053;
 pub(crate) use swift::read as read_mt940;
 pub use written::{CamtVersion, Entry, Movement, Statement, camt053, canonical, mt940};

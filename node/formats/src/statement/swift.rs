@@ -1,5 +1,5 @@
-//! Reading SWIFT MT940, one field at a time (accounting 5.7). Fields that reconciliation does not need, and the envelope
-//! around a message, are passed over.
+//! Streaming reader for SWIFT MT940 (accounting 5.7). It skips the message envelope and fields that reconciliation does
+//! not need.
 
 use std::io::Read;
 
@@ -47,11 +47,11 @@ pub(crate) fn read(
 
 struct Field {
     at: u64,
-    /// Such as `60F`.
+    /// Field tag, such as `60F`.
     tag: String,
-    /// What follows the tag in its line.
+    /// The rest of the tag's line.
     first: String,
-    /// The lines below, joined: banks break them in the middle of a word.
+    /// Continuation lines, joined without a separator because banks wrap mid-word.
     more: String,
 }
 
@@ -67,9 +67,9 @@ impl Field {
 struct Message<'a> {
     currency: &'a str,
     account: Account,
-    /// A field 61 that waits for its field 86.
+    /// A field 61 awaiting its field 86.
     entry: Option<Field>,
-    /// A page has begun, or one has said that another follows.
+    /// `true` if a page is open or the last page announced another.
     more_due: bool,
 }
 
@@ -106,7 +106,7 @@ impl Message<'_> {
         }
     }
 
-    /// `C261123CNY100,50`.
+    /// Parses a balance such as `C261123CNY100,50`.
     fn balance(&self, field: &Field) -> Result<Balance, Fault> {
         let text = field.first.trim();
         let parts = || {
@@ -126,8 +126,8 @@ fn date(text: &str) -> Option<(BusinessDay, &str)> {
     time::by_pattern(text, "YYMMDD", BusinessDay::default()).map(|(time, rest)| (time.business_day(), rest))
 }
 
-/// Value date, perhaps the booking date, mark, perhaps a funds code, amount, type, references:
-/// `2611231123D132,43NTRF4426112400000001//B1`.
+/// Parses field 61, such as `2611231123D132,43NTRF4426112400000001//B1`: value date, optional booking date,
+/// debit/credit mark, optional funds code, amount, type and references.
 fn entry(text: &str) -> Option<Booking<'_>> {
     let (value_day, rest) = date(text)?;
     let (day, rest) = match time::by_pattern(rest, "MMDD", value_day) {
@@ -141,7 +141,7 @@ fn entry(text: &str) -> Option<Booking<'_>> {
     let (amount, rest) = rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit() && letter != ',')?);
     let (kind, references) = rest.split_at_checked(4).filter(|(kind, _)| kind.starts_with(['N', 'F', 'S']))?;
     let (reference, bank_reference) = references.split_once("//").unwrap_or((references, ""));
-    // `RD` takes a debit back, so money comes in.
+    // `RD` reverses a debit, so it is a credit.
     let credit = (mark == "C") != reversal;
     Some(Booking {
         credit,

@@ -1,4 +1,4 @@
-//! Writing a day's statement as a bank would.
+//! Writers for daily bank statements.
 
 use mpss_domain::{BusinessDay, LogTime};
 
@@ -6,53 +6,53 @@ use crate::amount::yuan;
 use crate::xml::Xml;
 use crate::{CanonicalWriter, Line, Status, Unwritable, china_time};
 
-/// What fits the fifteen characters of an amount in MT940.
+/// Largest amount, in fen, that fits the fifteen characters of an MT940 amount.
 const FEN_MAX: u64 = 99_999_999_999_999;
 
-/// What an entry is.
+/// Kind of statement entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Movement {
-    /// Money went out.
+    /// An outgoing payout.
     Payout,
-    /// A payout came back.
+    /// A returned payout.
     Returned,
-    /// Somebody paid in.
+    /// An incoming payment.
     Received,
 }
 
 /// One booked entry.
 #[derive(Debug, Clone, Copy)]
 pub struct Entry<'a> {
-    /// Which way the money went.
+    /// Kind and direction of the entry.
     pub movement: Movement,
-    /// How much.
+    /// Amount in fen.
     pub amount_fen: u64,
-    /// When it was booked.
+    /// Booking time.
     pub time: LogTime,
     /// The payout reference; up to 16 characters, or empty.
     pub reference: &'a str,
-    /// The bank's own; up to 16 characters, or empty.
+    /// The bank's reference; up to 16 characters, or empty.
     pub bank_reference: &'a str,
     /// The payer's or payee's name.
     pub party: &'a str,
-    /// The remittance text.
+    /// Remittance information.
     pub note: &'a str,
 }
 
-/// One day of an account in CNY. The closing balance follows from it.
+/// Daily statement of a CNY account. The closing balance is computed from the entries.
 #[derive(Debug, Clone, Copy)]
 pub struct Statement<'a> {
-    /// Up to 16 characters.
+    /// Statement id, up to 16 characters.
     pub id: &'a str,
-    /// The account's number; up to 34 characters.
+    /// Account number, up to 34 characters.
     pub account: &'a str,
     /// The date of both balances.
     pub day: BusinessDay,
-    /// When the statement was made.
+    /// Creation time of the statement.
     pub made_at: LogTime,
-    /// The balance before the entries, positive when the account holds money.
+    /// Opening balance in fen; positive if the account is in credit.
     pub opening_fen: i64,
-    /// In the order of booking.
+    /// The entries, in booking order.
     pub entries: &'a [Entry<'a>],
 }
 
@@ -65,10 +65,10 @@ pub enum CamtVersion {
     V08,
 }
 
-/// The statement as `camt.053`.
+/// Serializes the statement as `camt.053`.
 ///
 /// # Errors
-/// An id, number, reference or amount that is too long.
+/// Fails if an id, account number, reference or amount does not fit its field.
 pub fn camt053(statement: &Statement<'_>, version: CamtVersion) -> Result<Vec<u8>, Unwritable> {
     let closing_fen = closing_fen(statement)?;
     let made_at = china_time(statement.made_at).to_string();
@@ -100,10 +100,10 @@ pub fn camt053(statement: &Statement<'_>, version: CamtVersion) -> Result<Vec<u8
     }))
 }
 
-/// The statement as MT940, in UTF-8 with CRLF and without the envelope of the SWIFT network.
+/// Serializes the statement as MT940, in UTF-8 with CRLF and without the SWIFT network envelope.
 ///
 /// # Errors
-/// As [`camt053`].
+/// Same as [`camt053`].
 pub fn mt940(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
     let closing_fen = closing_fen(statement)?;
     let date = |day: BusinessDay| day.to_string().replace('-', "").split_off(2);
@@ -118,7 +118,7 @@ pub fn mt940(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
     let mut lines = vec![
         format!(":20:{}", statement.id),
         format!(":25:{}", statement.account),
-        // One statement a day, so the day numbers it.
+        // There is one statement per day, so the day serves as its number.
         format!(":28C:{}/1", statement.day.0 % 100_000),
         format!(":60F:{}", balance(statement.opening_fen)),
     ];
@@ -135,7 +135,7 @@ pub fn mt940(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
         let text: Vec<char> =
             format!("{} {}", entry.party, entry.note).replace(char::is_control, " ").trim().chars().collect();
         for (at, piece) in text.chunks(64).take(6).enumerate() {
-            // A line that began with `:` or `-` would be taken for a field or for the end.
+            // A line starting with `:` or `-` would be parsed as a new field or as the end of the message.
             let lead = match piece {
                 _ if at == 0 => ":86:",
                 [':' | '-', ..] => " ",
@@ -148,10 +148,10 @@ pub fn mt940(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
     Ok(lines.join("\r\n").into_bytes())
 }
 
-/// The statement as a canonical file of `custody`, with its balances as lines.
+/// Serializes the statement as a canonical file for `custody`, with the balances as lines.
 ///
 /// # Errors
-/// As [`camt053`], and a balance below zero, which that file can not say.
+/// Same as [`camt053`]; also fails for a negative balance, which the format cannot represent.
 pub fn canonical(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
     let day = statement.day;
     let balance = |kind, fen: i64| match u64::try_from(fen) {
@@ -175,7 +175,7 @@ pub fn canonical(statement: &Statement<'_>) -> Result<Vec<u8>, Unwritable> {
     Ok(file.finish("custody", day, statement.made_at))
 }
 
-/// The closing balance of a statement that every format has room for.
+/// Checks that the statement fits every format, and returns its closing balance.
 fn closing_fen(statement: &Statement<'_>) -> Result<i64, Unwritable> {
     Unwritable::unless_fits("id", statement.id, 16)?;
     Unwritable::unless_fits("account", statement.account, 34)?;

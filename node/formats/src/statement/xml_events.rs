@@ -1,5 +1,5 @@
-//! An XML document as a stream of elements, within bounds. A document type, and so every entity but the five predefined
-//! ones, is refused (accounting 8.2).
+//! Streaming XML reader with size limits. It rejects document type declarations, and thus all entities except the five
+//! predefined ones (accounting 8.2).
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -7,22 +7,22 @@ use quick_xml::events::{BytesStart, Event};
 
 use crate::{Bounds, Fault, ReadError};
 
-/// Elements inside each other at most.
+/// Maximum nesting depth.
 const DEPTH_MAX: usize = 32;
 
-/// An element that has ended.
+/// A completely parsed element.
 pub(super) struct Element<'a> {
-    /// The line of its start tag.
+    /// Line number of the start tag.
     pub(super) at: u64,
-    /// Names without prefixes from the root, each with `/` before it.
+    /// Path of local names from the root, each preceded by `/`.
     pub(super) path: &'a str,
-    /// Its text, if it has no elements in it.
+    /// Text content, if the element has no children.
     pub(super) text: &'a str,
-    /// Its attribute `Ccy`.
+    /// Value of the `Ccy` attribute.
     pub(super) currency: &'a str,
 }
 
-/// Calls `each` at the end of every element, and gives the number of the last line. The root must declare one of
+/// Calls `each` at the end of every element and returns the number of the last line. The root must declare one of
 /// `namespaces`.
 pub(super) fn walk(
     file: &mut dyn Read,
@@ -30,16 +30,16 @@ pub(super) fn walk(
     bounds: Bounds,
     each: &mut dyn FnMut(Element<'_>) -> Result<(), ReadError>,
 ) -> Result<u64, ReadError> {
-    let metered = Metered { file: BufReader::new(file), line: 1, taken: 0, taken_max: bounds.line_bytes_max };
+    let metered = MeteredReader { file: BufReader::new(file), line: 1, consumed: 0, consumed_max: bounds.line_bytes_max };
     let mut reader = quick_xml::Reader::from_reader(metered);
     reader.config_mut().expand_empty_elements = true;
     let (mut buffer, mut path, mut text, mut currency) = (Vec::new(), String::new(), String::new(), String::new());
-    // Line and length of the path before it, for each open element.
+    // For each open element: its line number and the length of its parent's path.
     let mut open = Vec::new();
     let mut rooted = false;
     loop {
         buffer.clear();
-        reader.get_mut().taken = 0;
+        reader.get_mut().consumed = 0;
         let at = reader.get_ref().line;
         let fault = |reason: &str| ReadError::from(Fault::new(at, path.rsplit('/').next().unwrap_or(""), reason));
         let event = reader.read_event_into(&mut buffer).map_err(|error| match error {
@@ -97,7 +97,7 @@ pub(super) fn walk(
 
 fn attributes(start: &BytesStart<'_>) -> Option<Vec<(String, String)>> {
     let mut all = start.attributes();
-    // Looking for a repeated name takes quadratic time, and none is read twice here.
+    // The duplicate-name check takes quadratic time, and no attribute is read twice here.
     all.with_checks(false);
     all.map(|attribute| attribute.ok().map(|it| (it.key.as_ref().to_owned(), it.value.into_owned()))).collect()
 }
@@ -106,15 +106,15 @@ fn too_long(at: u64, bytes_max: usize) -> Fault {
     Fault::new(at, "", format!("a tag or text is longer than {bytes_max} bytes"))
 }
 
-/// Counts lines, and fails before the parser has gathered too much for one event.
-struct Metered<'a> {
+/// Reader that counts lines and fails before the parser buffers too much for one event.
+struct MeteredReader<'a> {
     file: BufReader<&'a mut dyn Read>,
     line: u64,
-    taken: usize,
-    taken_max: usize,
+    consumed: usize,
+    consumed_max: usize,
 }
 
-impl Read for Metered<'_> {
+impl Read for MeteredReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.fill_buf()?.read(buffer)?;
         self.consume(read);
@@ -122,17 +122,17 @@ impl Read for Metered<'_> {
     }
 }
 
-impl BufRead for Metered<'_> {
+impl BufRead for MeteredReader<'_> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
-        if self.taken > self.taken_max {
-            return Err(io::Error::other(too_long(self.line, self.taken_max)));
+        if self.consumed > self.consumed_max {
+            return Err(io::Error::other(too_long(self.line, self.consumed_max)));
         }
         self.file.fill_buf()
     }
 
     fn consume(&mut self, bytes: usize) {
         self.line += self.file.buffer().iter().take(bytes).filter(|byte| **byte == b'\n').count() as u64;
-        self.taken += bytes;
+        self.consumed += bytes;
         self.file.consume(bytes);
     }
 }

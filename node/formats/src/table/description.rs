@@ -1,4 +1,4 @@
-//! The part `[table]` of a layout, and what makes it sound. `docs/LAYOUTS.md` explains each key.
+//! The `[table]` section of a layout and its validation. `docs/LAYOUTS.md` explains each key.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use serde::Deserialize;
 use crate::text_lines::Encoding;
 use crate::{KINDS, LayoutError, Status};
 
-/// A column's place, from 1.
+/// One-based column index.
 pub(crate) type Column = usize;
 
-/// Columns and their words; a row must have them all. A word that ends in `*` is a beginning.
+/// Row condition: a pattern per column, all of which must match. A pattern ending in `*` matches a prefix.
 pub(crate) type When = BTreeMap<Column, String>;
 
 #[derive(Debug, Clone, Deserialize)]
@@ -46,7 +46,7 @@ pub(crate) struct Table {
     pub(crate) totals: Option<Totals>,
 }
 
-/// Parts of the names of the files in an archive.
+/// Substrings that identify the files in an archive by name.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Zip {
@@ -61,7 +61,7 @@ pub(crate) enum Unit {
     Yuan,
 }
 
-/// The comment or skipped line that names the file's day.
+/// The comment or skipped line that states the file's day.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DayMark {
@@ -69,7 +69,7 @@ pub(crate) struct DayMark {
     pub(crate) format: String,
 }
 
-/// Which columns give the canonical fields.
+/// Source columns of the canonical fields.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Sources {
@@ -91,7 +91,7 @@ pub(crate) struct KindRule {
     pub(crate) fields: Sources,
 }
 
-/// Rows that undo another row of the same file.
+/// Rule for rows that cancel another row of the same file.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PairRule {
@@ -109,7 +109,7 @@ pub(crate) struct Totals {
     pub(crate) checks: Vec<Check>,
 }
 
-/// One figure of the totals: the sum of a column, or else the count, of the rows that fit.
+/// One control total: the sum of a column over the matching rows, or their count if `sum` is unset.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Check {
@@ -120,11 +120,11 @@ pub(crate) struct Check {
 }
 
 pub(crate) fn fits(word: &str, pattern: &str) -> bool {
-    pattern.strip_suffix('*').map_or(word == pattern, |beginning| word.starts_with(beginning))
+    pattern.strip_suffix('*').map_or(word == pattern, |prefix| word.starts_with(prefix))
 }
 
 impl Table {
-    /// The word itself goes first, then the longest beginning.
+    /// Maps a status value. An exact match wins, then the longest prefix.
     pub(crate) fn status_of(&self, word: &str) -> Status {
         let fitting = self.statuses.iter().filter(|(pattern, _)| fits(word, pattern));
         let best = fitting.max_by_key(|(pattern, _)| (*pattern == word, pattern.len()));
@@ -134,7 +134,7 @@ impl Table {
     pub(crate) fn validate(&self) -> Result<(), LayoutError> {
         let count = match (self.delimiter, self.columns, &self.widths) {
             (Some(delimiter), Some(columns), None) => {
-                must(
+                require(
                     delimiter.is_ascii() && !"\"\r\n".contains(delimiter),
                     "delimiter",
                     "must be ASCII, and no quote",
@@ -142,56 +142,56 @@ impl Table {
                 columns
             }
             (None, None, Some(widths)) => {
-                must(!widths.is_empty() && !widths.contains(&0), "widths", "must each be at least one byte")?;
+                require(!widths.is_empty() && !widths.contains(&0), "widths", "must each be at least one byte")?;
                 widths.len()
             }
-            _ => return must(false, "widths", "give either widths, or delimiter and columns"),
+            _ => return require(false, "widths", "give either widths, or delimiter and columns"),
         };
         for (key, mark) in [("comment", &self.comment), ("header", &self.header)] {
-            must(mark.as_deref() != Some(""), key, "must not be empty")?;
+            require(mark.as_deref() != Some(""), key, "must not be empty")?;
         }
         let within = |key: &str, columns: Vec<Column>| {
-            let sound = columns.iter().all(|column| (1..=count).contains(column));
-            must(sound, key, &format!("columns are counted from 1 to {count}"))
+            let in_range = columns.iter().all(|column| (1..=count).contains(column));
+            require(in_range, key, &format!("columns are counted from 1 to {count}"))
         };
         let of_all = |all: &[When]| all.iter().flat_map(When::keys).copied().collect();
-        must(self.fields.amount.is_some(), "fields.amount", "is missing")?;
-        must(self.fields.our_id.is_some() || self.fields.their_id.is_some(), "fields.our_id", "one id is needed")?;
+        require(self.fields.amount.is_some(), "fields.amount", "is missing")?;
+        require(self.fields.our_id.is_some() || self.fields.their_id.is_some(), "fields.our_id", "one id is needed")?;
         self.sources("fields", &self.fields, &within)?;
-        must(!self.kinds.is_empty(), "kinds", "at least one is needed")?;
+        require(!self.kinds.is_empty(), "kinds", "at least one is needed")?;
         for (at, rule) in self.kinds.iter().enumerate() {
             let known = KINDS.contains(&rule.kind.as_str());
-            must(known, &format!("kinds[{at}].kind"), &format!("must be one of {}", KINDS.join(", ")))?;
+            require(known, &format!("kinds[{at}].kind"), &format!("must be one of {}", KINDS.join(", ")))?;
             within(&format!("kinds[{at}].when"), rule.when.keys().copied().collect())?;
             self.sources(&format!("kinds[{at}].fields"), &rule.fields, &within)?;
         }
         for (theirs, ours) in &self.statuses {
-            must(Status::from_word(ours).is_some(), &format!("statuses.{theirs}"), "must be done, failed or open")?;
+            require(Status::from_word(ours).is_some(), &format!("statuses.{theirs}"), "must be done, failed or open")?;
         }
-        must(!self.drop.iter().any(When::is_empty), "drop", "an empty condition would drop every row")?;
+        require(!self.drop.iter().any(When::is_empty), "drop", "an empty condition would drop every row")?;
         within("drop", of_all(&self.drop))?;
         if let Some(day) = &self.day {
-            must(is_date(&day.format), "day.format", "needs MM and DD")?;
+            require(is_date(&day.format), "day.format", "needs MM and DD")?;
         }
         if let Some(pairs) = &self.pairs {
             within("pairs.when", of_all(&pairs.when))?;
             within("pairs.key", pairs.key.clone())?;
             within("pairs.original", pairs.original.clone())?;
             let alike = !pairs.key.is_empty() && pairs.key.len() == pairs.original.len();
-            must(alike, "pairs.original", "must have as many columns as key, at least one")?;
+            require(alike, "pairs.original", "must have as many columns as key, at least one")?;
         }
         let Some(totals) = &self.totals else {
-            return must(self.summary_name().is_none(), "totals", "is needed to read zip.summary");
+            return require(self.summary_name().is_none(), "totals", "is needed to read zip.summary");
         };
-        must(!totals.begin.is_empty(), "totals.begin", "must not be empty")?;
+        require(!totals.begin.is_empty(), "totals.begin", "must not be empty")?;
         for (at, check) in totals.checks.iter().enumerate() {
-            must(check.total > 0, &format!("totals.checks[{at}].total"), "columns are counted from 1")?;
+            require(check.total > 0, &format!("totals.checks[{at}].total"), "columns are counted from 1")?;
             within(&format!("totals.checks[{at}]"), check.when.keys().copied().chain(check.sum).collect())?;
         }
         Ok(())
     }
 
-    /// Part of the name of the file that holds the totals, when they are not below the details.
+    /// Returns the name substring of the file that holds the totals, if they do not follow the detail rows.
     pub(crate) fn summary_name(&self) -> Option<&str> {
         self.zip.as_ref()?.summary.as_deref()
     }
@@ -209,8 +209,8 @@ impl Table {
         for (name, column) in [("time", time), ("amount", amount), ("fee", fee), ("status", status)] {
             within(&format!("{key}.{name}"), column.iter().copied().collect())?;
         }
-        must(time.is_none() || is_date(&self.time_format), "time_format", "needs MM and DD")?;
-        must(status.is_none() || !self.statuses.is_empty(), "statuses", "are needed to read a status")
+        require(time.is_none() || is_date(&self.time_format), "time_format", "needs MM and DD")?;
+        require(status.is_none() || !self.statuses.is_empty(), "statuses", "are needed to read a status")
     }
 }
 
@@ -218,6 +218,6 @@ fn is_date(format: &str) -> bool {
     format.contains("MM") && format.contains("DD")
 }
 
-fn must(holds: bool, key: &str, reason: &str) -> Result<(), LayoutError> {
+fn require(holds: bool, key: &str, reason: &str) -> Result<(), LayoutError> {
     if holds { Ok(()) } else { Err(LayoutError::new(format!("table.{key}"), reason)) }
 }

@@ -1,4 +1,4 @@
-//! Files of rows, delimited or of fixed width, read by what a layout says of them (accounting 3.3).
+//! Layout-driven reader for delimited and fixed-width files (accounting 3.3).
 
 mod archive;
 mod description;
@@ -14,7 +14,7 @@ pub(crate) use description::Table;
 
 use self::description::{Column, Sources};
 use self::pairs::Pairs;
-use self::rows::{Found, Row};
+use self::rows::{ScannedLine, Row};
 use self::totals::Tally;
 use crate::intake::Intake;
 use crate::{Fault, Line, ReadError, Status, time};
@@ -29,11 +29,11 @@ pub(crate) fn read(table: &Table, file: &mut dyn File, intake: &mut Intake<'_>) 
     let pairs = Pairs::find(table, file, bounds)?;
     let mut tally = Tally::new(table);
     let mut dates = Dates::default();
-    let mut each = |found: Found<'_>| match found {
-        Found::Fault(fault) => intake.fault(fault),
-        Found::Comment(at, text) => dates.comment(table, at, text, day).or_else(|fault| intake.fault(fault)),
-        Found::Totals(row) => tally.said(&row).or_else(|fault| intake.fault(fault)),
-        Found::Detail(row) => {
+    let mut each = |found: ScannedLine<'_>| match found {
+        ScannedLine::Fault(fault) => intake.fault(fault),
+        ScannedLine::Comment(at, text) => dates.comment(table, at, text, day).or_else(|fault| intake.fault(fault)),
+        ScannedLine::Totals(row) => tally.set_stated(&row).or_else(|fault| intake.fault(fault)),
+        ScannedLine::Detail(row) => {
             let detail = match tally.add(&row).and_then(|()| Detail::of(table, &row, day)) {
                 Ok(detail) => detail,
                 Err(fault) => return intake.fault(fault),
@@ -47,7 +47,7 @@ pub(crate) fn read(table: &Table, file: &mut dyn File, intake: &mut Intake<'_>) 
     };
     let lines = rows::details(table, file, bounds, &mut each)?;
     rows::summary(table, file, bounds, &mut each)?;
-    if intake.is_sound() {
+    if intake.is_valid() {
         tally.compare(lines + 1).or_else(|fault| intake.fault(fault))?;
     }
     match (dates.stated, dates.elsewhere) {
@@ -58,12 +58,12 @@ pub(crate) fn read(table: &Table, file: &mut dyn File, intake: &mut Intake<'_>) 
     }
 }
 
-/// What tells the day of a file: a comment where the layout has one, else the times of its rows.
+/// Evidence for a file's day: a comment if the layout defines one, otherwise the times of the rows.
 #[derive(Default)]
 struct Dates {
     stated: Option<(u64, BusinessDay)>,
     any_within: bool,
-    /// The first row of another day.
+    /// The first row dated on another day.
     elsewhere: Option<(u64, BusinessDay)>,
 }
 
@@ -88,7 +88,7 @@ impl Dates {
     }
 }
 
-/// A row in our words.
+/// A detail row mapped to canonical fields.
 struct Detail<'a> {
     kind: &'a str,
     our_id: String,
@@ -119,8 +119,8 @@ impl<'a> Detail<'a> {
         let status_column = column(|sources| sources.status);
         let status = status_column.map_or(Status::Done, |column| table.status_of(row.get(column)));
         let unreadable = if rule.is_none() {
-            let telling = table.kinds.iter().flat_map(|rule| rule.when.keys()).next();
-            telling.map(|column| row.not(*column, "part of a kind that the layout knows"))
+            let kind_column = table.kinds.iter().flat_map(|rule| rule.when.keys()).next();
+            kind_column.map(|column| row.not(*column, "part of a kind that the layout knows"))
         } else if status == Status::Unknown {
             status_column.map(|column| row.not(column, "a status that the layout knows"))
         } else if our_id.is_empty() && their_id.is_empty() {

@@ -1,21 +1,21 @@
-//! A transaction and its reversal or void in one file drop out together (accounting 3.3).
+//! Drops a transaction together with its reversal or void when both are in one file (accounting 3.3).
 //!
-//! They may stand in any order and far apart, so the file is read twice beforehand: for the rows that undo, and for what
-//! they name. A row that undoes something of another file stays. A void that is itself reversed undoes nothing.
+//! The two rows may be far apart and in any order, so two preliminary passes find the cancelling rows and then their
+//! originals. A row that cancels a transaction of another file is kept. A void that is itself reversed cancels nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::File;
 use super::description::{PairRule, Table};
-use super::rows::{self, Found, Row};
+use super::rows::{self, ScannedLine, Row};
 use crate::{Bounds, Fault, ReadError};
 
-/// Bytes kept for rows that undo, at most: some 200 000 of UnionPay's.
+/// Maximum bytes buffered for cancelling rows: about 200 000 UnionPay rows.
 const KEPT_BYTES_MAX: usize = 32 << 20;
-/// What keeping one costs beside its keys.
+/// Memory overhead per buffered row in bytes, excluding its keys.
 const ROW_BYTES: usize = 96;
 
-/// The lines that drop out.
+/// Line numbers of the rows to drop.
 pub(super) struct Pairs {
     lines: BTreeSet<u64>,
 }
@@ -24,9 +24,9 @@ impl Pairs {
     pub(super) fn find(table: &Table, file: &mut dyn File, bounds: Bounds) -> Result<Self, ReadError> {
         let mut pairs = Self { lines: BTreeSet::new() };
         let Some(rule) = &table.pairs else { return Ok(pairs) };
-        let mut waiting = undoing(table, rule, file, bounds)?;
+        let mut waiting = cancelling_rows(table, rule, file, bounds)?;
         if !waiting.is_empty() {
-            beforehand(table, file, bounds, &mut |row| {
+            prescan(table, file, bounds, &mut |row| {
                 if let Some(undo) = waiting.get_mut(&row.joined(&rule.key)).and_then(Vec::pop) {
                     pairs.lines.extend([row.at, undo]);
                 }
@@ -41,15 +41,15 @@ impl Pairs {
     }
 }
 
-/// The lines of the rows that undo, by the key of what they undo.
-fn undoing(
+/// Returns the line numbers of the cancelling rows, by the key of their original.
+fn cancelling_rows(
     table: &Table,
     rule: &PairRule,
     file: &mut dyn File,
     bounds: Bounds,
 ) -> Result<BTreeMap<String, Vec<u64>>, ReadError> {
     let (mut undos, mut bytes, mut last) = (Vec::new(), 0, 0);
-    beforehand(table, file, bounds, &mut |row| {
+    prescan(table, file, bounds, &mut |row| {
         if rule.when.iter().any(|when| row.is(when)) {
             let (key, original) = (row.joined(&rule.key), row.joined(&rule.original));
             (bytes, last) = (bytes + key.len() + original.len() + ROW_BYTES, row.at);
@@ -68,15 +68,16 @@ fn undoing(
     Ok(waiting)
 }
 
-/// Calls `each` with the details while it answers true. Faults are left to the last pass, which meets them in their order.
-fn beforehand(
+/// Calls `each` with every detail row until it returns `false`. Faults are left to the final pass, which reports them
+/// in order.
+fn prescan(
     table: &Table,
     file: &mut dyn File,
     bounds: Bounds,
     each: &mut dyn FnMut(&Row<'_>) -> bool,
 ) -> Result<(), ReadError> {
     let passed = rows::details(table, file, bounds, &mut |found| match found {
-        Found::Detail(row) if !each(&row) => Err(Fault::new(row.at, "", "enough").into()),
+        ScannedLine::Detail(row) if !each(&row) => Err(Fault::new(row.at, "", "enough").into()),
         _ => Ok(()),
     });
     match passed {

@@ -1,4 +1,4 @@
-//! One pass over a table's text: which line is a comment, a detail or the totals, and their fields.
+//! One pass over a table: classifies each line as comment, detail row or totals, and splits it into fields.
 
 use std::io::Read;
 
@@ -11,19 +11,19 @@ use crate::csv::fields::{Fields, StrayQuote};
 use crate::text_lines::{Ending, TextLine, TextLines};
 use crate::{Bounds, Fault, ReadError, time};
 
-/// What a line turned out to be.
-pub(super) enum Found<'a> {
-    /// Or a skipped line; with its number.
+/// A classified line.
+pub(super) enum ScannedLine<'a> {
+    /// A comment or skipped line, with its line number.
     Comment(u64, &'a str),
     Detail(Row<'a>),
     Totals(Row<'a>),
     Fault(Fault),
 }
 
-type Each<'a> = &'a mut dyn FnMut(Found<'_>) -> Result<(), ReadError>;
+type Each<'a> = &'a mut dyn FnMut(ScannedLine<'_>) -> Result<(), ReadError>;
 
 pub(super) struct Row<'a> {
-    /// Its line in the file.
+    /// Line number in the file.
     pub(super) at: u64,
     table: &'a Table,
     fields: &'a Fields,
@@ -38,12 +38,12 @@ impl Row<'_> {
         when.iter().all(|(column, pattern)| fits(self.get(*column), pattern))
     }
 
-    /// Several columns as one id, with `-` between them.
+    /// Joins several columns into one id, separated by `-`.
     pub(super) fn joined(&self, columns: &[Column]) -> String {
         columns.iter().map(|column| self.get(*column)).collect::<Vec<_>>().join("-")
     }
 
-    /// An amount with its sign: `-` or UnionPay's `D` is less than nothing, `+` or `C` more. An empty field is 0.
+    /// Parses a signed amount into fen: `-` or UnionPay's `D` is negative, `+` or `C` positive. An empty field is 0.
     pub(super) fn fen(&self, column: Column) -> Result<i64, Fault> {
         let text = self.get(column);
         let number = text.strip_prefix(['-', 'D', '+', 'C']).unwrap_or(text);
@@ -62,13 +62,13 @@ impl Row<'_> {
         }
     }
 
-    /// What the field holds is not repeated: under a wrong layout it may be a card's number.
+    /// Creates a fault for `column`. It omits the value, which under a wrong layout may be a card number.
     pub(super) fn not(&self, column: Column, wanted: &str) -> Fault {
         Fault::new(self.at, column.to_string(), format!("the field is not {wanted}"))
     }
 }
 
-/// Goes through the file with the details, and gives the number of its lines.
+/// Scans the details file and returns its number of lines.
 pub(super) fn details(table: &Table, file: &mut dyn File, bounds: Bounds, each: Each<'_>) -> Result<u64, ReadError> {
     file.rewind()?;
     let Some(zip) = &table.zip else { return walk(table, file, bounds, Part::Head, each) };
@@ -76,7 +76,7 @@ pub(super) fn details(table: &Table, file: &mut dyn File, bounds: Bounds, each: 
     archive::unpack(file, &zip.details, &wanted, bounds, &mut |text| walk(table, text, bounds, Part::Head, each))
 }
 
-/// Goes through the file with the totals, where they have one of their own.
+/// Scans the separate totals file, if the layout has one.
 pub(super) fn summary(table: &Table, file: &mut dyn File, bounds: Bounds, each: Each<'_>) -> Result<(), ReadError> {
     let Some(mark) = table.summary_name() else { return Ok(()) };
     let wanted = |name: &str| name.contains(mark);
@@ -84,14 +84,14 @@ pub(super) fn summary(table: &Table, file: &mut dyn File, bounds: Bounds, each: 
     Ok(())
 }
 
-/// Where a pass is.
+/// The section of the file being read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
     Head,
     Details,
-    /// In a summary file, above its totals.
+    /// In a summary file, before its totals.
     Summary,
-    /// Below the heading of the totals.
+    /// After the heading of the totals.
     Figures,
     End,
 }
@@ -106,12 +106,12 @@ fn walk(table: &Table, file: &mut dyn Read, bounds: Bounds, mut part: Part, each
     while let Some(line) = lines.next()? {
         let at = line.number;
         let Some(text) = table.encoding.decode(line.bytes) else {
-            each(Found::Fault(table.encoding.fault(at, "")))?;
+            each(ScannedLine::Fault(table.encoding.fault(at, "")))?;
             continue;
         };
         let begins = |mark: Option<&String>| mark.is_some_and(|mark| text.starts_with(mark));
         if at <= skip_lines || text.is_empty() || begins(table.comment.as_ref()) {
-            each(Found::Comment(at, &text))?;
+            each(ScannedLine::Comment(at, &text))?;
             continue;
         }
         let totals = table.totals.as_ref().filter(|totals| begins(Some(&totals.begin)));
@@ -129,13 +129,13 @@ fn walk(table: &Table, file: &mut dyn Read, bounds: Bounds, mut part: Part, each
             }
             (Part::Figures, _) | (Part::Details | Part::Summary, Some(_)) => {
                 part = Part::End;
-                split_totals(table, at, &text, &mut fields).map(|()| Found::Totals(Row { at, table, fields: &fields }))
+                split_totals(table, at, &text, &mut fields).map(|()| ScannedLine::Totals(Row { at, table, fields: &fields }))
             }
             (Part::Details, None) => {
-                split(table, &line, &text, &mut fields).map(|()| Found::Detail(Row { at, table, fields: &fields }))
+                split(table, &line, &text, &mut fields).map(|()| ScannedLine::Detail(Row { at, table, fields: &fields }))
             }
         };
-        each(found.unwrap_or_else(Found::Fault))?;
+        each(found.unwrap_or_else(ScannedLine::Fault))?;
     }
     if part == Part::Head {
         return Err(Fault::new(lines.count + 1, "", "the file ends before its header").into());
@@ -143,7 +143,7 @@ fn walk(table: &Table, file: &mut dyn Read, bounds: Bounds, mut part: Part, each
     Ok(lines.count)
 }
 
-/// Totals of a fixed-width file have widths of their own, so they are told apart by the blanks between them.
+/// Splits the totals line. In a fixed-width file the totals have their own widths, so they are split at whitespace.
 fn split_totals(table: &Table, at: u64, text: &str, fields: &mut Fields) -> Result<(), Fault> {
     let Some(delimiter) = table.delimiter else {
         fields.clear();
@@ -175,7 +175,7 @@ fn split(table: &Table, line: &TextLine<'_>, text: &str, fields: &mut Fields) ->
         let fault = |reason: &str| Fault::new(at, column.to_string(), reason);
         let (field, behind) = match rest.split_at_checked(usize::from(*width)) {
             Some(parts) => parts,
-            // The last field is a reserve, whose blanks are often left off; a missing line end gives a cut file away.
+            // The last field is reserved and often lacks its padding; truncation shows as a missing line ending.
             None if column == widths.len() && line.ending != Ending::Missing => (rest, &[][..]),
             None => return Err(fault("the line ends here")),
         };

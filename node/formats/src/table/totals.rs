@@ -1,4 +1,4 @@
-//! The counts and sums that a file states, against those of its rows.
+//! Verifies a file's control totals against its rows.
 
 use super::description::{Check, Table};
 use super::rows::Row;
@@ -8,16 +8,16 @@ use crate::amount::digits;
 pub(super) struct Tally<'a> {
     /// `None` when the layout has no totals.
     checks: Option<&'a [Check]>,
-    /// For each check, what the rows give.
+    /// For each check, the value computed from the rows.
     found: Vec<i128>,
-    /// The line of the totals, and for each check what it says.
-    said: Option<(u64, Vec<i64>)>,
+    /// Line number of the totals and, for each check, the stated value.
+    stated: Option<(u64, Vec<i64>)>,
 }
 
 impl<'a> Tally<'a> {
     pub(super) fn new(table: &'a Table) -> Self {
         let checks = table.totals.as_ref().map(|totals| totals.checks.as_slice());
-        Self { checks, found: vec![0; checks.unwrap_or_default().len()], said: None }
+        Self { checks, found: vec![0; checks.unwrap_or_default().len()], stated: None }
     }
 
     pub(super) fn add(&mut self, row: &Row<'_>) -> Result<(), Fault> {
@@ -29,24 +29,24 @@ impl<'a> Tally<'a> {
         Ok(())
     }
 
-    pub(super) fn said(&mut self, row: &Row<'_>) -> Result<(), Fault> {
+    pub(super) fn set_stated(&mut self, row: &Row<'_>) -> Result<(), Fault> {
         let figure = |check: &Check| match (row.get(check.total), check.sum) {
             ("", _) => Err(row.not(check.total, "a total")),
             (_, Some(_)) => row.fen(check.total),
             (count, None) => digits(count).map(u64::cast_signed).ok_or_else(|| row.not(check.total, "a count")),
         };
-        self.said = Some((row.at, self.checks.unwrap_or_default().iter().map(figure).collect::<Result<_, _>>()?));
+        self.stated = Some((row.at, self.checks.unwrap_or_default().iter().map(figure).collect::<Result<_, _>>()?));
         Ok(())
     }
 
-    /// `end` is the line behind the last one.
+    /// Compares stated and computed totals. `end` is the line number after the last line.
     pub(super) fn compare(&self, end: u64) -> Result<(), Fault> {
         let Some(checks) = self.checks else { return Ok(()) };
-        let (at, said) = self.said.as_ref().ok_or_else(|| Fault::new(end, "", "the file ends without its totals"))?;
-        for ((check, said), found) in checks.iter().zip(said).zip(&self.found) {
-            if i128::from(*said) != *found {
+        let (at, stated) = self.stated.as_ref().ok_or_else(|| Fault::new(end, "", "the file ends without its totals"))?;
+        for ((check, stated), found) in checks.iter().zip(stated).zip(&self.found) {
+            if i128::from(*stated) != *found {
                 let unit = if check.sum.is_some() { "fen" } else { "rows" };
-                let reason = format!("the totals say {said} {unit}, the details have {found}");
+                let reason = format!("the totals say {stated} {unit}, the details have {found}");
                 return Err(Fault::new(*at, check.total.to_string(), reason));
             }
         }

@@ -1,4 +1,4 @@
-//! The canonical dialect (accounting 3.2), and files that are not right (3.4.2, 9.8).
+//! Tests for the canonical format (accounting 3.2) and for invalid files (3.4.2, 9.8).
 
 use super::{Reader, SP, at, day, edited, golden, outcomes};
 use crate::{CanonicalWriter, Line, Status, Summary};
@@ -14,7 +14,7 @@ fn sample() -> &'static str {
 }
 
 #[test]
-fn the_sample_is_read_and_written_again_byte_for_byte() {
+fn sample_round_trips_byte_for_byte() {
     let reader = Reader::of("canonical");
     assert_eq!(
         reader.lines(golden("canonical")),
@@ -26,12 +26,12 @@ fn the_sample_is_read_and_written_again_byte_for_byte() {
     let mut again = CanonicalWriter::default();
     let each = |line: &Line<'_>| again.line(line);
     let summary = crate::read(&reader.layout, std::io::Cursor::new(sample()), &reader.expected, reader.bounds, each);
-    assert_eq!(summary.expect("sound"), Summary { lines: 2, sum_fen: 500, fee_fen: 2, ..Summary::default() });
+    assert_eq!(summary.expect("valid"), Summary { lines: 2, sum_fen: 500, fee_fen: 2, ..Summary::default() });
     assert_eq!(again.finish(SP, day(), at(25)), golden("canonical"));
 }
 
 #[test]
-fn what_the_dialect_allows_gives_the_same_lines() {
+fn allowed_syntax_variants_yield_same_lines() {
     let reader = Reader::of("canonical");
     let quoted = sample().lines().map(|line| format!("\"{}\"\n", line.replace(',', "\",\""))).collect();
     for file in [
@@ -47,7 +47,7 @@ fn what_the_dialect_allows_gives_the_same_lines() {
 }
 
 #[test]
-fn the_first_wrong_place_is_named() {
+fn error_names_first_invalid_position() {
     outcomes(
         "canonical",
         &[
@@ -87,7 +87,7 @@ fn the_first_wrong_place_is_named() {
 }
 
 #[test]
-fn a_file_cut_anywhere_but_at_its_last_line_end_is_incomplete() {
+fn truncated_file_is_incomplete_unless_only_final_newline_is_missing() {
     let (reader, file) = (Reader::of("canonical"), golden("canonical"));
     for length in 0..file.len() - 1 {
         assert!(reader.outcome(&file[..length]).starts_with("incomplete"), "cut to {length} bytes");
@@ -96,12 +96,12 @@ fn a_file_cut_anywhere_but_at_its_last_line_end_is_incomplete() {
 }
 
 #[test]
-fn a_total_of_nothing_is_a_statement() {
-    assert_eq!(Reader::of("canonical").read(&file(SP, &[])).expect("sound").1, Summary::default());
+fn file_with_only_zero_total_is_valid() {
+    assert_eq!(Reader::of("canonical").read(&file(SP, &[])).expect("valid").1, Summary::default());
 }
 
 #[test]
-fn an_unknown_word_refuses_nothing_and_only_done_lines_count() {
+fn unknown_values_do_not_reject_file_and_only_done_lines_count() {
     let line = Line { kind: "sale", our_id: "O1", amount_fen: 7, ..Line::default() };
     let lines = [
         Line { kind: "bonus", ..line },
@@ -109,14 +109,14 @@ fn an_unknown_word_refuses_nothing_and_only_done_lines_count() {
         Line { our_id: "", ..line },
         Line { status: Status::Open, ..line },
     ];
-    let (lines, summary) = Reader::of("canonical").read(&file(SP, &lines)).expect("sound");
+    let (lines, summary) = Reader::of("canonical").read(&file(SP, &lines)).expect("valid");
     let marks: Vec<_> = lines.iter().map(|line| line.rsplit('|').next().expect("a field")).collect();
     assert_eq!(marks, ["?kind", "?status", "?our_id", ""]);
     assert_eq!(summary, Summary { lines: 4, unreadable: 3, sum_fen: 14, ..Summary::default() });
 }
 
 #[test]
-fn a_check_goes_on_and_lists_the_first_hundred() {
+fn check_continues_after_faults_and_lists_first_hundred() {
     let line = |amount_fen| Line { kind: "sale", our_id: "O1", amount_fen, ..Line::default() };
     let lines: Vec<_> = (0..300).map(|number| line(7 + number % 2)).collect();
     let text = String::from_utf8(file(SP, &lines)).expect("UTF-8").replace(",8,0,", ",0.08,0,");
@@ -126,12 +126,12 @@ fn a_check_goes_on_and_lists_the_first_hundred() {
 }
 
 #[test]
-fn a_custody_file_leads_from_the_last_balance_to_its_own() {
+fn custody_file_balances_must_be_continuous() {
     let mut reader = Reader::of("canonical");
     reader.expected.counterparty = "custody";
     let line = |kind, amount_fen| Line { kind, amount_fen, ..Line::default() };
     let closing_at = |fen| file("custody", &[line("opening", 100), line("expected_in", 5), line("closing", fen)]);
-    let (lines, summary) = reader.read(&closing_at(105)).expect("sound");
+    let (lines, summary) = reader.read(&closing_at(105)).expect("valid");
     assert_eq!(lines, ["expected_in||2026-11-23#1|23T00:00:00|5|0|done|"]);
     assert_eq!((summary.opening_fen, summary.closing_fen), (Some(100), Some(105)));
     assert_eq!(reader.outcome(&closing_at(106)), "incomplete 4 amount_fen");

@@ -1,4 +1,4 @@
-//! A hostile file is refused within bounds, and nothing panics (accounting 8.2).
+//! Malicious files are rejected within the size limits and never cause a panic (accounting 8.2).
 
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 
@@ -9,27 +9,27 @@ use super::{GOLDEN, Reader, edited, golden};
 use crate::receipt::Receipt;
 use crate::{Layout, ReadError};
 
-/// Places, how many bytes go there, and what comes instead.
+/// Edits: position, number of bytes removed, and bytes inserted.
 type Mutations = Vec<(Index, usize, Vec<u8>)>;
 
 fn mutations() -> impl Strategy<Value = Mutations> {
-    let telling = ["\"", ",", "\n", "\r", "中", "99999999999999999999", "-", "<", "&", "0", ":61:", "|", " "];
-    let telling = prop::sample::select(telling.to_vec()).prop_map(|text| text.as_bytes().to_vec());
-    let bytes = prop_oneof![telling, prop::collection::vec(any::<u8>(), 0..4)];
+    let tokens = ["\"", ",", "\n", "\r", "中", "99999999999999999999", "-", "<", "&", "0", ":61:", "|", " "];
+    let tokens = prop::sample::select(tokens.to_vec()).prop_map(|text| text.as_bytes().to_vec());
+    let bytes = prop_oneof![tokens, prop::collection::vec(any::<u8>(), 0..4)];
     prop::collection::vec((any::<Index>(), 0..4_usize, bytes), 1..4)
 }
 
 fn mutated(file: &[u8], mutations: &Mutations) -> Vec<u8> {
     let mut file = file.to_vec();
-    for (place, gone, bytes) in mutations {
-        let from = place.index(file.len());
-        file.splice(from..file.len().min(from + gone), bytes.iter().copied());
+    for (position, removed, bytes) in mutations {
+        let from = position.index(file.len());
+        file.splice(from..file.len().min(from + removed), bytes.iter().copied());
     }
     file
 }
 
 #[test]
-fn no_layout_panics_on_mutated_bytes_and_a_check_foresees_the_outcome() {
+fn mutated_file_never_panics_and_check_predicts_outcome() {
     for (layout, file) in GOLDEN {
         let reader = Reader::of(layout);
         proptest!(|(mutations in mutations())| {
@@ -39,7 +39,7 @@ fn no_layout_panics_on_mutated_bytes_and_a_check_foresees_the_outcome() {
 }
 
 #[test]
-fn a_mutated_layout_is_refused_or_reads_without_panic() {
+fn mutated_layout_is_rejected_or_reads_without_panic() {
     for (name, text) in Layout::BUILT_IN {
         let text: String = text.lines().filter(|line| !line.starts_with('#')).flat_map(|line| [line, "\n"]).collect();
         proptest!(|(mutations in mutations())| {
@@ -51,7 +51,7 @@ fn a_mutated_layout_is_refused_or_reads_without_panic() {
 }
 
 #[test]
-fn a_mutated_receipt_is_refused_or_can_be_written_again() {
+fn mutated_receipt_is_rejected_or_round_trips() {
     proptest!(|(mutations in mutations())| {
         if let Ok(receipt) = Receipt::parse(&mutated(super::written::receipt().as_bytes(), &mutations)) {
             prop_assert!(Receipt::parse(&receipt.to_bytes()).is_ok());
@@ -59,13 +59,13 @@ fn a_mutated_receipt_is_refused_or_can_be_written_again() {
     });
 }
 
-/// A file whose disk fails after so many bytes were read.
-struct Failing<'a> {
+/// A file that returns an I/O error after `bytes_left` bytes.
+struct FailingFile<'a> {
     file: Cursor<&'a [u8]>,
     bytes_left: usize,
 }
 
-impl Read for Failing<'_> {
+impl Read for FailingFile<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.file.read(buffer)?;
         self.bytes_left = self.bytes_left.checked_sub(read).ok_or(io::ErrorKind::InvalidData)?;
@@ -73,7 +73,7 @@ impl Read for Failing<'_> {
     }
 }
 
-impl Seek for Failing<'_> {
+impl Seek for FailingFile<'_> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         self.file.seek(to)
     }
@@ -81,19 +81,19 @@ impl Seek for Failing<'_> {
 
 fn refusal(layout: &str, file: &[u8], bytes_left: usize) -> ReadError {
     let Reader { layout, expected, bounds } = Reader::of(layout);
-    crate::read(&layout, Failing { file: Cursor::new(file), bytes_left }, &expected, bounds, |_| {})
+    crate::read(&layout, FailingFile { file: Cursor::new(file), bytes_left }, &expected, bounds, |_| {})
         .expect_err("refused")
 }
 
 #[test]
-fn a_failing_disk_is_not_the_fault_of_the_file() {
+fn disk_failure_is_reported_as_io_error() {
     for (layout, file) in GOLDEN {
         assert!(matches!(refusal(layout, file, 10), ReadError::Io(_)), "{layout}");
     }
 }
 
 #[test]
-fn an_endless_line_is_refused_before_it_is_read() {
+fn oversized_line_is_rejected_before_fully_read() {
     let endless = vec![b'7'; 1 << 20];
     for (layout, from) in [("canonical", "sale"), ("unionpay_com", "0200"), ("camt053", "B1"), ("mt940", "B1")] {
         let refusal = refusal(layout, &edited(layout, from, &endless), 512 << 10);
@@ -103,7 +103,7 @@ fn an_endless_line_is_refused_before_it_is_read() {
 }
 
 #[test]
-fn an_archive_is_bounded_by_what_it_unpacks_to() {
+fn archive_limit_applies_to_unpacked_size() {
     let mut bomb = Vec::new();
     let mut archive = rawzip::ZipArchiveWriter::new(&mut bomb);
     let file = archive.new_file("业务明细.csv").compression_method(rawzip::CompressionMethod::DEFLATE);
@@ -118,7 +118,7 @@ fn an_archive_is_bounded_by_what_it_unpacks_to() {
     let mut reader = Reader::of("alipay_trade");
     reader.bounds.file_bytes_max = 10_000;
     assert!(reader.read(&bomb).expect_err("refused").to_string().contains("unpacks to more than 10000 bytes"));
-    // The same with a directory that lies about the size.
+    // The same archive with a false size in its central directory.
     let size = bomb.windows(4).rposition(|bytes| bytes == 100_000_u32.to_le_bytes()).expect("the size");
     bomb[size..size + 4].copy_from_slice(&9_999_u32.to_le_bytes());
     let outcome = reader.outcome(&bomb);

@@ -1,5 +1,5 @@
-//! Files in, lines or refusals out. The files in `golden/` are made by hand from the formats' descriptions; those named
-//! `written_…` are what our writers must give for ever.
+//! File format tests. The files in `golden/` are handwritten from the format specifications; those named `written_…`
+//! pin the output of the writers.
 
 mod canonical;
 mod hostile;
@@ -31,10 +31,10 @@ fn golden(layout: &str) -> &'static [u8] {
     GOLDEN.iter().find(|(name, _)| *name == layout).expect("a golden file").1
 }
 
-/// A golden file with the first `from` replaced.
+/// Returns a golden file with the first occurrence of `from` replaced.
 fn edited(layout: &str, from: &str, to: impl AsRef<[u8]>) -> Vec<u8> {
     let file = golden(layout);
-    let at = file.windows(from.len()).position(|bytes| bytes == from.as_bytes()).expect("it stands in the file");
+    let at = file.windows(from.len()).position(|bytes| bytes == from.as_bytes()).expect("the file contains it");
     [&file[..at], to.as_ref(), &file[at + from.len()..]].concat()
 }
 
@@ -46,7 +46,7 @@ fn at(hour: u64) -> LogTime {
     day().start().plus_ms(hour * 3_600_000)
 }
 
-/// A layout, and what is expected of the files read with it.
+/// A layout with the expectations for the files that it reads.
 struct Reader {
     layout: Layout,
     expected: Expected<'static>,
@@ -73,28 +73,28 @@ impl Reader {
     }
 
     fn lines(&self, file: &[u8]) -> Vec<String> {
-        self.read(file).expect("a sound file").0
+        self.read(file).expect("a valid file").0
     }
 
     fn check(&self, file: &[u8]) -> Checked {
         crate::check(&self.layout, Cursor::new(file), &self.expected, self.bounds).expect("memory does not fail")
     }
 
-    /// `taken`, or the refusal with its line and column. A check must foresee it.
+    /// Returns `taken`, or the error with its line and column. Asserts that a check predicts the same.
     fn outcome(&self, file: &[u8]) -> String {
-        let words = |refusal| match refusal {
+        let describe = |refusal| match refusal {
             None => "taken".to_owned(),
             Some(ReadError::Incomplete(fault)) => format!("incomplete {} {}", fault.line, fault.column),
             Some(ReadError::NotThisOne(fault)) => format!("not_this_one {} {}", fault.line, fault.column),
             Some(ReadError::Io(error)) => panic!("the file is blamed on the disk: {error}"),
         };
-        let outcome = words(self.read(file).err());
-        assert_eq!(words(self.check(file).refusal), outcome);
+        let outcome = describe(self.read(file).err());
+        assert_eq!(describe(self.check(file).refusal), outcome);
         outcome.trim_end().to_owned()
     }
 }
 
-/// For each case: what is replaced in the golden file, by what, and the outcome.
+/// Asserts each case: the text to replace in the golden file, its replacement, and the outcome.
 fn outcomes(layout: &str, cases: &[(&str, &str, &str)]) {
     let reader = Reader::of(layout);
     for (from, to, outcome) in cases {

@@ -1,10 +1,10 @@
-//! Reading the custody account's statement (accounting 5.7).
+//! Tests for reading custody account statements (accounting 5.7).
 
 use super::{Reader, golden, outcomes};
 
 #[test]
 fn camt_entries_become_lines_and_add_up() {
-    let (lines, summary) = Reader::of("camt053").read(golden("camt053")).expect("sound");
+    let (lines, summary) = Reader::of("camt053").read(golden("camt053")).expect("valid");
     assert_eq!(
         lines,
         [
@@ -35,7 +35,7 @@ fn camt_entries_become_lines_and_add_up() {
 
 #[test]
 fn mt940_pages_become_lines_and_add_up() {
-    let (lines, summary) = Reader::of("mt940").read(golden("mt940")).expect("sound");
+    let (lines, summary) = Reader::of("mt940").read(golden("mt940")).expect("valid");
     assert_eq!(
         lines,
         [

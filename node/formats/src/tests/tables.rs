@@ -1,4 +1,4 @@
-//! Layouts as data (accounting 3.3).
+//! Tests for table layouts (accounting 3.3).
 
 use super::{GOLDEN, Reader, edited, golden, outcomes};
 use crate::Layout;
@@ -8,7 +8,7 @@ fn lines(layout: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_built_in_layout_takes_its_golden_file_for_its_own_day_only() {
+fn built_in_layouts_accept_only_own_golden_file_and_day() {
     assert!(Layout::BUILT_IN.iter().map(|(name, _)| name).eq(GOLDEN.iter().map(|(name, _)| name)));
     for (layout, file) in GOLDEN {
         let mut reader = Reader::of(layout);
@@ -22,9 +22,10 @@ fn every_built_in_layout_takes_its_golden_file_for_its_own_day_only() {
     }
 }
 
-/// 2 is reversed by 3, which stands before it. 4 is voided by 5, which 6 reverses. 10 reverses something of the day before.
+/// Row 2 is reversed by 3, which precedes it. 4 is voided by 5, which 6 reverses. 10 reverses a transaction of the
+/// previous day.
 #[test]
-fn unionpay_pairs_drop_out_and_the_rest_stays() {
+fn unionpay_cancelled_pairs_are_dropped() {
     assert_eq!(
         lines("unionpay_com"),
         [
@@ -45,7 +46,7 @@ fn unionpay_pairs_drop_out_and_the_rest_stays() {
 }
 
 #[test]
-fn widths_are_bytes() {
+fn fixed_widths_count_bytes() {
     assert_eq!(
         lines("unionpay_merchant"),
         [
@@ -60,7 +61,7 @@ fn widths_are_bytes() {
 }
 
 #[test]
-fn a_wechat_bill_must_agree_with_its_totals() {
+fn wechat_bill_must_match_its_totals() {
     assert_eq!(
         lines("wechat_trade"),
         ["take|C1|4200000417|23T15:42:10|8000|48|done|", "refund|C2|5030000418|23T16:00:00|3000|18|done|"]
@@ -80,7 +81,7 @@ fn a_wechat_bill_must_agree_with_its_totals() {
 }
 
 #[test]
-fn an_alipay_bill_is_read_out_of_its_archive() {
+fn alipay_bill_is_read_from_zip_archive() {
     assert_eq!(
         lines("alipay_trade"),
         [
@@ -95,21 +96,21 @@ fn an_alipay_bill_is_read_out_of_its_archive() {
     assert_eq!(reader.outcome(golden("alipay_trade")), "incomplete 6 10", "the summary is compared");
 }
 
-/// The example of `docs/LAYOUTS.md`.
+/// Returns the example layout from `docs/LAYOUTS.md`.
 fn example() -> &'static str {
     let document = include_str!("../../../../docs/LAYOUTS.md");
     document.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example")
 }
 
 #[test]
-fn a_new_format_needs_no_program() {
+fn documented_custom_layout_reads_its_file() {
     let reader = Reader { layout: Layout::parse(example()).expect("a layout"), ..Reader::of("canonical") };
     let file = b"Recharge platform\nC1|0417|20261123154210|PAY|50.00|0\nEND|1|50.00\n";
     assert_eq!(reader.lines(file), ["take|C1|0417|23T15:42:10|5000|0|done|"]);
 }
 
 #[test]
-fn a_layout_that_is_wrong_names_its_key() {
+fn invalid_layout_error_names_key() {
     for (from, to, key) in [
         ("\"table\"", "\"sheet\"", "format"),
         ("\"gbk\"", "\"latin1\"", "encoding"),

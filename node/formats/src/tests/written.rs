@@ -1,4 +1,4 @@
-//! What we write: frozen bytes, read back where we have a reader.
+//! Writer tests: output is compared with golden files, and read back where a reader exists.
 
 use super::{Reader, at, day};
 use crate::csv::{self, Cell};
@@ -12,7 +12,7 @@ fn text(bytes: Vec<u8>) -> String {
 }
 
 #[test]
-fn a_spreadsheet_keeps_zeros_and_runs_nothing() {
+fn csv_guards_leading_zeros_and_formulas() {
     let names = ["007", "=1+1", "+1", "-1", "@a", "\t=1", "'x", "a,\"b\"", "two\nlines", "7a"];
     let mut file = csv::Writer::new(&["name", "fen"]);
     names.iter().for_each(|name| file.row(&[Cell::Named(name), Cell::Number(-5)]));
@@ -20,12 +20,12 @@ fn a_spreadsheet_keeps_zeros_and_runs_nothing() {
     assert_eq!(file.replace(",-5\n", ";"), "name,fen\n'007;'=1+1;'+1;'-1;'@a;' =1;''x;\"a,\"\"b\"\"\";two lines;7a;");
     let mut read = Vec::new();
     let each = |row: Result<csv::Row<'_>, Fault>| read.push(row.expect("a row").get("name").to_owned());
-    csv::read(file.as_bytes(), &["name"], Bounds::default(), each).expect("sound");
+    csv::read(file.as_bytes(), &["name"], Bounds::default(), each).expect("valid");
     assert_eq!(read, names.map(|name| name.replace(['\t', '\n'], " ")));
 }
 
 #[test]
-fn each_row_of_a_filled_in_file_has_its_own_result() {
+fn hand_edited_csv_yields_one_result_per_row() {
     let file = "\u{feff}note,way,id\r\nok,claim,D1\r\n,,\r\n\"open,claim,D2\r\nx,claim\r\n,write_off,D4";
     let mut results = Vec::new();
     let each = |row: Result<csv::Row<'_>, Fault>| {
@@ -37,7 +37,7 @@ fn each_row_of_a_filled_in_file_has_its_own_result() {
 }
 
 #[test]
-fn a_payout_file_has_the_same_bytes_for_ever() {
+fn payout_file_matches_golden_bytes() {
     let to = Account { name: "彩票 <A&B>", bank: "中国银行", number: "0062220001" };
     let payout = Payout { to, amount_fen: 13_243, reference: "4426112300000001", note: "=结算" };
     let payouts = [payout, Payout { amount_fen: 5, reference: "4426112300000002", note: "", ..payout }];
@@ -56,7 +56,7 @@ fn a_payout_file_has_the_same_bytes_for_ever() {
 }
 
 #[test]
-fn a_statement_says_the_same_in_every_format() {
+fn statement_yields_same_lines_in_every_format() {
     let (movement, reference) = (Movement::Payout, "4426112300000001");
     let paid =
         Entry {
@@ -77,7 +77,7 @@ fn a_statement_says_the_same_in_every_format() {
         let (mut reader, file) = (Reader::of(layout), file.expect("fits"));
         reader.expected.counterparty = "custody";
         let (lines, summary) = reader.read(&file).expect(layout);
-        // Without time and party, which not every format has.
+        // Omit time and party, which not every format has.
         let shared = |line: &String| [0, 1, 2, 4, 6].map(|at| line.split('|').nth(at).expect("a field")).join("|");
         assert_eq!(
             lines.iter().map(shared).collect::<Vec<_>>(),
@@ -97,15 +97,15 @@ pub(super) fn receipt() -> String {
 }
 
 #[test]
-fn a_receipt_is_read_whole_or_refused() {
+fn receipt_round_trips_and_invalid_receipt_is_rejected() {
     let rejected = [(1041, "E7", "号码不存在|停机"), (1043, "E9", "")].map(|(cdr_number, code, text)| Rejected {
         cdr_number,
         code: code.into(),
         text: text.into(),
     });
-    let said = Receipt { province: 44, file_number: 57, sha256: [0xd1; 32], accepted: 1, rejected: rejected.to_vec() };
-    assert_eq!(text(said.to_bytes()), receipt());
-    assert_eq!(Receipt::parse(receipt().replace('\n', "\r\n").trim_end().as_bytes()), Ok(said));
+    let parsed = Receipt { province: 44, file_number: 57, sha256: [0xd1; 32], accepted: 1, rejected: rejected.to_vec() };
+    assert_eq!(text(parsed.to_bytes()), receipt());
+    assert_eq!(Receipt::parse(receipt().replace('\n', "\r\n").trim_end().as_bytes()), Ok(parsed));
     for (from, to, line, column) in [
         ("RECEIPT|1", "RECEIPT|2", 1, "version"),
         ("|d1", "|", 1, "sha256"),
