@@ -1,15 +1,15 @@
-//! Circuit breaker for each province: when it can not be reached, a purchase that needs it is refused at once instead
-//! of making its buyer wait for another time-out.
+//! Per-province circuit breaker. While a province is unreachable, purchases that need it fail immediately instead of
+//! waiting for another timeout.
 //!
 //! ```text
-//!           failures in a row                 time is over: one call probes
+//!          consecutive failures               open period ends: one call probes
 //!  closed ────────────────────▶ open ───────────────────────────────────────▶ half open
 //!    ▲                            ▲                                               │
-//!    └──── an answer, any answer ─┼───────────────────────────────────────────────┤
-//!                                 └──────────────── no answer ────────────────────┘
+//!    └──────── any response ──────┼───────────────────────────────────────────────┤
+//!                                 └─────────────── no response ───────────────────┘
 //! ```
 //!
-//! Only reaching counts. A refusal is an answer of a healthy province.
+//! Only reachability counts: a refusal is a response from a healthy province.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,13 +18,12 @@ use std::time::Duration;
 use mpss_domain::ProvinceId;
 use parking_lot::Mutex;
 
-/// Whether a caller waits for a call; decides whether it may probe an open circuit early.
+/// Whether a caller is waiting for a call, which decides whether it may probe an open circuit early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Urgency {
     /// A caller waits.
     Waiting,
-    /// Nobody waits: what is stored and forwarded is tried again anyway, so it may probe an open
-    /// circuit before its time is over.
+    /// A store-and-forward call. It is retried anyway, so it may probe before the open period ends.
     Stored,
 }
 
@@ -39,15 +38,14 @@ pub(crate) struct Circuits {
 #[derive(Debug, Default)]
 struct Circuit {
     failures: u32,
-    /// Open until then; half open after it. `None` while closed.
+    /// End of the open period, after which the circuit is half open. `None` while closed.
     open_until: Option<Duration>,
     probing: bool,
 }
 
-/// Leave for one call. Dropped without a verdict (the caller went away) it says nothing about the
-/// province.
+/// Permit for one call. Dropping it without a result (the call was cancelled) counts as neither success nor failure.
 #[derive(Debug)]
-pub(crate) struct Pass {
+pub(crate) struct Permit {
     circuits: Arc<Circuits>,
     province: ProvinceId,
     probe: bool,
@@ -58,8 +56,8 @@ impl Circuits {
         Self { failures_max: failures_max.max(1), open_for, provinces: Mutex::default() }
     }
 
-    /// Leave to call `province`, or `None` while its circuit is open.
-    pub(crate) fn admit(self: &Arc<Self>, province: ProvinceId, urgency: Urgency, now: Duration) -> Option<Pass> {
+    /// Returns a permit to call `province`, or `None` while its circuit is open.
+    pub(crate) fn admit(self: &Arc<Self>, province: ProvinceId, urgency: Urgency, now: Duration) -> Option<Permit> {
         let mut provinces = self.provinces.lock();
         let circuit = provinces.entry(province).or_default();
         let probe = match circuit.open_until {
@@ -72,31 +70,31 @@ impl Circuits {
                 true
             }
         };
-        Some(Pass { circuits: Arc::clone(self), province, probe })
+        Some(Permit { circuits: Arc::clone(self), province, probe })
     }
 
-    /// The provinces whose circuits are open or half open.
+    /// Returns the provinces whose circuits are open or half open.
     pub(crate) fn open(&self) -> Vec<ProvinceId> {
         let provinces = self.provinces.lock();
         provinces.iter().filter(|(_, circuit)| circuit.open_until.is_some()).map(|(province, _)| *province).collect()
     }
 }
 
-impl Pass {
-    /// The province answered.
-    pub(crate) fn answered(self) {
+impl Permit {
+    /// Records a response and closes the circuit.
+    pub(crate) fn succeeded(self) {
         let mut provinces = self.circuits.provinces.lock();
         let circuit = provinces.entry(self.province).or_default();
         circuit.failures = 0;
         circuit.open_until = None;
     }
 
-    /// The province could not be reached, or did not answer in time.
+    /// Records that the province was unreachable or timed out.
     pub(crate) fn failed(self, now: Duration) {
         let mut provinces = self.circuits.provinces.lock();
         let circuit = provinces.entry(self.province).or_default();
         circuit.failures = circuit.failures.saturating_add(1);
-        // A call that began before the circuit opened tells nothing new, so it does not keep it open.
+        // A call that began before the circuit opened adds no information, so it does not extend the open period.
         let opens = circuit.open_until.is_none() && circuit.failures >= self.circuits.failures_max;
         if opens || self.probe {
             circuit.open_until = Some(now + self.circuits.open_for);
@@ -104,7 +102,7 @@ impl Pass {
     }
 }
 
-impl Drop for Pass {
+impl Drop for Permit {
     fn drop(&mut self) {
         if self.probe
             && let Some(circuit) = self.circuits.provinces.lock().get_mut(&self.province)
@@ -128,14 +126,14 @@ mod tests {
         let circuits = Arc::new(Circuits::new(3, OPEN_FOR));
         let province = ProvinceId::new(51).expect("Sichuan");
         for second in 0..3 {
-            let pass = circuits.admit(province, Urgency::Waiting, seconds(second)).expect("still closed");
-            pass.failed(seconds(second));
+            let permit = circuits.admit(province, Urgency::Waiting, seconds(second)).expect("still closed");
+            permit.failed(seconds(second));
         }
         (circuits, province)
     }
 
     #[test]
-    fn it_opens_after_failures_in_a_row_for_one_province_only() {
+    fn consecutive_failures_open_only_that_province() {
         let (circuits, province) = opened();
         assert!(circuits.admit(province, Urgency::Waiting, seconds(3)).is_none());
         assert_eq!(circuits.open(), [province]);
@@ -144,30 +142,30 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_in_between_begins_the_count_again() {
+    fn response_resets_failure_count() {
         let circuits = Arc::new(Circuits::new(2, OPEN_FOR));
         let province = ProvinceId::new(51).expect("Sichuan");
         for turn in 0..10 {
-            let pass = circuits.admit(province, Urgency::Waiting, seconds(turn)).expect("never open");
-            if turn % 2 == 0 { pass.failed(seconds(turn)) } else { pass.answered() }
+            let permit = circuits.admit(province, Urgency::Waiting, seconds(turn)).expect("never open");
+            if turn % 2 == 0 { permit.failed(seconds(turn)) } else { permit.succeeded() }
         }
         assert!(circuits.open().is_empty());
     }
 
     #[test]
-    fn one_call_probes_when_the_time_is_over_and_its_answer_closes() {
+    fn single_probe_after_open_period_closes_circuit() {
         let (circuits, province) = opened();
         assert!(circuits.admit(province, Urgency::Waiting, seconds(3)).is_none());
         let probe = circuits.admit(province, Urgency::Waiting, seconds(4)).expect("half open");
         assert!(circuits.admit(province, Urgency::Waiting, seconds(4)).is_none(), "one probe at a time");
         assert!(circuits.admit(province, Urgency::Stored, seconds(4)).is_none(), "one probe at a time");
-        probe.answered();
+        probe.succeeded();
         assert!(circuits.admit(province, Urgency::Waiting, seconds(4)).is_some());
         assert!(circuits.open().is_empty());
     }
 
     #[test]
-    fn a_failed_probe_opens_it_again() {
+    fn failed_probe_reopens_circuit() {
         let (circuits, province) = opened();
         circuits.admit(province, Urgency::Waiting, seconds(4)).expect("half open").failed(seconds(5));
         assert!(circuits.admit(province, Urgency::Waiting, seconds(6)).is_none());
@@ -175,22 +173,22 @@ mod tests {
     }
 
     #[test]
-    fn what_is_stored_and_forwarded_may_probe_at_any_time() {
+    fn stored_call_may_probe_during_open_period() {
         let (circuits, province) = opened();
         let probe = circuits.admit(province, Urgency::Stored, seconds(3)).expect("may probe");
-        probe.answered();
+        probe.succeeded();
         assert!(circuits.admit(province, Urgency::Waiting, seconds(3)).is_some());
     }
 
     #[test]
-    fn a_probe_whose_caller_went_away_leaves_room_for_the_next() {
+    fn cancelled_probe_allows_next_probe() {
         let (circuits, province) = opened();
         drop(circuits.admit(province, Urgency::Waiting, seconds(4)).expect("half open"));
         assert!(circuits.admit(province, Urgency::Waiting, seconds(4)).is_some());
     }
 
     #[test]
-    fn late_failures_do_not_keep_it_open() {
+    fn late_failures_do_not_extend_open_period() {
         let circuits = Arc::new(Circuits::new(1, OPEN_FOR));
         let province = ProvinceId::new(51).expect("Sichuan");
         let early = circuits.admit(province, Urgency::Waiting, seconds(0)).expect("closed");

@@ -15,27 +15,25 @@ use crate::answer::is_not_done;
 use crate::peer::{PeerCall, PeerDoor, PeerError, PeerReply, PeerTransport};
 use crate::wire::{FORWARDED_PATH, FORWARDED_REQUEST_HEADER};
 
-/// The largest answer that is read, in bytes. A request that is passed on can bring back a page of a
-/// statement or a catalogue.
+/// Maximum size of a response body, in bytes. A forwarded request can return a page of a statement or catalogue.
 pub const REPLY_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// How long connecting to one node may take. Short, so that the other nodes of a province can be tried
-/// inside one try's deadline.
+/// Connect timeout for one node. It is short so that the province's other nodes can be tried within one attempt.
 pub const CONNECT_DEADLINE: Duration = Duration::from_millis(500);
 
-/// How long a connection may be kept without being used. Shorter than a node's deadline for the next
-/// request's headers, so that it is not the other side that closes it just when we begin to write.
+/// Idle timeout of a pooled connection. It is shorter than a node's header read timeout, so that the server does not
+/// close a connection just as a request is written.
 const IDLE_MAX: Duration = Duration::from_secs(3);
 
-/// Unused connections kept to one node at most.
+/// Maximum number of idle connections per node.
 const IDLE_CONNECTIONS_MAX: usize = 64;
 
 /// Base URLs of the inter-province API of each node of one province.
 pub type ProvinceUrls = Vec<String>;
 
-/// One HTTP request to one node. Real in production, a network in memory in the simulator.
+/// Transport for one HTTP request to one node: sockets in production, an in-memory network in the simulator.
 pub trait NodeLink: Send + Sync + 'static {
-    /// Asks the node at `url` (`http://host:port`), for `deadline` at most.
+    /// Sends `call` to the node at `url` (`http://host:port`) and waits at most `deadline`.
     fn ask<'a>(
         &'a self,
         url: &'a str,
@@ -43,7 +41,7 @@ pub trait NodeLink: Send + Sync + 'static {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>>;
 
-    /// The same for a node of `province`: a link that authenticates sends nothing to anybody else.
+    /// Sends `call` to a node of `province`. An authenticating link sends nothing to a server of another province.
     fn ask_province<'a>(
         &'a self,
         _province: ProvinceId,
@@ -63,7 +61,7 @@ pub struct HttpPeers {
     provinces: Arc<ArcSwap<BTreeMap<ProvinceId, Nodes>>>,
 }
 
-/// The nodes of a province, and which of them answered last.
+/// The nodes of a province, and which to try first.
 #[derive(Debug)]
 struct Nodes {
     urls: Vec<String>,
@@ -74,51 +72,51 @@ struct Nodes {
 /// Why a node gave no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NoReply {
-    /// The node surely has not seen the request.
+    /// The node certainly did not receive the request.
     NotSent,
-    /// The node may have acted on it.
+    /// The node may have processed the request.
     Unknown,
 }
 
 impl HttpPeers {
-    /// Links to these provinces over sockets.
+    /// Creates socket links to `provinces`.
     ///
     /// # Panics
-    /// Outside a tokio runtime.
+    /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn new(provinces: BTreeMap<ProvinceId, ProvinceUrls>) -> Self {
         Self::over(sockets(), Arc::new(TokioClock::new()), provinces)
     }
 
-    /// Links to these provinces over `link`.
+    /// Creates links to `provinces` over `link`.
     #[must_use]
     pub fn over(link: Arc<dyn NodeLink>, clock: Arc<dyn Clock>, provinces: BTreeMap<ProvinceId, ProvinceUrls>) -> Self {
         Self { link, clock, provinces: Arc::new(ArcSwap::from_pointee(nodes(provinces))) }
     }
 
-    /// Replaces all addresses. Calls under way go on to the old ones.
+    /// Replaces all addresses. Calls in flight keep using the old ones.
     pub fn set_provinces(&self, provinces: BTreeMap<ProvinceId, ProvinceUrls>) {
         self.provinces.store(Arc::new(nodes(provinces)));
     }
 
-    /// All addresses.
+    /// Returns the addresses of all provinces.
     #[must_use]
     pub fn provinces(&self) -> BTreeMap<ProvinceId, ProvinceUrls> {
         let provinces = self.provinces.load();
         provinces.iter().map(|(province, nodes)| (*province, nodes.urls.clone())).collect()
     }
 
-    async fn ask_in_turn(
+    async fn call_with_failover(
         &self,
         province: ProvinceId,
-        door: PeerDoor,
+        api: PeerDoor,
         mut call: PeerCall,
         deadline: Duration,
     ) -> Result<PeerReply, PeerError> {
         let deadline = self.clock.monotonic() + deadline;
         let provinces = self.provinces.load_full();
         let nodes = provinces.get(&province).ok_or(PeerError::NotConnected(province))?;
-        if door == PeerDoor::Public {
+        if api == PeerDoor::Public {
             call.headers.push((FORWARDED_REQUEST_HEADER.to_owned(), format!("{} {}", call.method, call.path)));
             (call.method, call.path) = ("POST".to_owned(), FORWARDED_PATH.to_owned());
         }
@@ -134,7 +132,7 @@ impl HttpPeers {
                 break;
             }
             match self.link.ask_province(province, &nodes.urls[node], &call, left).await {
-                // Without a leader, shutting down, too busy: another node may be better off.
+                // The node has no leader, is shutting down or is overloaded; another node may succeed.
                 Ok(reply) if reply.status == 503 && is_not_done(&reply) => not_done = Some(reply),
                 Ok(reply) => {
                     nodes.first.store(node, Ordering::Relaxed);
@@ -142,7 +140,7 @@ impl HttpPeers {
                 }
                 Err(NoReply::NotSent) => {}
                 Err(NoReply::Unknown) => {
-                    // A node that hangs must not get the next call too.
+                    // Do not send the next call to a node that may be hung.
                     nodes.first.store((node + 1) % nodes.urls.len(), Ordering::Relaxed);
                     return Err(PeerError::Unknown(province));
                 }
@@ -152,38 +150,38 @@ impl HttpPeers {
     }
 }
 
-/// Links to nodes over sockets.
+/// Creates a socket transport to nodes.
 ///
 /// # Panics
-/// Outside a tokio runtime.
+/// Panics if called outside a tokio runtime.
 #[must_use]
 pub fn sockets() -> Arc<dyn NodeLink> {
     sockets_of(client_builder(), Box::new(|_| {}))
 }
 
-/// Told of each request that has got no response.
+/// Callback for each request that gets no response.
 pub type OnFailure = Box<dyn Fn(&reqwest::Error) + Send + Sync>;
 
-/// Links over a [`client_builder`] to which something was added.
+/// Creates a socket transport from a customized [`client_builder`].
 ///
 /// # Panics
-/// When it was given a configuration of another TLS library than reqwest's.
+/// Panics if `builder` is configured with a TLS library other than reqwest's.
 #[must_use]
 pub fn sockets_of(builder: reqwest::ClientBuilder, on_failure: OnFailure) -> Arc<dyn NodeLink> {
     Arc::new(Sockets(builder.build().expect("a client that loads nothing from the machine"), on_failure))
 }
 
-/// A client for calls between nodes. It trusts none of the machine's CAs.
+/// Returns a client builder for calls between nodes. It trusts none of the system's CAs.
 pub fn client_builder() -> reqwest::ClientBuilder {
     reqwest::Client::builder()
         .tls_certs_only([])
         .no_proxy()
         .http1_only()
         .tcp_nodelay(true)
-        // Whoever answers with another place did not do it, and the place is not ours to trust.
+        // A redirect means that the request was not executed, and its target is not trusted.
         .redirect(reqwest::redirect::Policy::none())
         .referer(false)
-        // Only what was never begun is sent again, and that by the rules of dispatch.
+        // Retries are left to the dispatcher, which knows when they are safe.
         .retry(reqwest::retry::never())
         .connect_timeout(CONNECT_DEADLINE)
         .pool_idle_timeout(IDLE_MAX)
@@ -194,7 +192,7 @@ pub fn client_builder() -> reqwest::ClientBuilder {
 struct Sockets(reqwest::Client, OnFailure);
 
 impl Sockets {
-    async fn ask_node(&self, url: &str, call: &PeerCall, deadline: Duration) -> Result<PeerReply, NoReply> {
+    async fn send(&self, url: &str, call: &PeerCall, deadline: Duration) -> Result<PeerReply, NoReply> {
         // A path that does not begin with a slash could name another host.
         let method = reqwest::Method::from_bytes(call.method.as_bytes()).ok().filter(|_| call.path.starts_with('/'));
         let Some(method) = method else {
@@ -233,7 +231,7 @@ impl NodeLink for Sockets {
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        Box::pin(self.ask_node(url, call, deadline))
+        Box::pin(self.send(url, call, deadline))
     }
 }
 
@@ -267,10 +265,10 @@ impl PeerTransport for HttpPeers {
     fn call(
         &self,
         province: ProvinceId,
-        door: PeerDoor,
+        api: PeerDoor,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
-        Box::pin(self.ask_in_turn(province, door, call, deadline))
+        Box::pin(self.call_with_failover(province, api, call, deadline))
     }
 }

@@ -4,8 +4,8 @@
 //!  number ─▶ NumberPlan (epoch) ─▶ home ─▶ route: Local | Roaming | National ─▶ dispatch ─▶ PeerTransport ─▶ home
 //! ```
 //!
-//! Deciding is pure; only [`dispatch`] and [`http`] touch the network, and only through
-//! [`PeerTransport`], so that the simulator can own it.
+//! Routing decisions are pure. Only [`dispatch`] and [`http`] use the network, and only through [`PeerTransport`], so
+//! that the simulator can replace it.
 
 mod answer;
 mod circuit;

@@ -1,7 +1,7 @@
-//! What provinces tell each other for accounting, beside a message and its answer (accounting 1.1, 2).
+//! Accounting metadata that provinces exchange alongside requests and responses (accounting 1.1, 2).
 //!
-//! Messages refuse unknown fields and answers do not, so a note goes there as a header and comes back as fields. A program
-//! that knows neither passes over both.
+//! Requests reject unknown fields and responses do not, so a note travels as a request header and returns as response
+//! fields. A version that knows neither ignores both.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,26 +19,27 @@ use crate::dispatch::Dispatch;
 use crate::peer::{PeerCall, PeerDoor, PeerError, PeerReply, PeerTransport};
 use crate::wire;
 
-/// What a payment buys: `SP;product;quantity;application;channel`.
+/// Header that describes the purchased product: `SP;product;quantity;application;channel`.
 pub const GOODS_HEADER: &str = "mpss-goods";
-/// Tax that was withheld from a prize, in fen.
+/// Header with the tax withheld from a prize, in fen.
 pub const TAX_HEADER: &str = "mpss-tax-fen";
 
 const CHANNELS: [Channel; 7] =
     [Channel::Web, Channel::Wap, Channel::Sms, Channel::Ivr, Channel::App, Channel::Pos, Channel::Isag];
 
-/// The fields that an answer has beside those of [`wire::PeerAnswer`]; days as `2026-11-23`.
+/// Response fields in addition to those of [`wire::PeerAnswer`]. Days are formatted as `2026-11-23`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedDays {
-    /// The day of the line of the event that was asked about; of a payment, its fate or its capture, that is the purchase.
+    /// Day of the clearing entry for the requested event. For a payment, status query or capture, that event is the
+    /// purchase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clearing_day: Option<String>,
-    /// With a reversal or refund: the day of the purchase's line.
+    /// For a reversal or refund, the day of the purchase's clearing entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purchase_day: Option<String>,
 }
 
-/// The note of a [`GOODS_HEADER`] that came with `pay`; `None` when it is malformed.
+/// Parses the [`GOODS_HEADER`] received with `pay`. Returns `None` if it is malformed.
 #[must_use]
 pub fn goods_note(header: &str, pay: &PayRequest) -> Option<Note> {
     let mut fields = header.split(';').map(str::trim);
@@ -56,15 +57,15 @@ pub fn goods_note(header: &str, pay: &PayRequest) -> Option<Note> {
     Some(Note::Goods(pay.payment, goods))
 }
 
-/// The note of a [`TAX_HEADER`] that came with `award`; `None` when it is malformed.
+/// Parses the [`TAX_HEADER`] received with `award`. Returns `None` if it is malformed.
 #[must_use]
 pub fn tax_note(header: &str, award: AwardId) -> Option<Note> {
     let fen = header.parse().ok().filter(|fen| (1..=Money::REQUEST_MAX.as_fen()).contains(fen))?;
     Some(Note::Tax(award, Money::fen(fen)))
 }
 
-/// The questions about one event to another province: each carries a note, and the days that its answer names are kept for the
-/// command that records it.
+/// The requests to another province about one event. Each carries a note, and the clearing days in the response are
+/// kept for the command that records it.
 pub struct Exchange {
     dispatch: Dispatch,
     link: Arc<NotingLink>,
@@ -80,25 +81,25 @@ impl Dispatch {
 }
 
 impl Exchange {
-    /// Where to ask.
+    /// Returns the dispatcher through which to send the requests.
     #[must_use]
     pub const fn ask(&self) -> &Dispatch {
         &self.dispatch
     }
 
-    /// `verb`, which records the last answer, with the days that it has named.
+    /// Wraps `command`, which records the last response, with that response's clearing days.
     #[must_use]
-    pub fn dated(&self, verb: Verb) -> Command {
+    pub fn dated(&self, command: Verb) -> Command {
         let named = self.link.days.lock().clone();
         let day = |text: Option<String>| text?.parse::<BusinessDay>().ok();
-        let days = match verb {
+        let days = match command {
             Verb::RecordPayment(_) | Verb::RecordHold(_) | Verb::RecordCapture(_) => {
                 ClearingDays { purchase: day(named.clearing_day), event: None }
             }
             _ => ClearingDays { purchase: day(named.purchase_day), event: day(named.clearing_day) },
         };
         let note = (days != ClearingDays::default()).then(|| Box::new(Note::Days(days)));
-        Command { request: None, origin: Origin::Province { note, evidence: None }, verb }
+        Command { request: None, origin: Origin::Province { note, evidence: None }, verb: command }
     }
 }
 
@@ -112,13 +113,13 @@ impl PeerTransport for NotingLink {
     fn call(
         &self,
         province: ProvinceId,
-        door: PeerDoor,
+        api: PeerDoor,
         mut call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
         call.headers.extend(self.note.and_then(header));
         Box::pin(async move {
-            let reply = self.peers.call(province, door, call, deadline).await?;
+            let reply = self.peers.call(province, api, call, deadline).await?;
             *self.days.lock() = wire::decode(&reply.body).unwrap_or_default();
             Ok(reply)
         })

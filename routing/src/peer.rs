@@ -1,4 +1,4 @@
-//! The interface of a link between provinces, as the rest of MPSS sees it.
+//! Transport interface for calls between provinces.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub struct PeerReply {
 }
 
 impl PeerCall {
-    /// The value of a header.
+    /// Returns the value of a header, ignoring the case of `name`.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
         header(&self.headers, name)
@@ -39,7 +39,7 @@ impl PeerCall {
 }
 
 impl PeerReply {
-    /// The value of a header.
+    /// Returns the value of a header, ignoring the case of `name`.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
         header(&self.headers, name)
@@ -56,37 +56,37 @@ pub enum PeerError {
     /// No address is configured for the province.
     #[error("province {0} is not connected: this node's settings have no [provinces.{0}]")]
     NotConnected(ProvinceId),
-    /// No node of the province could be reached; none saw the call.
+    /// No node of the province was reachable; none received the call.
     #[error("province {0} cannot be reached")]
     Unreachable(ProvinceId),
-    /// No answer in time: the province may have acted on the call.
+    /// No usable response arrived in time; the call may have taken effect.
     #[error("no answer from province {0}: the call may have been carried out")]
     Unknown(ProvinceId),
-    /// The province answered that it has too much to do, or no leader: nothing was carried out.
+    /// The province is overloaded or has no leader; the call had no effect.
     #[error("province {0} cannot do it now; nothing was carried out")]
     Busy(ProvinceId),
-    /// The province did not understand the call; nothing was carried out, and asking again is no use.
+    /// The province rejected the call as invalid; it had no effect, and retrying will not help.
     #[error("province {province} did not understand the call (HTTP {status}); nothing was carried out")]
     NotUnderstood {
         /// The province that was called.
         province: ProvinceId,
-        /// The HTTP status it answered.
+        /// The HTTP status of the response.
         status: u16,
     },
-    /// The request was passed on by a province before and is not passed on a second time.
+    /// The request was already forwarded once and is not forwarded again.
     #[error("the request was passed on once already and is not passed on to province {0}")]
     ForwardedBefore(ProvinceId),
 }
 
 impl PeerError {
-    /// True when the call may have been carried out, so that its fate has to be asked for.
+    /// Returns `true` if the call may have taken effect, so that its outcome must be queried.
     #[must_use]
     pub const fn is_unknown(&self) -> bool {
         matches!(self, Self::Unknown(_))
     }
 }
 
-/// The interface of the other province that is called.
+/// The API of the other province to call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PeerDoor {
     /// The public API (`/v1/…`), for forwarded requests. They travel inside `POST /peer/v1/forwarded`.
@@ -95,14 +95,13 @@ pub enum PeerDoor {
     Peer,
 }
 
-/// Calls to other provinces. Tries the nodes of a province one after the other as long as a try
-/// surely had no effect.
+/// Transport for calls to other provinces. It fails over to the next node only if an attempt certainly had no effect.
 pub trait PeerTransport: Send + Sync + 'static {
-    /// One call, to any node of `province`.
+    /// Sends one call to any node of `province`.
     fn call(
         &self,
         province: ProvinceId,
-        door: PeerDoor,
+        api: PeerDoor,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>>;

@@ -1,13 +1,13 @@
-//! The number plan file and the portability file, checked line by line.
+//! Parsers and writers for the number plan file and the portability file.
 //!
 //! ```text
 //!  number plan    first_prefix,last_prefix,province,operator     1330000,1330009,44,china-telecom
 //!  portability    msisdn,operator,from                           18912345678,china-mobile,2026-01-31T16:00:00Z
 //! ```
 //!
-//! A file is taken whole or refused with the first line and field that can not be used: a plan with a
-//! hole in it would send money to the wrong province. A byte order mark and lines ended by CR LF are
-//! what spreadsheet programs write around the same text, so they are tolerated; nothing else is.
+//! A file is accepted whole or rejected at the first invalid line and field, because a partial plan would send money to
+//! the wrong province. A byte order mark and CRLF line endings, which spreadsheets add, are the only deviations
+//! tolerated.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,8 +15,8 @@ use std::fmt;
 use mpss_domain::number_plan::{NumberRange, Ported};
 use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, ProvinceId};
 
-/// The largest file that is read, in bytes. The national table has less than 1 MiB; a portability file
-/// of this size holds about 1.5 million numbers.
+/// Maximum file size in bytes. The national table is under 1 MiB; a portability file of this size holds about 1.5
+/// million numbers.
 pub const FILE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 const PLAN_HEADER: &str = "first_prefix,last_prefix,province,operator";
@@ -25,7 +25,7 @@ const PORTABILITY_HEADER: &str = "msisdn,operator,from";
 /// Prefixes have seven digits, and subscriber numbers start with 1.
 const PREFIXES: std::ops::RangeInclusive<u32> = 1_000_000..=1_999_999;
 
-/// The longest piece of a file that is repeated in an error, in characters.
+/// Maximum number of input characters quoted in an error.
 const QUOTED_CHARS_MAX: usize = 40;
 
 /// The file that an error is about.
@@ -46,24 +46,24 @@ impl fmt::Display for PlanFile {
     }
 }
 
-/// A number plan or portability file that can not be used.
+/// An error in a number plan or portability file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{file}, line {line}{}: {what}", field.map(|field| format!(", {field}")).unwrap_or_default())]
 pub struct PlanFileError {
     /// The file.
     pub file: PlanFile,
-    /// The line, counting from 1.
+    /// One-based line number.
     pub line: usize,
-    /// The column that is to blame, by its name in the header; `None` when it is the whole line.
+    /// Header name of the invalid column; `None` for the line as a whole.
     pub field: Option<&'static str>,
     /// Description of the error.
     pub what: String,
 }
 
-/// Reads a number plan.
+/// Parses a number plan.
 ///
 /// # Errors
-/// The first line that can not be used, and why.
+/// The first invalid line, with the reason.
 pub fn parse_plan(text: &str, epoch: u64) -> Result<NumberPlan, PlanFileError> {
     const FILE: PlanFile = PlanFile::NumberPlan;
     let mut ranges: Vec<NumberRange> = Vec::new();
@@ -95,26 +95,26 @@ pub fn parse_plan(text: &str, epoch: u64) -> Result<NumberPlan, PlanFileError> {
     Ok(NumberPlan { epoch, ranges, ported: BTreeMap::new() })
 }
 
-/// Reads a number plan as it came from a disk or a network.
+/// Parses a number plan from raw bytes.
 ///
 /// # Errors
-/// As [`parse_plan`], and the line that is not UTF-8.
+/// Same as [`parse_plan`]; also the first line that is not UTF-8.
 pub fn parse_plan_bytes(bytes: &[u8], epoch: u64) -> Result<NumberPlan, PlanFileError> {
     parse_plan(text_of(PlanFile::NumberPlan, bytes)?, epoch)
 }
 
-/// Reads a portability file for `plan`. A number may be named once, and must lie in a range of the
-/// plan: porting changes the operator, the range still tells the home province.
+/// Parses a portability file for `plan`. Each number may appear once and must lie in a range of the plan: porting
+/// changes the operator, while the range still determines the home province.
 ///
 /// # Errors
-/// The first line that can not be used, and why.
+/// The first invalid line, with the reason.
 pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Ported>, PlanFileError> {
     let mut ported = BTreeMap::new();
     let mut lines = BTreeMap::new();
     for line in Lines::after_header(PlanFile::Portability, text, PORTABILITY_HEADER)? {
         let line = line?;
         let [msisdn, operator, from] = line.columns()?;
-        // Only the plain form: a file that writes one number in two ways has been put together wrongly.
+        // Accept only the plain 11-digit form: mixed notations indicate a badly assembled file.
         let number = (msisdn.len() == 11).then(|| msisdn.parse::<Msisdn>().ok()).flatten();
         let number = number
             .ok_or_else(|| line.error("msisdn", format!("{} has not 11 digits that start with 1", quoted(msisdn))))?;
@@ -126,16 +126,16 @@ pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisd
             return Err(line.error("msisdn", format!("{number} was named before, in line {earlier}")));
         }
         let operator = operator_of(line, operator)?;
-        let from = moment(line, "from", from)?;
+        let from = timestamp(line, "from", from)?;
         ported.insert(number, Ported { operator, from, before: None });
     }
     Ok(ported)
 }
 
-/// Reads a portability file as it came from a disk or a network.
+/// Parses a portability file from raw bytes.
 ///
 /// # Errors
-/// As [`parse_portability`], and the line that is not UTF-8.
+/// Same as [`parse_portability`]; also the first line that is not UTF-8.
 pub fn parse_portability_bytes(bytes: &[u8], plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Ported>, PlanFileError> {
     parse_portability(text_of(PlanFile::Portability, bytes)?, plan)
 }
@@ -161,7 +161,7 @@ pub fn render_portability(ported: &BTreeMap<Msisdn, Ported>) -> String {
     text
 }
 
-/// The word for an operator in files and on the wire.
+/// Returns an operator's name in files and on the wire.
 #[must_use]
 pub const fn operator_name(operator: Operator) -> &'static str {
     match operator {
@@ -175,13 +175,13 @@ pub const fn operator_name(operator: Operator) -> &'static str {
     }
 }
 
-/// The operator a word stands for.
+/// Returns the operator with the given name.
 #[must_use]
 pub fn operator_by_name(name: &str) -> Option<Operator> {
     Operator::ALL.into_iter().find(|operator| operator_name(*operator) == name)
 }
 
-/// One line of a file, without what ends it.
+/// One line of a file, without its terminator.
 #[derive(Clone, Copy)]
 struct Line<'a> {
     file: PlanFile,
@@ -221,18 +221,18 @@ impl<'a> Lines<'a> {
             return Err(error(file, 1, None, "the file is empty"));
         }
         let mut lines = Self { file, number: 0, rest: Some(text) };
-        let found = lines.cut().map_or("", |line| line.text);
+        let found = lines.next_line().map_or("", |line| line.text);
         if found != header {
             return Err(error(file, 1, None, format!("the header is {}, not {header:?}", quoted(found))));
         }
         Ok(lines)
     }
 
-    fn cut(&mut self) -> Option<Line<'a>> {
+    fn next_line(&mut self) -> Option<Line<'a>> {
         let rest = self.rest?;
         let text = match rest.split_once('\n') {
             Some((line, rest)) => {
-                // What follows the last line's end is no line.
+                // A trailing newline does not start another line.
                 self.rest = (!rest.is_empty()).then_some(rest);
                 line.strip_suffix('\r').unwrap_or(line)
             }
@@ -250,7 +250,7 @@ impl<'a> Iterator for Lines<'a> {
     type Item = Result<Line<'a>, PlanFileError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let line = self.cut()?;
+        let line = self.next_line()?;
         if line.text.is_empty() {
             return Some(Err(error(self.file, line.number, None, "the line is empty")));
         }
@@ -270,7 +270,7 @@ fn text_of(file: PlanFile, bytes: &[u8]) -> Result<&str, PlanFileError> {
     })
 }
 
-/// A piece of a file, shortened and with control characters made visible.
+/// Quotes input for an error message, truncated and with control characters escaped.
 fn quoted(text: &str) -> String {
     let mut chars = text.chars();
     let shown: String = chars.by_ref().take(QUOTED_CHARS_MAX).collect();
@@ -301,9 +301,9 @@ fn operator_of(line: Line<'_>, text: &str) -> Result<Operator, PlanFileError> {
     })
 }
 
-fn moment(line: Line<'_>, field: &'static str, text: &str) -> Result<LogTime, PlanFileError> {
+fn timestamp(line: Line<'_>, field: &'static str, text: &str) -> Result<LogTime, PlanFileError> {
     let parsed: Option<jiff::Timestamp> = text.parse().ok();
-    // Milliseconds are as fine as log time is; what is finer is cut off.
+    // Log time has millisecond resolution; finer digits are truncated.
     parsed.and_then(|at| u64::try_from(at.as_millisecond()).ok()).map(LogTime).ok_or_else(|| {
         line.error(field, format!("{} is no RFC 3339 time after 1970, such as 2026-01-31T16:00:00Z", quoted(text)))
     })
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn each_broken_line_is_named() {
+    fn invalid_plan_line_error_names_line_and_field() {
         let good = "1330000,1330009,44,china-telecom\n";
         for (body, expected) in [
             ("", "number plan, line 2: there is no range after the header"),
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn the_whole_file_is_checked_before_its_lines() {
+    fn empty_oversized_or_headerless_file_is_rejected() {
         for (text, expected) in [
             ("", "number plan, line 1: the file is empty"),
             ("\u{feff}", "number plan, line 1: the file is empty"),
@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_named_by_line() {
+    fn invalid_utf8_error_names_line() {
         let mut bytes = format!("{HEADER}1330000,1330009,44,china-telecom\n").into_bytes();
         bytes.extend_from_slice(b"1330010,\xff\xfe,44,china-telecom\n");
         assert_eq!(
@@ -424,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn what_spreadsheets_write_around_the_text_is_tolerated() {
+    fn byte_order_mark_and_crlf_are_tolerated() {
         let plain = format!("{HEADER}1330000,1330009,44,china-telecom\n1330010,1330010,11,china-mobile\n");
         let expected = parse_plan(&plain, 5).expect("good");
         assert_eq!(expected.epoch, 5);
@@ -436,19 +436,19 @@ mod tests {
         ] {
             assert_eq!(parse_plan_bytes(text.as_bytes(), 5), Ok(expected.clone()), "{text:?}");
         }
-        // A carriage return anywhere else is content, and wrong.
+        // A carriage return anywhere else is invalid content.
         assert!(parse_plan(&plain.replace(",44,", ",44\r,"), 5).is_err());
     }
 
     #[test]
-    fn a_plan_written_is_the_plan_read() {
+    fn plan_round_trips_through_file() {
         let plan = crate::national_plan();
         assert_eq!(parse_plan(&render_plan(&plan), plan.epoch).as_ref(), Ok(&plan));
         assert_eq!(render_plan(&plan), crate::national_plan::NATIONAL_PLAN_TEXT);
     }
 
     #[test]
-    fn operators_have_one_word_each() {
+    fn operator_names_round_trip() {
         for operator in Operator::ALL {
             assert_eq!(operator_by_name(operator_name(operator)), Some(operator));
         }
@@ -460,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn portability_overrides_the_operator_from_its_moment_on_and_never_the_home() {
+    fn porting_changes_operator_from_its_time_but_not_home() {
         let mut plan = small_plan();
         let text = "msisdn,operator,from\n13300001234,china-mobile,2026-02-01T00:00:00+08:00\n";
         plan.ported = parse_portability(text, &plan).expect("good");
@@ -476,7 +476,7 @@ mod tests {
     }
 
     #[test]
-    fn each_broken_portability_line_is_named() {
+    fn invalid_portability_line_error_names_line_and_field() {
         let plan = small_plan();
         for (body, expected) in [
             ("13300001234,china-mobile\n", "portability file, line 2: 2 columns where 3 are expected"),

@@ -2,22 +2,22 @@
 
 use mpss_domain::{LogTime, Msisdn, NumberPlan, ProvinceId, Refusal, Scope};
 
-/// The way of a purchase, and the epoch that said so.
+/// The route of a purchase, with the number plan epoch that determined it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Route {
-    /// Serving province and home are one.
+    /// The serving province is the payer's home province.
     Local {
         /// The number plan's epoch.
         epoch: u64,
     },
-    /// A visitor: paid in `home`.
+    /// A purchase by a visitor, paid in `home`.
     Roaming {
         /// The payer's home province.
         home: ProvinceId,
         /// The number plan's epoch.
         epoch: u64,
     },
-    /// Taken by the national platform: paid in `home`.
+    /// A purchase served by the national platform, paid in `home`.
     National {
         /// The payer's home province.
         home: ProvinceId,
@@ -26,7 +26,7 @@ pub enum Route {
     },
 }
 
-/// Routes a purchase: home province, visibility, and local, roaming or national.
+/// Looks up the payer's home province, checks the product's visibility, and returns the route.
 ///
 /// # Errors
 /// `UnknownNumber`, `ForeignOperator`, `NotVisible`.

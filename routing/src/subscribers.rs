@@ -1,32 +1,31 @@
-//! Subscriber numbers of a province, drawn from the number plan for demonstrations, benchmarks and
-//! simulations. Always the same numbers in the same order.
+//! Deterministic generator of a province's subscriber numbers, for demos, benchmarks and simulations.
 
 use std::collections::BTreeSet;
 
 use mpss_domain::{Msisdn, NumberPlan, Operator, ProvinceId};
 
-/// The three-digit prefixes China Telecom gives to people. The table also holds its satellite, machine
-/// and virtual operators' ranges, which nobody would expect to see a person pay from.
+/// China Telecom's three-digit prefixes for handsets. The plan also has its satellite, machine-to-machine and MVNO
+/// ranges, which are implausible for payers.
 const HANDSETS: [u32; 11] = [133, 153, 173, 177, 180, 181, 189, 190, 191, 193, 199];
 
-/// Numbers behind one seven-digit prefix.
+/// Count of numbers per seven-digit prefix.
 const NUMBERS_PER_PREFIX: u64 = 10_000;
 
-/// Has no common divisor with [`NUMBERS_PER_PREFIX`], so that steps of it visit every number once.
+/// Coprime with [`NUMBERS_PER_PREFIX`], so that stepping by it visits every number once.
 const SUFFIX_STEP: u64 = 6_173;
 
-/// Numbers of China Telecom's subscribers whose home is one province. Neighbours in this order have
-/// different prefixes, so that a short run already crosses many ranges. Each number comes once.
+/// Iterator over the China Telecom numbers of one home province, each once. Consecutive numbers have different
+/// prefixes, so that even a short run covers many ranges.
 #[derive(Debug, Clone)]
 pub struct Subscribers {
     prefixes: Vec<u32>,
-    /// Has no common divisor with the number of prefixes.
+    /// Coprime with the number of prefixes.
     prefix_step: u64,
     ported: BTreeSet<Msisdn>,
     next: u64,
 }
 
-/// China Telecom's numbers in `province`, without those carried to or from another operator.
+/// Returns China Telecom's numbers in `province`, excluding those ported to or from another operator.
 #[must_use]
 pub fn subscribers_of(plan: &NumberPlan, province: ProvinceId) -> Subscribers {
     let prefixes: Vec<u32> = plan
@@ -37,19 +36,19 @@ pub fn subscribers_of(plan: &NumberPlan, province: ProvinceId) -> Subscribers {
         .filter(|prefix| HANDSETS.contains(&(prefix / 10_000)))
         .collect();
     let count = prefixes.len() as u64;
-    // Near the golden section of the count, where steps spread most evenly.
+    // A step near the golden ratio of the count spreads most evenly.
     let prefix_step = (count * 618 / 1_000..).find(|step| greatest_common_divisor(*step, count) == 1).unwrap_or(1);
     Subscribers { prefixes, prefix_step, ported: plan.ported.keys().copied().collect(), next: 0 }
 }
 
 impl Subscribers {
-    /// Count of numbers, ported ones included.
+    /// Returns the count of numbers, including ported ones.
     #[must_use]
     pub fn numbers(&self) -> u64 {
         self.prefixes.len() as u64 * NUMBERS_PER_PREFIX
     }
 
-    /// The number at `position`, or `None` past the last and for a number that was ported to another operator.
+    /// Returns the number at `position`, or `None` if it is out of range or was ported.
     #[must_use]
     pub fn at(&self, position: u64) -> Option<Msisdn> {
         if position >= self.numbers() {

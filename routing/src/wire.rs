@@ -1,7 +1,7 @@
-//! Inter-province API, version 1: JSON over HTTP. Every message names the payment or transfer it is about, so that it
-//! can be sent again without harm.
+//! Inter-province API, version 1: JSON over HTTP. Every message carries the id of its payment or transfer, so retries
+//! are idempotent.
 //!
-//! | request | message | answer |
+//! | request | message | response |
 //! |---|---|---|
 //! | `POST /peer/v1/payments` | [`PaymentMessage`] | `done`, `held` or `refused` |
 //! | `GET /peer/v1/payments/{id}` | none | `fate` |
@@ -13,12 +13,11 @@
 //! | `POST /peer/v1/payment-codes` | [`CodeMessage`] | `code_of` or `refused` |
 //! | `GET /peer/v1/seal-key` | none | `seal_key` |
 //!
-//! A refusal is an answer like any other: 200 with a [`PeerAnswer`]. Any other status is a problem
-//! document (`application/problem+json`): 429 and 503 say that nothing was done and when to come
-//! again (`Retry-After`), 504 that the outcome is unknown, other 4xx that the message was not
-//! understood.
+//! A refusal is a normal response: 200 with a [`PeerAnswer`]. Any other status carries a problem document
+//! (`application/problem+json`): 429 and 503 mean that the request had no effect and may be retried after
+//! `Retry-After`, 504 that the outcome is unknown, and other 4xx that the message is invalid.
 //!
-//! What accounting adds to messages and answers is in [`crate::notes`].
+//! [`crate::notes`] defines the additional headers and fields for accounting.
 
 use std::fmt;
 
@@ -29,55 +28,54 @@ mod sealed;
 
 pub use sealed::{SealKeyMessage, SealedPasswordMessage};
 
-/// Names the province that passed a caller's request on; a request with it is not passed on again.
+/// Header that names the province that forwarded a request. A request with it is not forwarded again.
 pub const FORWARDED_HEADER: &str = "mpss-forwarded";
 
-/// The route that takes a caller's request from another province, with its headers and body.
+/// Endpoint that receives a forwarded request with its original headers and body.
 pub const FORWARDED_PATH: &str = "/peer/v1/forwarded";
 
-/// Method and target of that request: `GET /v1/orders/O…`.
+/// Header with the method and target of the forwarded request, such as `GET /v1/orders/O…`.
 pub const FORWARDED_REQUEST_HEADER: &str = "mpss-forwarded-request";
 
-/// The subscriber whom the forwarding province has proved to ask.
+/// Header that names the subscriber whom the forwarding province authenticated.
 pub const FORWARDED_FOR_HEADER: &str = "mpss-forwarded-for";
 
-/// How many milliseconds the asking side goes on waiting for the answer. Work that can not be
-/// finished in this time need not be begun.
+/// Header with the client's remaining timeout in ms. The server may skip work that cannot finish in this time.
 pub const DEADLINE_HEADER: &str = "mpss-deadline-ms";
 
-/// With value `1` on a 429 or 503: the request was surely not carried out.
+/// Header that, with value `1` on a 429 or 503, guarantees that the request had no effect.
 pub const NOT_DONE_HEADER: &str = "mpss-not-done";
 
-/// The largest message or answer between provinces that is read, in bytes.
+/// Maximum size of a request or response body that [`decode`] accepts, in bytes.
 pub const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
-/// `POST /peer/v1/payments`: debit at home.
+/// `POST /peer/v1/payments`: debits the payer in the home province.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PaymentMessage {
-    /// The payment; the same on every retry.
+    /// Payment id; the same on every retry.
     pub payment_id: String,
-    /// The order it pays for.
+    /// Id of the order being paid.
     pub order_id: String,
     /// Code of the serving province: two digits.
     pub serving: String,
     /// The payer's number.
     pub msisdn: String,
-    /// The number plan epoch it was routed by.
+    /// The number plan epoch used for routing.
     pub epoch: u64,
     /// `roaming` or `national`.
     pub scope: String,
     /// Code of the province the subscriber is in now: two digits.
     pub location: String,
-    /// The account, by id, or
+    /// Id of the account to debit; an alternative to `account_kind`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account_id: Option<String>,
-    /// by kind.
+    /// Kind of the account to debit; an alternative to `account_id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account_kind: Option<String>,
-    /// Fen.
+    /// Amount in fen.
     pub amount_fen: i64,
-    /// Title of the purchase, for the subscriber's texts.
+    /// Title of the purchase, for SMS to the subscriber.
     pub title: String,
     /// The payment password, encrypted to the home province's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -85,35 +83,35 @@ pub struct PaymentMessage {
     /// The one-time payment code, instead of a password. A bill may have neither.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payment_code: Option<String>,
-    /// It is a bill that is paid.
+    /// Present for a bill payment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bill: Option<BillMessage>,
-    /// The subscriber is asked by text; then there is neither password nor code.
+    /// Present if the subscriber confirms by SMS; the message then has neither password nor code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirmation: Option<ConfirmationMessage>,
 }
 
-/// Data for asking the subscriber to confirm a purchase (二次确认).
+/// Data for requesting the subscriber's confirmation of a purchase (二次确认).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConfirmationMessage {
-    /// Name of the SP, as the subscriber is told.
+    /// Name of the SP, as shown to the subscriber.
     pub merchant: String,
-    /// The money is only set aside.
+    /// `true` to place a hold instead of capturing the amount.
     pub reserve: bool,
 }
 
-/// Of a bill, what the home province needs to know.
+/// The bill details that the home province needs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BillMessage {
-    /// Whose it is: 32 hexadecimal digits, the same from bill to bill of one customer; nothing when its SP does not say.
+    /// Customer identifier: 32 hexadecimal digits, stable across the customer's bills. Absent if the SP provides none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub customer: Option<String>,
 }
 
 impl fmt::Debug for PaymentMessage {
-    /// Without the payment password or the code, and with the number masked: debug output ends in logs.
+    /// Omits the password and code and masks the number, because debug output ends up in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("PaymentMessage")
             .field("payment_id", &self.payment_id)
@@ -128,39 +126,39 @@ impl fmt::Debug for PaymentMessage {
     }
 }
 
-/// `GET /peer/v1/payments/{id}`: what became of a payment.
+/// `GET /peer/v1/payments/{id}`: the status of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentFate {
-    /// Money was taken.
+    /// The amount was debited.
     Captured,
-    /// Not taken.
+    /// The payment was declined.
     Declined,
-    /// Taken and given back, or forbidden.
+    /// The payment was reversed, or blocked by a reversal that arrived first.
     Reversed,
-    /// Never seen, or nobody knows yet.
+    /// The payment was never received, or is still undecided.
     Unknown,
-    /// Money is set aside, and taken once the order is delivered.
+    /// The amount is on hold until the order is delivered.
     Held,
 }
 
-/// `POST /peer/v1/payments/{id}/capture`: the order was delivered, take what is held for it.
+/// `POST /peer/v1/payments/{id}/capture`: captures the amount held for a delivered order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CaptureMessage {
-    /// Less than is held, in fen; all of it when not given.
+    /// Amount of a partial capture in fen; the full hold if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount_fen: Option<i64>,
     /// Code of the serving province: two digits.
     pub serving: String,
 }
 
-/// The answer to a payment, a fate question, a reversal, a refund or a transfer credit.
+/// Response body of the inter-province API.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerAnswer {
     /// The result.
     pub result: PeerResult,
-    /// Position in the answering province's log.
+    /// Position in the responding province's log.
     pub log_index: u64,
 }
 
@@ -168,32 +166,32 @@ pub struct PeerAnswer {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum PeerResult {
-    /// Done, now or before.
+    /// Applied, by this request or an earlier one.
     Done,
-    /// Refused; nothing moved, and nothing will under this id.
+    /// Refused; no money moved. Unless the refusal is transient, none will under this id.
     Refused {
         /// The refusal's stable number.
         number: u16,
-        /// The refusal's data, when it has some: a lock's end in ms, a reason for hiding.
+        /// The refusal's data, if any: the expiry of a lock in ms, or the reason why a product is hidden.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         detail: Option<String>,
     },
-    /// The fate of a payment.
+    /// The status of a payment.
     Fate {
-        /// Its fate.
+        /// The payment's status.
         fate: PaymentFate,
-        /// Number of the refusal, when it was declined.
+        /// Number of the refusal, if the payment was declined.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         refusal: Option<u16>,
-        /// The refusal's data, when it has some.
+        /// The refusal's data, if any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         detail: Option<String>,
     },
-    /// The money of a payment is set aside, and taken once the order is delivered.
+    /// The amount is on hold until the order is delivered.
     Held,
     /// The account behind a payment code.
     CodeOf(CodeOwnerMessage),
-    /// The public key that payment passwords are sealed to.
+    /// The public key that payment passwords are encrypted to.
     SealKey(SealKeyMessage),
 }
 
@@ -202,12 +200,12 @@ pub enum PeerResult {
 pub struct CodeOwnerMessage {
     /// The payer's number.
     pub msisdn: String,
-    /// Id of the account it debits.
+    /// Id of the account that the code debits.
     pub account_id: String,
 }
 
 impl fmt::Debug for CodeOwnerMessage {
-    /// With the number masked: debug output ends in logs.
+    /// Masks the number, because debug output ends up in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("CodeOwnerMessage")
             .field("msisdn", &masked(&self.msisdn))
@@ -216,7 +214,7 @@ impl fmt::Debug for CodeOwnerMessage {
     }
 }
 
-/// `POST /peer/v1/payment-codes`: whose is a code that somebody presents?
+/// `POST /peer/v1/payment-codes`: looks up the owner of a payment code.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CodeMessage {
@@ -227,21 +225,21 @@ pub struct CodeMessage {
 }
 
 impl fmt::Debug for CodeMessage {
-    /// Without the code: debug output ends in logs.
+    /// Omits the code, because debug output ends up in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("CodeMessage").field("serving", &self.serving).finish_non_exhaustive()
     }
 }
 
 impl PeerResult {
-    /// Refused, with everything the other side needs to name the refusal exactly.
+    /// Creates a `Refused` result from which the client can reconstruct `refusal` exactly.
     #[must_use]
     pub fn refused(refusal: Refusal) -> Self {
         let (number, detail) = refusal_to_wire(refusal);
         Self::Refused { number, detail }
     }
 
-    /// The fate of a payment, and why it was declined when it was.
+    /// Creates a `Fate` result, with the refusal if the payment was declined.
     #[must_use]
     pub fn fate(fate: PaymentFate, declined: Option<Refusal>) -> Self {
         let (refusal, detail) = match declined.map(refusal_to_wire) {
@@ -252,7 +250,7 @@ impl PeerResult {
     }
 }
 
-/// A refusal as number and data.
+/// Encodes a refusal as its number and data.
 #[must_use]
 pub fn refusal_to_wire(refusal: Refusal) -> (u16, Option<String>) {
     let detail = match refusal {
@@ -266,8 +264,7 @@ pub fn refusal_to_wire(refusal: Refusal) -> (u16, Option<String>) {
     (refusal.number(), detail)
 }
 
-/// The refusal with this number and data. `None` for a number this version does not know, and for
-/// data that does not belong to the number.
+/// Decodes a refusal. Returns `None` if this version does not know the number or the data does not match it.
 #[must_use]
 pub fn refusal_from_wire(number: u16, detail: Option<&str>) -> Option<Refusal> {
     let with_times =
@@ -290,50 +287,50 @@ pub fn refusal_from_wire(number: u16, detail: Option<&str>) -> Option<Refusal> {
 const HIDDEN_BECAUSE: [HiddenBecause; 3] =
     [HiddenBecause::NotItsSubscriber, HiddenBecause::RoamingIsForVisitors, HiddenBecause::NotVisitingNow];
 
-/// `POST /peer/v1/payments/{id}/reversal`.
+/// `POST /peer/v1/payments/{id}/reversal`: reverses a payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReversalMessage {
-    /// The reversal.
+    /// Reversal id.
     pub reversal_id: String,
-    /// The order.
+    /// Order id.
     pub order_id: String,
     /// Code of the serving province: two digits.
     pub serving: String,
 }
 
-/// `POST /peer/v1/payments/{id}/refunds`.
+/// `POST /peer/v1/payments/{id}/refunds`: refunds all or part of a payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RefundMessage {
-    /// The refund.
+    /// Refund id.
     pub refund_id: String,
-    /// Fen.
+    /// Amount in fen.
     pub amount_fen: i64,
     /// Code of the serving province: two digits.
     pub serving: String,
 }
 
-/// `POST /peer/v1/awards`: take a prize for a subscriber of the province that is asked.
+/// `POST /peer/v1/awards`: credits a prize to a subscriber of the receiving province.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AwardMessage {
-    /// The award; the same on every retry. It names the province that gives.
+    /// Award id; the same on every retry. It identifies the awarding province.
     pub award_id: String,
-    /// The bet.
+    /// Order id of the bet.
     pub order_id: String,
     /// The winner's number.
     pub msisdn: String,
-    /// Fen, tax taken off.
+    /// Amount in fen, after tax.
     pub amount_fen: i64,
-    /// The account that is wanted, by kind.
+    /// Kind of the account to credit.
     pub account_kind: String,
-    /// The number plan epoch it was routed by.
+    /// The number plan epoch used for routing.
     pub epoch: u64,
 }
 
 impl fmt::Debug for AwardMessage {
-    /// With the number masked: debug output ends in logs.
+    /// Masks the number, because debug output ends up in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("AwardMessage")
             .field("award_id", &self.award_id)
@@ -346,43 +343,42 @@ impl fmt::Debug for AwardMessage {
     }
 }
 
-/// `POST /peer/v1/transfers`.
+/// `POST /peer/v1/transfers`: credits a transfer to the payee.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TransferMessage {
-    /// The transfer.
+    /// Transfer id.
     pub transfer_id: String,
     /// The payer's number.
     pub payer: String,
     /// The payee's number.
     pub payee: String,
-    /// Fen.
+    /// Amount in fen.
     pub amount_fen: i64,
-    /// The number plan epoch it was routed by.
+    /// The number plan epoch used for routing.
     pub epoch: u64,
 }
 
-/// A message or answer that can not be read. Nothing of its content is repeated: it may hold a
-/// payment password.
+/// An error in decoding a request or response. It never quotes the content, which may include a payment password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
-    /// Larger than any message between provinces.
+    /// The body exceeds [`MESSAGE_BYTES_MAX`].
     #[error("the message has {0} bytes, more than {MESSAGE_BYTES_MAX}")]
     TooLarge(usize),
-    /// Not the JSON it should be.
+    /// The body is not JSON of the expected shape.
     #[error("the message is not what it should be, at line {line}, column {column}")]
     Malformed {
-        /// Line, from 1.
+        /// One-based line number.
         line: usize,
-        /// Column, from 1.
+        /// One-based column number.
         column: usize,
     },
 }
 
-/// Reads a message or an answer.
+/// Decodes a request or response body.
 ///
 /// # Errors
-/// See [`WireError`].
+/// A [`WireError`] if the body is too large or malformed.
 pub fn decode<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, WireError> {
     if bytes.len() > MESSAGE_BYTES_MAX {
         return Err(WireError::TooLarge(bytes.len()));
@@ -390,16 +386,16 @@ pub fn decode<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, WireError
     serde_json::from_slice(bytes).map_err(|error| WireError::Malformed { line: error.line(), column: error.column() })
 }
 
-/// Writes a message or an answer.
+/// Encodes a request or response body.
 ///
 /// # Panics
-/// Never for the types of this module: they are structs of texts and numbers.
+/// Panics if `message` cannot be serialized as JSON, which never happens for the types of this module.
 #[must_use]
 pub fn encode<T: Serialize>(message: &T) -> bytes::Bytes {
     serde_json::to_vec(message).expect("structs of texts and numbers can be written as JSON").into()
 }
 
-/// A number as it may appear in logs; whatever is none is hidden altogether.
+/// Masks a number for logging. An invalid number is hidden entirely.
 fn masked(msisdn: &str) -> String {
     msisdn.parse::<mpss_domain::Msisdn>().map_or_else(|_| "****".to_owned(), mpss_domain::Msisdn::masked)
 }
@@ -410,7 +406,7 @@ mod tests {
 
     const TIMES: [u64; 4] = [0, 1, 1_795_437_296_789, u64::MAX];
 
-    /// Every refusal there is; data variants with each of their data.
+    /// Returns every refusal, with sample values for the variants that carry data.
     fn every_refusal() -> Vec<Refusal> {
         let mut all = Vec::new();
         for (number, _) in Refusal::TABLE {
@@ -432,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn every_refusal_comes_back_exactly() {
+    fn every_refusal_round_trips() {
         let all = every_refusal();
         assert!(all.len() >= Refusal::TABLE.len());
         for refusal in all {
@@ -440,14 +436,14 @@ mod tests {
             assert_eq!(refusal_from_wire(number, detail.as_deref()), Some(refusal));
             assert_eq!(Refusal::TABLE.iter().find(|row| row.0 == number).map(|row| row.1), Some(refusal.code()));
             for result in [PeerResult::refused(refusal), PeerResult::fate(PaymentFate::Declined, Some(refusal))] {
-                let answer = PeerAnswer { result, log_index: 7 };
-                assert_eq!(decode::<PeerAnswer>(&encode(&answer)), Ok(answer));
+                let response = PeerAnswer { result, log_index: 7 };
+                assert_eq!(decode::<PeerAnswer>(&encode(&response)), Ok(response));
             }
         }
     }
 
     #[test]
-    fn refusals_that_are_not_ours_are_not_guessed() {
+    fn unknown_or_malformed_refusal_decodes_to_none() {
         assert_eq!(refusal_from_wire(0, None), None);
         assert_eq!(refusal_from_wire(65_535, None), None);
         assert_eq!(refusal_from_wire(2_001, Some("1")), None, "unknown_number has no data");
@@ -458,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_have_the_bytes_they_were_published_with() {
+    fn message_encoding_is_stable() {
         let payment = PaymentMessage {
             payment_id: "P20260101120000000-44-00001".into(),
             order_id: "O20260101120000000-44-00001".into(),
@@ -507,9 +503,9 @@ mod tests {
         );
         assert_eq!(encode(&by_code), text);
         assert_eq!(decode::<PaymentMessage>(text.as_bytes()), Ok(by_code));
-        let question = CodeMessage { payment_code: "515101234567890124".into(), serving: "44".into() };
-        assert_eq!(encode(&question), r#"{"payment_code":"515101234567890124","serving":"44"}"#);
-        for (answer, text) in [
+        let query = CodeMessage { payment_code: "515101234567890124".into(), serving: "44".into() };
+        assert_eq!(encode(&query), r#"{"payment_code":"515101234567890124","serving":"44"}"#);
+        for (response, text) in [
             (PeerResult::Done, r#"{"result":{"kind":"done"},"log_index":9}"#),
             (
                 PeerResult::refused(Refusal::InsufficientFunds),
@@ -531,9 +527,9 @@ mod tests {
                 r#"{"result":{"kind":"code_of","msisdn":"18912345678","account_id":"A20260101120000000-51-00001"},"log_index":9}"#,
             ),
         ] {
-            let answer = PeerAnswer { result: answer, log_index: 9 };
-            assert_eq!(encode(&answer), text);
-            assert_eq!(decode::<PeerAnswer>(text.as_bytes()), Ok(answer));
+            let response = PeerAnswer { result: response, log_index: 9 };
+            assert_eq!(encode(&response), text);
+            assert_eq!(decode::<PeerAnswer>(text.as_bytes()), Ok(response));
         }
     }
 
@@ -571,7 +567,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_read_is_refused_without_repeating_it() {
+    fn decode_error_does_not_quote_content() {
         let secret = br#"{"payment_password":"908172","extra":1}"#;
         let error = decode::<PaymentMessage>(secret).expect_err("not a payment");
         assert!(!error.to_string().contains("908172"), "{error}");

@@ -1,4 +1,4 @@
-//! The real link against real sockets on loopback: nodes that are gone, silent, broken or busy.
+//! The HTTP client against loopback sockets, with nodes that are down, silent, broken or busy.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use std::collections::BTreeMap;
@@ -19,27 +19,27 @@ const DEADLINE: Duration = Duration::from_secs(10);
 
 /// Behaviour of a node for each request.
 #[derive(Clone)]
-enum Manner {
-    /// Writes this and waits for the next request.
-    Answers(String),
+enum Behaviour {
+    /// Writes this response and waits for the next request.
+    Responds(String),
     /// Writes this and resets the connection.
-    BreaksOffAfter(String),
-    /// Writes this and closes the connection properly.
+    ResetsAfter(String),
+    /// Writes this and closes the connection gracefully.
     ClosesAfter(String),
-    /// Reads and says nothing.
+    /// Reads the request and never responds.
     Silent,
-    /// Sends a body without end, and counts its bytes.
+    /// Sends an endless body and counts its bytes.
     Endless(Arc<AtomicUsize>),
 }
 
 struct Node {
     address: SocketAddr,
-    /// The requests as they came, one text each, by connection.
+    /// The raw requests received, each with its connection number.
     requests: Arc<Mutex<Vec<(usize, String)>>>,
 }
 
 impl Node {
-    async fn start(manner: Manner) -> Self {
+    async fn start(behaviour: Behaviour) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let requests = Arc::new(Mutex::new(Vec::new()));
@@ -47,7 +47,7 @@ impl Node {
         tokio::spawn(async move {
             for connection in 0.. {
                 let Ok((stream, _)) = listener.accept().await else { return };
-                tokio::spawn(converse(stream, connection, manner.clone(), seen.clone()));
+                tokio::spawn(serve_connection(stream, connection, behaviour.clone(), seen.clone()));
             }
         });
         Self { address, requests }
@@ -68,31 +68,31 @@ impl Node {
     }
 }
 
-async fn converse(
+async fn serve_connection(
     mut stream: TcpStream,
     connection: usize,
-    manner: Manner,
+    behaviour: Behaviour,
     seen: Arc<Mutex<Vec<(usize, String)>>>,
 ) -> Option<()> {
     loop {
         let request = read_request(&mut stream).await?;
         seen.lock().unwrap().push((connection, request));
-        match &manner {
-            Manner::Answers(text) => stream.write_all(text.as_bytes()).await.ok()?,
-            Manner::BreaksOffAfter(text) => {
+        match &behaviour {
+            Behaviour::Responds(text) => stream.write_all(text.as_bytes()).await.ok()?,
+            Behaviour::ResetsAfter(text) => {
                 stream.write_all(text.as_bytes()).await.ok()?;
                 stream.flush().await.ok()?;
                 // Without lingering, dropping it sends a reset.
                 stream.set_zero_linger().ok()?;
                 return None;
             }
-            Manner::ClosesAfter(text) => {
+            Behaviour::ClosesAfter(text) => {
                 stream.write_all(text.as_bytes()).await.ok()?;
                 stream.shutdown().await.ok()?;
                 return None;
             }
-            Manner::Silent => std::future::pending().await,
-            Manner::Endless(sent) => {
+            Behaviour::Silent => std::future::pending().await,
+            Behaviour::Endless(sent) => {
                 stream.write_all(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n").await.ok()?;
                 let chunk = format!("10000\r\n{}\r\n", "x".repeat(0x10000));
                 loop {
@@ -122,23 +122,23 @@ async fn read_request(stream: &mut TcpStream) -> Option<String> {
     }
 }
 
-/// An address where nobody listens, and the socket that keeps others from taking it.
-fn nobody() -> (String, TcpSocket) {
+/// Returns an address with no listener, and the socket that reserves it.
+fn unused_address() -> (String, TcpSocket) {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     (format!("http://{}", socket.local_addr().unwrap()), socket)
 }
 
-fn answer(status: &str, headers: &str, body: &str) -> String {
+fn response(status: &str, headers: &str, body: &str) -> String {
     format!("HTTP/1.1 {status}\r\n{headers}content-length: {}\r\n\r\n{body}", body.len())
 }
 
-fn good(body: &str) -> Manner {
-    Manner::Answers(answer("200 OK", "content-type: application/json\r\n", body))
+fn ok_with(body: &str) -> Behaviour {
+    Behaviour::Responds(response("200 OK", "content-type: application/json\r\n", body))
 }
 
-fn busy() -> Manner {
-    Manner::Answers(answer("503 Service Unavailable", "mpss-not-done: 1\r\nretry-after: 1\r\n", "busy"))
+fn busy() -> Behaviour {
+    Behaviour::Responds(response("503 Service Unavailable", "mpss-not-done: 1\r\nretry-after: 1\r\n", "busy"))
 }
 
 fn province() -> ProvinceId {
@@ -158,20 +158,20 @@ fn call() -> PeerCall {
     }
 }
 
-async fn ask(peers: &HttpPeers, deadline: Duration) -> Result<PeerReply, PeerError> {
+async fn send(peers: &HttpPeers, deadline: Duration) -> Result<PeerReply, PeerError> {
     peers.call(province(), PeerDoor::Peer, call(), deadline).await
 }
 
 async fn body(peers: &HttpPeers) -> String {
-    String::from_utf8(ask(peers, DEADLINE).await.unwrap().body.to_vec()).unwrap()
+    String::from_utf8(send(peers, DEADLINE).await.unwrap().body.to_vec()).unwrap()
 }
 
 #[tokio::test]
-async fn a_call_arrives_as_it_is_and_so_does_the_reply() {
+async fn request_and_response_are_unchanged() {
     let headers = "idempotent-replayed: true\r\nx-two: a\r\nx-two: b\r\n";
-    let node = Node::start(Manner::Answers(answer("422 Unprocessable Content", headers, "{\"code\":\"x\"}"))).await;
+    let node = Node::start(Behaviour::Responds(response("422 Unprocessable Content", headers, "{\"code\":\"x\"}"))).await;
     let peers = peers(&[node.url()]);
-    let reply = ask(&peers, DEADLINE).await.unwrap();
+    let reply = send(&peers, DEADLINE).await.unwrap();
     assert_eq!((reply.status, reply.body.as_ref()), (422, b"{\"code\":\"x\"}".as_slice()));
     assert_eq!(reply.header("idempotent-replayed"), Some("true"));
     assert_eq!(reply.headers.iter().filter(|(name, _)| name == "x-two").count(), 2);
@@ -183,7 +183,7 @@ async fn a_call_arrives_as_it_is_and_so_does_the_reply() {
 
 #[tokio::test]
 async fn public_api_call_is_wrapped_in_a_forwarded_request() {
-    let node = Node::start(good("a")).await;
+    let node = Node::start(ok_with("a")).await;
     peers(&[node.url()]).call(province(), PeerDoor::Public, call_to("/v1/orders?x=1"), DEADLINE).await.unwrap();
     let request = node.requests().remove(0);
     assert!(request.starts_with("POST /peer/v1/forwarded HTTP/1.1\r\n"), "{request}");
@@ -191,14 +191,14 @@ async fn public_api_call_is_wrapped_in_a_forwarded_request() {
 }
 
 #[tokio::test]
-async fn connections_are_kept_and_one_that_was_closed_in_the_meantime_is_no_failure() {
-    let node = Node::start(good("a")).await;
+async fn connections_are_reused_and_reopened_after_close() {
+    let node = Node::start(ok_with("a")).await;
     let peers = peers(&[node.url()]);
     for _ in 0..5 {
         assert_eq!(body(&peers).await, "a");
     }
     assert_eq!((node.requests().len(), node.connections()), (5, 1));
-    let closing = Node::start(Manner::ClosesAfter(answer("200 OK", "connection: close\r\n", "b"))).await;
+    let closing = Node::start(Behaviour::ClosesAfter(response("200 OK", "connection: close\r\n", "b"))).await;
     let peers = self::peers(&[closing.url()]);
     for _ in 0..3 {
         assert_eq!(body(&peers).await, "b");
@@ -207,45 +207,45 @@ async fn connections_are_kept_and_one_that_was_closed_in_the_meantime_is_no_fail
 }
 
 #[tokio::test]
-async fn where_nobody_listens_nothing_was_sent() {
-    let (one, two) = (nobody(), nobody());
+async fn no_listener_is_unreachable() {
+    let (one, two) = (unused_address(), unused_address());
     let peers = peers(&[one.0.clone(), two.0.clone()]);
-    assert_eq!(ask(&peers, DEADLINE).await, Err(PeerError::Unreachable(province())));
+    assert_eq!(send(&peers, DEADLINE).await, Err(PeerError::Unreachable(province())));
     let without = HttpPeers::new(BTreeMap::new());
-    assert_eq!(ask(&without, DEADLINE).await, Err(PeerError::NotConnected(province())));
-    let unspeakable = self::peers(&["http://[nonsense".into()]);
-    assert_eq!(ask(&unspeakable, DEADLINE).await, Err(PeerError::Unreachable(province())));
+    assert_eq!(send(&without, DEADLINE).await, Err(PeerError::NotConnected(province())));
+    let invalid_url = self::peers(&["http://[nonsense".into()]);
+    assert_eq!(send(&invalid_url, DEADLINE).await, Err(PeerError::Unreachable(province())));
 }
 
 #[tokio::test]
-async fn the_next_node_is_tried_and_remembered() {
-    let node = Node::start(good("second")).await;
-    let (first, socket) = nobody();
+async fn failover_remembers_working_node() {
+    let node = Node::start(ok_with("second")).await;
+    let (first, socket) = unused_address();
     let peers = peers(&[first, node.url()]);
     assert_eq!(body(&peers).await, "second");
-    // Somebody comes up at the first address; the last good node is still asked first.
+    // A listener appears at the first address, but the last working node is still tried first.
     let revived = socket.listen(8).unwrap();
     assert_eq!(body(&peers).await, "second");
     assert!(futures::FutureExt::now_or_never(revived.accept()).is_none(), "nobody knocked");
 }
 
 #[tokio::test]
-async fn a_node_that_says_it_did_nothing_passes_the_turn() {
-    let (one, two, three) = (Node::start(busy()).await, Node::start(busy()).await, Node::start(good("three")).await);
+async fn not_done_503_fails_over_to_next_node() {
+    let (one, two, three) = (Node::start(busy()).await, Node::start(busy()).await, Node::start(ok_with("three")).await);
     let peers = peers(&[one.url(), two.url(), three.url()]);
     assert_eq!(body(&peers).await, "three");
     assert_eq!(body(&peers).await, "three");
     assert_eq!((one.requests().len(), two.requests().len(), three.requests().len()), (1, 1, 2));
-    // When all of them say so, that is the answer.
-    let gone = nobody();
+    // If every node is busy, that response is returned.
+    let gone = unused_address();
     let peers = self::peers(&[one.url(), gone.0.clone(), two.url()]);
-    let reply = ask(&peers, DEADLINE).await.unwrap();
+    let reply = send(&peers, DEADLINE).await.unwrap();
     assert_eq!((reply.status, reply.header("retry-after")), (503, Some("1")));
 }
 
 #[tokio::test]
-async fn any_other_status_ends_the_turn() {
-    let spare = Node::start(good("spare")).await;
+async fn other_statuses_do_not_fail_over() {
+    let spare = Node::start(ok_with("spare")).await;
     for (status, headers) in [
         ("503 Service Unavailable", ""),
         ("503 Service Unavailable", "mpss-not-done: 0\r\n"),
@@ -254,60 +254,60 @@ async fn any_other_status_ends_the_turn() {
         ("504 Gateway Timeout", ""),
         ("404 Not Found", ""),
     ] {
-        let node = Node::start(Manner::Answers(answer(status, headers, ""))).await;
-        let reply = ask(&peers(&[node.url(), spare.url()]), DEADLINE).await.unwrap();
+        let node = Node::start(Behaviour::Responds(response(status, headers, ""))).await;
+        let reply = send(&peers(&[node.url(), spare.url()]), DEADLINE).await.unwrap();
         assert!(status.starts_with(&reply.status.to_string()), "{status}");
     }
-    // Nobody sends us elsewhere.
+    // Redirects are not followed.
     let location = format!("location: {}/\r\n", spare.url());
-    let node = Node::start(Manner::Answers(answer("307 Temporary Redirect", &location, ""))).await;
-    assert_eq!(ask(&peers(&[node.url(), spare.url()]), DEADLINE).await.unwrap().status, 307);
+    let node = Node::start(Behaviour::Responds(response("307 Temporary Redirect", &location, ""))).await;
+    assert_eq!(send(&peers(&[node.url(), spare.url()]), DEADLINE).await.unwrap().status, 307);
     assert!(spare.requests().is_empty());
 }
 
 #[tokio::test]
-async fn whatever_breaks_after_the_request_was_sent_is_unknown_and_not_sent_to_another_node() {
-    let spare = Node::start(good("spare")).await;
+async fn failure_after_send_is_unknown_and_does_not_fail_over() {
+    let spare = Node::start(ok_with("spare")).await;
     let sent = Arc::new(AtomicUsize::new(0));
-    for manner in [
-        Manner::BreaksOffAfter(String::new()),
-        Manner::BreaksOffAfter("HTTP/1.1 200 O".into()),
-        Manner::BreaksOffAfter("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nabc".into()),
-        Manner::BreaksOffAfter("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\nabc\r\n".into()),
-        Manner::Answers("SSH-2.0-OpenSSH_9.2\r\n".into()),
-        Manner::Answers(format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n", REPLY_BYTES_MAX + 1)),
-        Manner::Endless(sent.clone()),
+    for behaviour in [
+        Behaviour::ResetsAfter(String::new()),
+        Behaviour::ResetsAfter("HTTP/1.1 200 O".into()),
+        Behaviour::ResetsAfter("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nabc".into()),
+        Behaviour::ResetsAfter("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\nabc\r\n".into()),
+        Behaviour::Responds("SSH-2.0-OpenSSH_9.2\r\n".into()),
+        Behaviour::Responds(format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n", REPLY_BYTES_MAX + 1)),
+        Behaviour::Endless(sent.clone()),
     ] {
-        let node = Node::start(manner).await;
+        let node = Node::start(behaviour).await;
         let peers = peers(&[node.url(), spare.url()]);
-        assert_eq!(ask(&peers, DEADLINE).await, Err(PeerError::Unknown(province())));
+        assert_eq!(send(&peers, DEADLINE).await, Err(PeerError::Unknown(province())));
         assert_eq!((node.requests().len(), spare.requests().len()), (1, 0));
     }
-    // What the kernels hold on the way comes on top of what is read.
+    // Allow for the kernel's socket buffers on top of what is read.
     assert!(sent.load(Ordering::Relaxed) < 8 * REPLY_BYTES_MAX, "it is not read until the deadline");
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_ends_with_the_deadline_and_the_next_call_goes_elsewhere() {
+async fn silent_node_times_out_and_next_call_skips_it() {
     mpss_runtime::testing::advance_in_steps();
-    let (silent, spare) = (Node::start(Manner::Silent).await, Node::start(good("spare")).await);
+    let (silent, spare) = (Node::start(Behaviour::Silent).await, Node::start(ok_with("spare")).await);
     let peers = peers(&[silent.url(), spare.url()]);
     let deadline = Duration::from_millis(150);
-    assert_eq!(ask(&peers, deadline).await, Err(PeerError::Unknown(province())));
+    assert_eq!(send(&peers, deadline).await, Err(PeerError::Unknown(province())));
     assert_eq!((silent.requests().len(), spare.requests().len()), (1, 0), "sent once, and to one node only");
     assert_eq!(body(&peers).await, "spare");
     assert_eq!(silent.requests().len(), 1);
 }
 
 #[tokio::test]
-async fn the_largest_answer_that_is_allowed_is_read() {
-    let node = Node::start(good(&"x".repeat(REPLY_BYTES_MAX))).await;
-    assert_eq!(ask(&peers(&[node.url()]), DEADLINE).await.unwrap().body.len(), REPLY_BYTES_MAX);
+async fn response_of_maximum_size_is_read() {
+    let node = Node::start(ok_with(&"x".repeat(REPLY_BYTES_MAX))).await;
+    assert_eq!(send(&peers(&[node.url()]), DEADLINE).await.unwrap().body.len(), REPLY_BYTES_MAX);
 }
 
 #[tokio::test]
 async fn addresses_change_while_running() {
-    let (old, new) = (Node::start(good("old")).await, Node::start(good("new")).await);
+    let (old, new) = (Node::start(ok_with("old")).await, Node::start(ok_with("new")).await);
     let peers = peers(&[old.url()]);
     let clone = peers.clone();
     assert_eq!(body(&peers).await, "old");
@@ -316,13 +316,13 @@ async fn addresses_change_while_running() {
     assert_eq!(body(&peers).await, "new");
     assert_eq!(peers.provinces(), all);
     peers.set_provinces(BTreeMap::new());
-    assert_eq!(ask(&clone, DEADLINE).await, Err(PeerError::NotConnected(province())));
+    assert_eq!(send(&clone, DEADLINE).await, Err(PeerError::NotConnected(province())));
 }
 
 #[tokio::test]
-async fn a_path_can_not_name_another_host() {
-    let node = Node::start(good("trapped")).await;
-    let elsewhere = Node::start(good("elsewhere")).await;
+async fn path_cannot_redirect_to_another_host() {
+    let node = Node::start(ok_with("trapped")).await;
+    let elsewhere = Node::start(ok_with("elsewhere")).await;
     let peers = peers(&[node.url()]);
     for (method, path) in [
         ("GET", format!("@{}/", elsewhere.address)),

@@ -1,6 +1,6 @@
-//! Tests of the number plan, routes and dispatch to the home province.
+//! Tests of the number plan, routing and dispatch to the home province.
 //!
-//! All files of this directory form one test program, which is faster to build than several.
+//! All files of this directory form one test binary, which builds faster than several.
 
 #![expect(clippy::disallowed_methods, reason = "tests do not run in the simulator")]
 

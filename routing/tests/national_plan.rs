@@ -1,5 +1,4 @@
-//! The national number plan, checked against a reader of its own that shares nothing with the code
-//! under test.
+//! Checks the national number plan against an independent parser of the same table.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +8,7 @@ use mpss_routing::{national_plan, subscribers_of};
 
 use crate::virtual_time::Seeded;
 
-/// A line of the table, read without any of the plan's code.
+/// A row of the table, parsed without the code under test.
 struct Row {
     first: u64,
     last: u64,
@@ -33,7 +32,7 @@ fn table() -> Vec<Row> {
     rows
 }
 
-/// From the first line to the last, as slow as that is.
+/// Finds the row of `number` by linear search.
 fn scan(table: &[Row], number: u64) -> Option<&Row> {
     table.iter().find(|row| row.first <= number / 10_000 && number / 10_000 <= row.last)
 }
@@ -41,7 +40,7 @@ fn scan(table: &[Row], number: u64) -> Option<&Row> {
 const NOW: LogTime = LogTime(1_795_437_296_789);
 
 #[test]
-fn the_whole_table_is_loaded() {
+fn whole_table_is_loaded() {
     let plan = national_plan();
     assert_eq!(plan.ranges.len(), 25_319);
     assert_eq!(plan.ranges.iter().map(|range| u64::from(range.last - range.first) + 1).sum::<u64>(), 499_527);
@@ -51,7 +50,7 @@ fn the_whole_table_is_loaded() {
     assert!(provinces.into_iter().eq(ProvinceId::ALL));
 }
 
-/// 10 000 numbers of assigned ranges: province and operator, and who may buy.
+/// Checks province, operator and eligibility of 10 000 numbers from assigned ranges.
 #[test]
 fn assigned_numbers_resolve_to_their_province_and_operator() {
     let (plan, table, draw) = (national_plan(), table(), Seeded::new(2_312));
@@ -76,9 +75,9 @@ fn assigned_numbers_resolve_to_their_province_and_operator() {
     assert!(ours > 1_000 && foreign > 1_000, "{ours} {foreign}");
 }
 
-/// 10 000 numbers from everywhere, most of the gaps included.
+/// Checks 10 000 numbers drawn from the whole number space, including the gaps.
 #[test]
-fn numbers_in_gaps_are_refused_by_name() {
+fn unassigned_numbers_are_refused_as_unknown() {
     let (plan, table, draw) = (national_plan(), table(), Seeded::new(7));
     let (mut assigned, mut gaps) = (0, 0);
     for _ in 0..10_000 {
@@ -102,9 +101,9 @@ fn numbers_in_gaps_are_refused_by_name() {
     assert!(assigned > 1_000 && gaps > 1_000, "{assigned} {gaps}");
 }
 
-/// The ends of every range, and the prefixes just outside them.
+/// Checks both ends of every range and the prefix just after it.
 #[test]
-fn every_range_ends_where_the_table_says() {
+fn range_boundaries_match_table() {
     let (plan, table) = (national_plan(), table());
     for (at, row) in table.iter().enumerate() {
         for prefix in [row.first, row.last] {
@@ -124,7 +123,7 @@ fn every_range_ends_where_the_table_says() {
 }
 
 #[test]
-fn every_province_has_subscribers_of_its_own_to_draw() {
+fn every_province_yields_distinct_own_subscribers() {
     let plan = national_plan();
     for code in ProvinceId::ALL {
         let province = ProvinceId::new(code).expect("a province");
@@ -142,16 +141,16 @@ fn every_province_has_subscribers_of_its_own_to_draw() {
 }
 
 #[test]
-fn all_numbers_of_a_small_province_are_drawn_exactly_once() {
+fn small_province_yields_each_number_once() {
     let text = "first_prefix,last_prefix,province,operator\n1330000,1330003,54,china-telecom\n\
                 1410000,1410003,54,china-telecom\n1890000,1890001,54,china-telecom\n1890002,1890002,54,china-mobile\n";
     let mut plan = parse_plan(text, 1).expect("good");
-    let gone = Msisdn::new(13_300_010_000).expect("valid");
+    let ported_number = Msisdn::new(13_300_010_000).expect("valid");
     let ported = mpss_domain::number_plan::Ported { operator: Operator::ChinaMobile, from: NOW, before: None };
-    plan.ported.insert(gone, ported);
+    plan.ported.insert(ported_number, ported);
     let tibet = ProvinceId::new(54).expect("Tibet");
     let all: BTreeSet<Msisdn> = subscribers_of(&plan, tibet).collect();
     assert_eq!(subscribers_of(&plan, tibet).count(), 59_999, "six prefixes, without the number that was carried away");
     assert_eq!(all.len(), 59_999);
-    assert!(!all.contains(&gone));
+    assert!(!all.contains(&ported_number));
 }

@@ -1,5 +1,5 @@
-//! The whole table home × location × scope × where the product is sold, written down once more in the
-//! words of the rule (product §1) and compared with what decides.
+//! Checks routing for every combination of home, location, scope and serving province against an independent statement
+//! of the rule (product §1).
 
 use std::collections::BTreeMap;
 
@@ -16,13 +16,13 @@ fn everywhere() -> impl Iterator<Item = ProvinceId> {
     provinces().chain([ProvinceId::NATIONAL])
 }
 
-/// One subscriber of each province.
+/// Returns one subscriber per province.
 fn subscribers(plan: &NumberPlan) -> BTreeMap<ProvinceId, Msisdn> {
     provinces().map(|home| (home, subscribers_of(plan, home).next().expect("has some"))).collect()
 }
 
 #[test]
-fn a_local_product_is_for_the_provinces_own_subscribers_wherever_they_are() {
+fn local_product_is_sold_to_own_subscribers_anywhere() {
     let plan = national_plan();
     let (mut sold, mut hidden) = (0, 0);
     for (home, msisdn) in subscribers(&plan) {
@@ -43,7 +43,7 @@ fn a_local_product_is_for_the_provinces_own_subscribers_wherever_they_are() {
 }
 
 #[test]
-fn a_roaming_product_is_for_visitors_who_are_there_now() {
+fn roaming_product_is_sold_only_to_current_visitors() {
     let plan = national_plan();
     let (mut sold, mut own, mut elsewhere) = (0, 0, 0);
     for (home, msisdn) in subscribers(&plan) {
@@ -67,13 +67,13 @@ fn a_roaming_product_is_for_visitors_who_are_there_now() {
 }
 
 #[test]
-fn a_national_product_is_for_everyone_and_paid_at_home() {
+fn national_product_is_sold_to_all_and_paid_at_home() {
     let plan = national_plan();
     for (home, msisdn) in subscribers(&plan) {
         for location in everywhere() {
             let found = route(&plan, NOW, msisdn, ProvinceId::NATIONAL, Scope::National, location);
             assert_eq!(found, Ok(Route::National { home, epoch: 1 }));
-            // Should a province sell one, the way is still told by where home is.
+            // If a province sells a national product, the home province still determines the route.
             for serving in provinces() {
                 let expected =
                     if serving == home { Route::Local { epoch: 1 } } else { Route::Roaming { home, epoch: 1 } };
@@ -84,20 +84,20 @@ fn a_national_product_is_for_everyone_and_paid_at_home() {
 }
 
 #[test]
-fn who_is_no_subscriber_of_ours_is_refused_before_anything_else() {
+fn foreign_or_unknown_number_is_refused_before_visibility() {
     let plan = national_plan();
-    let (unicom, nobody) = (Msisdn::new(13_000_000_000).expect("valid"), Msisdn::new(10_000_000_000).expect("valid"));
+    let (unicom, unassigned) = (Msisdn::new(13_000_000_000).expect("valid"), Msisdn::new(10_000_000_000).expect("valid"));
     for scope in [Scope::Local, Scope::Roaming, Scope::National] {
         for serving in everywhere() {
             let refused = |msisdn| route(&plan, NOW, msisdn, serving, scope, serving);
             assert_eq!(refused(unicom), Err(Refusal::ForeignOperator));
-            assert_eq!(refused(nobody), Err(Refusal::UnknownNumber));
+            assert_eq!(refused(unassigned), Err(Refusal::UnknownNumber));
         }
     }
 }
 
 #[test]
-fn the_way_names_the_epoch_and_follows_a_number_that_was_carried_away() {
+fn route_reports_epoch_and_respects_porting() {
     let mut plan = national_plan();
     plan.epoch = 9;
     let home = ProvinceId::new(44).expect("Guangdong");

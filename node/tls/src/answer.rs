@@ -1,4 +1,4 @@
-//! The public files that the root hands to provinces.
+//! The public files that the root CA issues to provinces: certificate bundle and revocation list.
 
 use std::collections::BTreeMap;
 
@@ -9,22 +9,22 @@ use crate::{Certificate, ProvinceKey, TlsError};
 
 const LIST_LABEL: &str = "X509 CRL";
 
-/// `44.answer`: a province's place in a nation.
+/// `44.answer`: the root's response to a province's certificate request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
     /// The province's CA, signed by `root`.
     pub ca: Certificate,
     /// The national root.
     pub root: Certificate,
-    /// The root's list.
+    /// The root's revocation list.
     pub revoked: RevocationList,
 }
 
 impl Answer {
-    /// Reads an answer that is meant for `key`.
+    /// Parses a bundle and verifies that it was issued for `key`.
     ///
     /// # Errors
-    /// When a part is missing or not signed by the root in it, or the answer is for another province or key.
+    /// Fails if a part is missing or not signed by the bundled root, or the bundle is for another province or key.
     pub fn from_pem(text: &str, key: &ProvinceKey) -> Result<Self, TlsError> {
         let Ok([ca, root]) = <[_; 2]>::try_from(Certificate::all_in(text)?) else {
             return Err(TlsError::new("it must have two certificates, the province's CA and the root"));
@@ -43,13 +43,13 @@ impl Answer {
         Ok(Self { ca, root, revoked })
     }
 
-    /// The text of the file: three PEM blocks.
+    /// Returns the file contents: three PEM blocks.
     #[must_use]
     pub fn to_pem(&self) -> String {
         [self.ca.to_pem(), self.root.to_pem(), self.revoked.to_pem()].concat()
     }
 
-    /// Keeps the newer of two lists of this root, so that no old file brings a revoked CA back.
+    /// Adopts `list`, which must be from the same root, if it is newer. An old file thus cannot restore a revoked CA.
     pub fn keep_newer(&mut self, list: &RevocationList) {
         if list.number > self.revoked.number {
             self.revoked = list.clone();
@@ -57,10 +57,10 @@ impl Answer {
     }
 }
 
-/// `revoked.crl`: the CAs that the root no longer vouches for.
+/// `revoked.crl`: the list of province CAs that the root has revoked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RevocationList {
-    /// Rises with each list; a later one has all entries of an earlier one.
+    /// CRL number. It increases with each list, and a later list contains all entries of earlier ones.
     pub number: u64,
     /// Serial number → time of revocation.
     pub(crate) entries: BTreeMap<Vec<u8>, i64>,
@@ -68,16 +68,16 @@ pub struct RevocationList {
 }
 
 impl RevocationList {
-    /// Reads a list of `root`.
+    /// Parses a revocation list and verifies it against `root`.
     ///
     /// # Errors
-    /// When it is damaged, or signed by somebody else.
+    /// Fails if the list is malformed or not signed by `root`.
     pub fn from_pem(text: &str, root: &Certificate) -> Result<Self, TlsError> {
         Self::from_der(&blocks(text, LIST_LABEL)?[0], root)
     }
 
     pub(crate) fn from_der(der: &[u8], root: &Certificate) -> Result<Self, TlsError> {
-        // The strict reader of handshakes first: the other one overlooks bytes that the signature does not cover.
+        // Run the strict handshake parser first: `x509_parser` ignores bytes that the signature does not cover.
         webpki::OwnedCertRevocationList::from_der(der)
             .map_err(|error| TlsError::new(format!("the revocation list is damaged: {error}")))?;
         let (_, list) = x509_parser::parse_x509_crl(der)
@@ -94,13 +94,13 @@ impl RevocationList {
         })
     }
 
-    /// The text of the file.
+    /// Returns the list in PEM.
     #[must_use]
     pub fn to_pem(&self) -> String {
         block(LIST_LABEL, &self.der)
     }
 
-    /// True when this CA of the same root is revoked.
+    /// Returns `true` if `ca`, which must be from the same root, is revoked.
     #[must_use]
     pub fn names(&self, ca: &Certificate) -> bool {
         self.entries.contains_key(ca.fields().raw_serial())

@@ -1,4 +1,4 @@
-//! X.509 certificates: the fields that all of ours have, and those that people ask about.
+//! X.509 certificates: parsing, and the parameters common to all issued certificates.
 
 use mpss_domain::ProvinceId;
 use mpss_runtime::Random;
@@ -12,17 +12,17 @@ use x509_parser::prelude::{X509Certificate, X509Name};
 
 use crate::{DAY, TlsError};
 
-/// Certificates begin this long before they are issued: the clock of the issuer or of the reader may be wrong.
+/// Seconds by which certificates are backdated, to tolerate clock skew of the issuer or verifier.
 pub(crate) const BACKDATED: i64 = 2 * DAY;
 
-/// A certificate that could be read; nothing in it is verified by that.
+/// A parsed certificate. Parsing verifies neither its signature nor its validity period.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
     /// Common name of the subject.
     pub subject: String,
     /// Common name of the issuer.
     pub issuer: String,
-    /// Its last second.
+    /// End of the validity period (inclusive), in seconds since 1970.
     pub not_after: i64,
     /// SHA-256 of the public key, in hex: the same for a key, its request and each of its certificates.
     pub fingerprint: String,
@@ -30,16 +30,16 @@ pub struct Certificate {
 }
 
 impl Certificate {
-    /// All certificates of a PEM text; at least one.
+    /// Parses all certificates in a PEM text.
     ///
     /// # Errors
-    /// When there is none, or one is damaged.
+    /// Fails if there is no certificate or one is malformed.
     pub fn all_in(text: &str) -> Result<Vec<Self>, TlsError> {
         blocks(text, "CERTIFICATE")?.iter().map(|der| Self::from_der(der)).collect()
     }
 
     pub(crate) fn from_der(der: &[u8]) -> Result<Self, TlsError> {
-        // Whatever is accepted here must be readable in a handshake too.
+        // Accept only certificates that a handshake can parse too.
         webpki::anchor_from_trusted_cert(&der.into())
             .map_err(|error| TlsError::new(format!("a certificate is damaged: {error}")))?;
         let (_, read) = x509_parser::parse_x509_certificate(der)
@@ -53,13 +53,13 @@ impl Certificate {
         })
     }
 
-    /// The certificate as a file has it.
+    /// Returns the certificate in PEM.
     #[must_use]
     pub fn to_pem(&self) -> String {
         block("CERTIFICATE", &self.der)
     }
 
-    /// The province whose CA this is.
+    /// Returns the province if this is a province's CA certificate.
     #[must_use]
     pub fn province(&self) -> Option<ProvinceId> {
         province_of(&self.subject)
@@ -70,7 +70,8 @@ impl Certificate {
     }
 }
 
-/// `44.mpss.internal`: the subtree of a province's CA, and the name that all its nodes answer to.
+/// Returns a domain such as `44.mpss.internal`: the name constraint of a province's CA, and a name in all its node
+/// certificates.
 pub(crate) fn domain_of(province: ProvinceId) -> String {
     format!("{province}.{DOMAIN}")
 }
@@ -87,7 +88,7 @@ fn common_name(name: &X509Name<'_>) -> String {
     name.iter_common_name().find_map(|name| name.as_str().ok()).unwrap_or_default().to_owned()
 }
 
-/// The contents of all PEM blocks with this label; at least one.
+/// Returns the contents of all PEM blocks with `label`. Fails if there is none.
 pub(crate) fn blocks(text: &str, label: &str) -> Result<Vec<Vec<u8>>, TlsError> {
     let all = pem::parse_many(text).map_err(|error| TlsError::new(format!("it is no PEM file: {error}")))?;
     let found: Vec<_> = all.into_iter().filter(|block| block.tag() == label).map(pem::Pem::into_contents).collect();
@@ -102,14 +103,14 @@ pub(crate) fn moment(seconds: i64) -> Result<OffsetDateTime, TlsError> {
     OffsetDateTime::from_unix_timestamp(seconds).map_err(TlsError::new)
 }
 
-/// Name, validity and a new serial number.
+/// Returns certificate parameters with a name, a validity period and a random serial number.
 pub(crate) fn params(name: &str, now: i64, days: u16) -> Result<CertificateParams, TlsError> {
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
     params.not_before = moment(now - BACKDATED)?;
     params.not_after = moment(now + i64::from(days) * DAY)?;
-    // A fixed first byte keeps the number positive and its encoding the same everywhere.
+    // A fixed first byte keeps the number positive and its encoded length constant.
     let mut serial = [0x40; 17];
     OsRandom.fill(&mut serial[1..]);
     params.serial_number = Some(serial.to_vec().into());
@@ -117,7 +118,7 @@ pub(crate) fn params(name: &str, now: i64, days: u16) -> Result<CertificateParam
     Ok(params)
 }
 
-/// The same for a CA with so many levels of CAs below it.
+/// Returns parameters for a CA with a path length constraint of `levels`.
 pub(crate) fn ca_params(name: &str, now: i64, days: u16, levels: u8) -> Result<CertificateParams, TlsError> {
     let mut params = params(name, now, days)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(levels));
@@ -125,7 +126,7 @@ pub(crate) fn ca_params(name: &str, now: i64, days: u16, levels: u8) -> Result<C
     Ok(params)
 }
 
-/// ECDSA P-256, by name: rcgen's own choice is P-384, whose handshakes cost several times as much.
+/// Generates an ECDSA P-256 key. rcgen defaults to P-384, whose handshakes cost several times as much.
 pub(crate) fn new_key() -> Result<rcgen::KeyPair, TlsError> {
     rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(TlsError::new)
 }

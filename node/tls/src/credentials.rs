@@ -1,4 +1,4 @@
-//! A node's certificate and its trust in others, exchanged while it runs.
+//! A node's certificate and trust store, reloadable at run time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,48 +24,48 @@ use crate::folder::Folder;
 use crate::verifier::NodeVerifier;
 use crate::{Answer, Certificate, DAY, PaymentKey, ProvinceKey, RevocationList, TlsError};
 
-/// Age at which a node renews its certificate, in seconds; ten days are left then.
-const RENEWED_AFTER: i64 = 20 * DAY;
+/// Age in seconds at which a node renews its certificate, ten days before it expires.
+const RENEWAL_AGE: i64 = 20 * DAY;
 
 /// The credentials of one node.
 pub struct Credentials {
     pub(crate) name: NodeName,
     pub(crate) clock: Arc<dyn Clock>,
     folder: Folder,
-    /// Held while files are read or written, so that nobody sees a new key beside the old answer.
-    exchanging: Mutex<()>,
+    /// Held while files are read or written, so that a new key is never read together with the old bundle.
+    files_lock: Mutex<()>,
     server: ServerCertificate,
-    /// A list that came with the directory.
+    /// A revocation list received with the province directory.
     offered: ArcSwapOption<RevocationList>,
     pub(crate) current: ArcSwap<Generation>,
-    /// Rises with each refresh.
+    /// Number of refreshes so far.
     pub(crate) refreshes: AtomicU64,
-    /// Wakes standing connections at each refresh, to verify their other end again.
+    /// Notifies open connections at each refresh, so that they verify their peer again.
     pub(crate) refreshed: Arc<Notify>,
 }
 
-/// One certificate of the node, with the trust that goes with it.
+/// One node certificate with its trust store and TLS configurations.
 pub(crate) struct Generation {
     pub(crate) key: Arc<ProvinceKey>,
     pub(crate) payment_key: Option<Arc<PaymentKey>>,
-    /// Payment keys of others that were verified under this trust, by their certificates.
+    /// Cache of other provinces' payment keys verified under this trust store, keyed by certificate chain.
     pub(crate) signers: Mutex<BTreeMap<String, (ProvinceId, [u8; 32])>>,
     answer: Option<Answer>,
     issued: i64,
     certificate: Certificate,
     chains: Arc<dyn ClientCertVerifier>,
-    /// For people and channels.
+    /// Verifier for client certificates of staff users and channels.
     clients: Arc<dyn ClientCertVerifier>,
     pub(crate) for_replicas: Arc<ServerConfig>,
     pub(crate) for_provinces: Arc<ServerConfig>,
-    /// Without and with the request for a client certificate.
+    /// Server configurations without and with a client certificate request.
     pub(crate) for_callers: [Arc<ServerConfig>; 2],
     pub(crate) for_staff: [Arc<ServerConfig>; 2],
     pub(crate) client: Arc<ClientConfig>,
 }
 
 impl Credentials {
-    /// Reads the folder and issues the certificate of replica `number`.
+    /// Reads the TLS directory and issues the certificate of replica `number`.
     ///
     /// # Errors
     /// Names the file that cannot be used.
@@ -80,7 +80,7 @@ impl Credentials {
             name,
             clock,
             folder,
-            exchanging: Mutex::default(),
+            files_lock: Mutex::default(),
             server,
             current,
             offered: ArcSwapOption::empty(),
@@ -89,17 +89,17 @@ impl Credentials {
         }))
     }
 
-    /// Reads the folder again. Issues a new certificate when the files have changed, when it is due, or when `renew` says so;
-    /// true when it did.
+    /// Reloads the TLS directory. Issues a new certificate if the files changed, renewal is due or `renew` is set, and
+    /// returns `true` if it did.
     ///
     /// # Errors
-    /// Names a file that cannot be used. The former files stay in force then, and the certificate is renewed by them.
+    /// Names a file that cannot be used. The previous files then stay active and are still used for renewal.
     pub fn refresh(&self, renew: bool) -> Result<bool, TlsError> {
-        let _alone = self.exchanging.lock();
+        let _guard = self.files_lock.lock();
         let old = self.current.load_full();
-        // A negative age: the clock was ahead, and has been set right.
-        let is_due = renew || !(0..RENEWED_AFTER).contains(&(seconds(&*self.clock) - old.issued));
-        let put_in_force = |(key, mut answer): (Arc<ProvinceKey>, Option<Answer>)| {
+        // A negative age means that the clock was ahead and has been corrected.
+        let is_due = renew || !(0..RENEWAL_AGE).contains(&(seconds(&*self.clock) - old.issued));
+        let activate = |(key, mut answer): (Arc<ProvinceKey>, Option<Answer>)| {
             if let Some((answer, list)) = answer.as_mut().zip(self.offered.load_full()) {
                 answer.keep_newer(&list);
             }
@@ -116,22 +116,22 @@ impl Credentials {
             }
             Ok(renews)
         };
-        let renewed = self.read(&old).and_then(put_in_force);
-        let renewed = renewed.or_else(|error| put_in_force((old.key.clone(), old.answer.clone())).and(Err(error)));
+        let renewed = self.read(&old).and_then(activate);
+        let renewed = renewed.or_else(|error| activate((old.key.clone(), old.answer.clone())).and(Err(error)));
         self.refreshes.fetch_add(1, Ordering::Release);
         self.refreshed.notify_waiters();
         self.server.store(self.folder.read_server()?);
         renewed
     }
 
-    /// Changes the files at the time of now, and puts them in force.
+    /// Calls `change` with the directory and the current time, then activates the changed files.
     ///
     /// # Errors
-    /// Those of `change` and of [`Self::refresh`].
+    /// The errors of `change` and of [`Self::refresh`].
     pub fn change_files<T>(&self, change: impl FnOnce(&Folder, i64) -> Result<T, TlsError>) -> Result<bool, TlsError> {
-        let alone = self.exchanging.lock();
+        let guard = self.files_lock.lock();
         change(&self.folder, seconds(&*self.clock))?;
-        drop(alone);
+        drop(guard);
         self.refresh(false)
     }
 
@@ -149,7 +149,8 @@ impl Credentials {
         Ok((Arc::new(key), answer))
     }
 
-    /// Keeps a revocation list for the next refresh; false unless the root has signed it and it is newer than the one in force.
+    /// Stores a revocation list for the next refresh. Returns `false` unless it is signed by the root and newer than
+    /// the active one.
     pub fn offer_list(&self, pem: &str) -> bool {
         let newer = |answer: Answer| {
             RevocationList::from_pem(pem, &answer.root).ok().filter(|list| list.number > answer.revoked.number)
@@ -157,19 +158,19 @@ impl Credentials {
         self.answer().and_then(newer).map(|list| self.offered.store(Some(Arc::new(list)))).is_some()
     }
 
-    /// The node's certificate in force.
+    /// Returns the node's active certificate.
     #[must_use]
     pub fn certificate(&self) -> Certificate {
         self.current.load().certificate.clone()
     }
 
-    /// The root's answer in force; `None` before the province has joined a nation.
+    /// Returns the active bundle from the root, or `None` if the province has not joined a nation.
     #[must_use]
     pub fn answer(&self) -> Option<Answer> {
         self.current.load().answer.clone()
     }
 
-    /// Verifies the chain of a standing connection by the trust and the time of now.
+    /// Verifies the peer chain of an open connection against the current trust store and time.
     pub(crate) fn verify(&self, chain: &[CertificateDer<'_>]) -> Result<(), rustls::Error> {
         let (certificate, intermediates) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
         let (current, now) = (self.current.load(), unix_time(&*self.clock));
@@ -209,7 +210,7 @@ impl Generation {
         }
         let (anchors, provider) = (Arc::new(anchors), Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
         let time = Arc::new(NodeTime(clock.clone()));
-        // Only the root has a list: the status of a node's certificate is always unknown.
+        // Only the root publishes a revocation list, so the status of a node certificate is always unknown.
         let chains = WebPkiClientVerifier::builder_with_provider(anchors.clone(), provider.clone())
             .with_crls(lists.clone())
             .allow_unknown_revocation_status()

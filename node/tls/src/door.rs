@@ -1,4 +1,4 @@
-//! Handshakes at the doors for replicas and for provinces.
+//! TLS handshakes of the Raft listener and the inter-province listener.
 
 use std::io;
 use std::sync::Arc;
@@ -15,36 +15,36 @@ use crate::refusal::Refusals;
 use crate::verifier::node_of;
 
 #[derive(Debug, Clone, Copy)]
-enum Door {
+enum Listener {
     Raft,
     Peer,
 }
 
-/// Mutual TLS 1.3 at one door.
+/// Mutual TLS 1.3 for one listener.
 pub struct TlsDoor {
-    door: Door,
+    listener: Listener,
     credentials: Arc<Credentials>,
     bounds: HandshakeBounds,
     refusals: Refusals,
 }
 
 impl TlsDoor {
-    /// `listen.raft`: admits nodes of the own province.
+    /// Creates the handshake for `listen.raft`, which admits nodes of the same province.
     #[must_use]
     pub fn for_replicas(credentials: Arc<Credentials>, bounds: HandshakeBounds) -> Self {
-        Self { door: Door::Raft, refusals: Refusals::new(credentials.clock.clone()), credentials, bounds }
+        Self { listener: Listener::Raft, refusals: Refusals::new(credentials.clock.clone()), credentials, bounds }
     }
 
-    /// `listen.peer`: admits nodes of all provinces of the nation.
+    /// Creates the handshake for `listen.peer`, which admits nodes of all provinces of the nation.
     #[must_use]
     pub fn for_provinces(credentials: Arc<Credentials>, bounds: HandshakeBounds) -> Self {
-        Self { door: Door::Peer, ..Self::for_replicas(credentials, bounds) }
+        Self { listener: Listener::Peer, ..Self::for_replicas(credentials, bounds) }
     }
 
     const fn label(&self) -> &'static str {
-        match self.door {
-            Door::Raft => "raft",
-            Door::Peer => "peer",
+        match self.listener {
+            Listener::Raft => "raft",
+            Listener::Peer => "peer",
         }
     }
 }
@@ -54,9 +54,9 @@ impl Handshake for TlsDoor {
         Box::pin(async move {
             let (credentials, address) = (&self.credentials, socket.peer_addr()?);
             let rechecked = Rechecked::after_handshake(credentials.clone());
-            let acceptor = TlsAcceptor::from(match self.door {
-                Door::Raft => credentials.current.load().for_replicas.clone(),
-                Door::Peer => credentials.current.load().for_provinces.clone(),
+            let acceptor = TlsAcceptor::from(match self.listener {
+                Listener::Raft => credentials.current.load().for_replicas.clone(),
+                Listener::Peer => credentials.current.load().for_provinces.clone(),
             });
             let stream =
                 acceptor.accept(socket).await.inspect_err(|error| self.refusals.note(self.label(), &address, error))?;
@@ -86,7 +86,8 @@ impl Handshake for TlsDoor {
     }
 }
 
-/// Looks for the header of a handshake record. The few lengths of a frame that look like one cost their connection.
+/// Returns `true` if the connection starts with a TLS handshake record header. A plaintext frame whose length looks
+/// like one is misdetected and loses its connection.
 pub(crate) async fn begins_with_tls(socket: &TcpStream) -> io::Result<bool> {
     let mut first = [0; 3];
     match socket.peek(&mut first).await? {

@@ -1,4 +1,5 @@
-//! The files below `tls.dir`, the same on all nodes of a province: `44.key` and, once it has joined a nation, `44.answer`.
+//! The files in `tls.dir`, identical on all nodes of a province: `44.key` and, once it has joined a nation,
+//! `44.answer`.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -10,7 +11,7 @@ use zeroize::Zeroizing;
 
 use crate::{Answer, Certificate, ProvinceKey, RevocationList, TlsError};
 
-/// The folder of one province.
+/// The TLS directory of one province.
 #[derive(Debug, Clone)]
 pub struct Folder {
     province: ProvinceId,
@@ -21,22 +22,22 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// Reads `server.pem`, when it is there.
+    /// Reads `server.pem`, if it exists.
     pub(crate) fn read_server(&self) -> Result<Option<std::sync::Arc<rustls::sign::CertifiedKey>>, TlsError> {
         let path = self.key.with_file_name("server.pem");
         path.exists().then(|| read(&path, crate::callers_door::server_certificate)).transpose()
     }
 
-    /// Names the files; touches none.
+    /// Computes the file paths without accessing the disk.
     #[must_use]
     pub fn new(dir: &Path, province: ProvinceId) -> Self {
         Self { province, key: dir.join(format!("{province}.key")), answer: dir.join(format!("{province}.answer")) }
     }
 
-    /// Reads the key.
+    /// Reads the province's CA key.
     ///
     /// # Errors
-    /// When it is missing, damaged, or open to others than its owner.
+    /// Fails if the file is missing, malformed, or accessible to users other than its owner.
     pub fn read_key(&self) -> Result<ProvinceKey, TlsError> {
         read(&self.key, |text| match fs::metadata(&self.key).map_err(TlsError::new)?.mode() & 0o777 {
             mode if mode & 0o077 == 0 => ProvinceKey::from_pem(self.province, text),
@@ -44,33 +45,35 @@ impl Folder {
         })
     }
 
-    /// Reads the answer; `None` before the province has joined a nation.
+    /// Reads the root's bundle. Returns `None` if the province has not joined a nation.
     ///
     /// # Errors
-    /// See [`Answer::from_pem`].
+    /// Fails if the file cannot be read or [`Answer::from_pem`] rejects it.
     pub fn read_answer(&self, key: &ProvinceKey) -> Result<Option<Answer>, TlsError> {
         let answer_in = |path| read(path, |text| Answer::from_pem(text, key));
-        // After a crash in the middle of `install` the answer to a new key is in the key's file alone.
+        // After a crash during `install`, the bundle for a new key exists only in the key file.
         self.answer
             .exists()
             .then(|| answer_in(&self.answer).or_else(|error| answer_in(&self.key).map_err(|_| error)))
             .transpose()
     }
 
-    /// The CA before the present one, whose people and channels are let in until it is revoked.
+    /// Reads the previous CA, whose staff and channel certificates are accepted until it is revoked or expires.
     pub(crate) fn read_former(&self) -> Option<Certificate> {
         read(&self.key.with_extension("former"), Certificate::all_in).ok()?.pop()
     }
 
-    /// Writes the root's `answer`, and the `new_key` that it is for; both in PEM. A newer revocation list is kept.
+    /// Installs the root's bundle `answer` and optionally the `new_key` it was issued for, both in PEM. A newer
+    /// installed revocation list is kept.
     ///
     /// # Errors
-    /// An answer of another root or for another key, or whose CA is revoked or has ended; those of the file system.
+    /// Fails if the bundle is from another root or for another key, if its CA is revoked or expired, or on an I/O
+    /// error.
     pub fn install(&self, answer: &str, new_key: Option<&str>, now: i64) -> Result<Answer, TlsError> {
         let key = new_key.map_or_else(|| self.read_key(), |text| ProvinceKey::from_pem(self.province, text))?;
         let mut answer = Answer::from_pem(answer, &key)?;
         let mut former = None;
-        // Read without its key, so that an exchange of keys that was interrupted can be asked for again.
+        // Read the old bundle without checking its key, so that an interrupted key rotation can be repeated.
         if self.answer.exists() {
             let known = read(&self.answer, Certificate::all_in)?;
             if known.last().is_none_or(|root| root.fingerprint != answer.root.fingerprint) {
@@ -96,10 +99,10 @@ impl Folder {
         write(&self.key, &key.to_pem()).map(|()| answer)
     }
 
-    /// Writes a revocation list into the answer, if it is newer.
+    /// Stores a revocation list in the bundle if it is newer than the installed one.
     ///
     /// # Errors
-    /// No nation yet; a list that its root has not signed; those of the file system.
+    /// Fails if the province has not joined a nation, if the list is not signed by the root, or on an I/O error.
     pub fn import_list(&self, list: &str) -> Result<Answer, TlsError> {
         let no_root = || TlsError::new(format!("province {} has no root yet: first mpss join nation", self.province));
         let mut answer = self.read_answer(&self.read_key()?)?.ok_or_else(no_root)?;
@@ -115,16 +118,17 @@ impl Folder {
 /// Reads and parses a file.
 ///
 /// # Errors
-/// Those of reading and of `parse`, with the path.
+/// An I/O error or the error of `parse`, prefixed with the path.
 pub fn read<T>(path: &Path, parse: impl FnOnce(&str) -> Result<T, TlsError>) -> Result<T, TlsError> {
     let text = fs::read_to_string(path).map(Zeroizing::new).map_err(TlsError::new);
     text.and_then(|text| parse(&text)).map_err(|error| error.in_file(path))
 }
 
-/// Writes a file durably and at once, for the owner of its folder alone: root may write for the user that the node runs as.
+/// Writes a file atomically and durably with mode 600. When run as root, gives the file to the directory's owner, so
+/// that the node's user can read it.
 ///
 /// # Errors
-/// Those of the file system, with the path.
+/// An I/O error, prefixed with the path.
 pub fn write(path: &Path, text: &str) -> Result<(), TlsError> {
     replace(path, text).map_err(|error| TlsError::new(error).in_file(path))
 }
@@ -133,7 +137,7 @@ fn replace(path: &Path, text: &str) -> io::Result<()> {
     let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(dir)?;
     let unfinished = path.with_added_extension("unfinished");
-    // Left by a crash, if it is there; it is made anew so that no link in its place is followed.
+    // Remove any leftover from a crash; `create_new` then ensures that no symbolic link is followed.
     let _ = fs::remove_file(&unfinished);
     let mut file = File::options().write(true).create_new(true).mode(0o600).open(&unfinished)?;
     if file.metadata()?.uid() == 0 {

@@ -6,7 +6,7 @@
 //!         └─ n1.44.mpss.internal, 30 days, in memory     Credentials: each node issues its own
 //! ```
 //!
-//! Times are seconds since 1970.
+//! Times are in seconds since 1970.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
@@ -35,10 +35,10 @@ pub use province_key::{ProvinceKey, Request};
 pub use root::{CA_DAYS, Root};
 pub use verifier::ClientKind;
 
-/// Seconds of a day.
+/// Seconds per day.
 pub const DAY: i64 = 86_400;
 
-/// A key, certificate or list that cannot be used, in one sentence for an operator.
+/// An error about a key, certificate or revocation list, as one sentence for an operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct TlsError(String);
@@ -48,7 +48,7 @@ impl TlsError {
         Self(what.to_string())
     }
 
-    /// The same error, naming its file.
+    /// Prefixes the error with a file path.
     #[must_use]
     pub fn in_file(self, path: &std::path::Path) -> Self {
         Self(format!("{}: {self}", path.display()))

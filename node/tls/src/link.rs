@@ -1,4 +1,5 @@
-//! HTTPS to other provinces: the URL says where a node is, the province says which name it has to prove.
+//! HTTPS client for other provinces. The URL gives a node's address; the province determines the name that its
+//! certificate must have.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,16 +18,16 @@ use crate::Credentials;
 use crate::certificate::domain_of;
 use crate::refusal::Refusals;
 
-/// Links to nodes: by mutual TLS for `https` URLs of a province, else in the clear.
+/// Transport to nodes: mutual TLS for a province's `https` URLs, otherwise plaintext.
 pub struct ProvinceLink {
     credentials: Arc<Credentials>,
-    clear: Arc<dyn NodeLink>,
-    /// The own province, when the callers' doors of its nodes speak TLS.
+    plaintext: Arc<dyn NodeLink>,
+    /// This node's province, if the public listeners of its nodes use TLS.
     own: Option<ProvinceId>,
     clients: Mutex<Clients>,
 }
 
-/// A client for each host. All are dropped at a refresh, so that no pooled connection outlives the trust in its other end.
+/// One client per host. All are dropped after a refresh, so that no pooled connection outlives the trust in its peer.
 #[derive(Default)]
 struct Clients {
     made_at: u64,
@@ -34,13 +35,13 @@ struct Clients {
 }
 
 impl ProvinceLink {
-    /// Links that present these credentials.
+    /// Creates a transport that presents `credentials`.
     #[must_use]
     pub fn new(credentials: Arc<Credentials>) -> Self {
-        Self { credentials, clear: sockets(), own: None, clients: Mutex::default() }
+        Self { credentials, plaintext: sockets(), own: None, clients: Mutex::default() }
     }
 
-    /// Asks the nodes of the own province by mutual TLS as well, whatever scheme the group knows them by.
+    /// Uses mutual TLS for the nodes of this province too, regardless of the scheme in their URLs.
     #[must_use]
     pub fn to_own_nodes_too(self) -> Self {
         Self { own: ProvinceId::new(self.credentials.name.province), ..self }
@@ -57,7 +58,7 @@ impl ProvinceLink {
             tls.alpn_protocols = vec![crate::callers_door::NODE_PROTOCOL.to_vec(), b"http/1.1".to_vec()];
             let builder = client_builder().tls_backend_preconfigured(tls).dns_resolver(OneHost(host.to_owned()));
             let (refusals, host) = (Refusals::new(self.credentials.clock.clone()), host.to_owned());
-            // The handshake is a second round trip.
+            // The TLS handshake adds a second round trip.
             sockets_of(
                 builder.connect_timeout(2 * CONNECT_DEADLINE),
                 Box::new(move |error| refusals.note("peer", &host, error)),
@@ -74,7 +75,7 @@ impl NodeLink for ProvinceLink {
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        let Some(own) = self.own else { return self.clear.ask(url, call, deadline) };
+        let Some(own) = self.own else { return self.plaintext.ask(url, call, deadline) };
         let url = url.replacen("http://", "https://", 1);
         Box::pin(async move { self.ask_province(own, &url, call, deadline).await })
     }
@@ -87,7 +88,7 @@ impl NodeLink for ProvinceLink {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let Some((host, port)) = url.strip_prefix("https://").and_then(|rest| rest.rsplit_once(':')) else {
-            return self.clear.ask(url, call, deadline);
+            return self.plaintext.ask(url, call, deadline);
         };
         let (client, named) = (self.client(host), format!("https://{}:{port}", domain_of(province)));
         Box::pin(async move { client.ask(&named, call, deadline).await })

@@ -12,19 +12,20 @@ use zeroize::Zeroizing;
 use crate::certificate::domain_of;
 use crate::{Answer, CA_DAYS, Credentials, ProvinceKey, TlsError};
 
-/// An Ed25519 key in PKCS #8, up to its seed (RFC 8410).
+/// PKCS #8 prefix of an Ed25519 private key, before the seed (RFC 8410).
 const PKCS8_START: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
-/// Verified chains that are remembered at most; a nation has one for each node.
+/// Maximum number of cached verified chains; a nation has one per node.
 const KNOWN_MAX: usize = 1_024;
 
-/// Derived from the CA's key and certificate: all nodes of a province have the same, and it ends with the CA.
+/// A province's Ed25519 signing key. It is derived from the CA's key and certificate, so all nodes of the province
+/// share it and it is replaced with the CA.
 pub struct PaymentKey {
     key: KeyPair,
-    /// Its province.
+    /// The province that owns the key.
     pub province: ProvinceId,
-    /// Its public half.
+    /// The public key.
     pub public: [u8; 32],
-    /// Its certificate and the CA's, as base64 of DER, with a comma between.
+    /// The key's certificate and the CA's, as comma-separated base64 DER.
     pub certificates: String,
 }
 
@@ -51,20 +52,21 @@ impl PaymentKey {
     /// Signs `text`.
     ///
     /// # Errors
-    /// A failure of aws-lc.
+    /// Fails only if aws-lc does.
     pub fn sign(&self, text: &str) -> Result<Vec<u8>, TlsError> {
         self.key.sign(text.as_bytes()).map_err(TlsError::new)
     }
 }
 
 impl Credentials {
-    /// `None` before the province has joined a nation.
+    /// Returns this province's payment key, or `None` if it has not joined a nation.
     #[must_use]
     pub fn payment_key(&self) -> Option<Arc<PaymentKey>> {
         self.current.load().payment_key.clone()
     }
 
-    /// The key in [`PaymentKey::certificates`], if the root vouches for it as that of `province`.
+    /// Returns the public key from a [`PaymentKey::certificates`] value, if the chain verifies and names the payment
+    /// key of `province`.
     #[must_use]
     pub fn payment_key_of(&self, province: ProvinceId, certificates: &str) -> Option<[u8; 32]> {
         let current = self.current.load();

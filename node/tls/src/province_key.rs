@@ -1,4 +1,4 @@
-//! The CA of a province: its key, its request to the root, and the certificates of its nodes.
+//! A province's CA: its key, its signing request to the root, and the certificates it issues.
 
 use mpss_domain::ProvinceId;
 use mpss_runtime::NodeName;
@@ -15,64 +15,64 @@ use crate::{CA_DAYS, Certificate, ClientKind, TlsError};
 /// Validity of a node's certificate, in days.
 const NODE_DAYS: u16 = 30;
 
-/// The secret key of a province's CA (ECDSA P-256). Every node of the province has it.
+/// The private key of a province's CA (ECDSA P-256). Every node of the province holds it.
 pub struct ProvinceKey {
-    /// The one province that it can speak for.
+    /// The only province for which the key may issue certificates.
     pub province: ProvinceId,
     key: KeyPair,
 }
 
 impl ProvinceKey {
-    /// A new key.
+    /// Generates a new key.
     ///
     /// # Errors
-    /// A failure of aws-lc, which draws the key from the operating system.
+    /// Fails only if aws-lc does; it uses the operating system's random generator.
     pub fn generate(province: ProvinceId) -> Result<Self, TlsError> {
         Ok(Self { province, key: new_key()? })
     }
 
-    /// Reads `44.key`.
+    /// Parses the contents of `44.key`.
     ///
     /// # Errors
-    /// When it is no unencrypted private key.
+    /// Fails if `text` is not an unencrypted private key.
     pub fn from_pem(province: ProvinceId, text: &str) -> Result<Self, TlsError> {
         let key = KeyPair::from_pem(text).map_err(|_| TlsError::new("it is no private key in PEM"))?;
         Ok(Self { province, key })
     }
 
-    /// The text of `44.key`: PKCS #8.
+    /// Returns the contents of `44.key` (PKCS #8).
     #[must_use]
     pub fn to_pem(&self) -> Zeroizing<String> {
         Zeroizing::new(self.key.serialize_pem())
     }
 
-    /// See [`Certificate::fingerprint`].
+    /// Returns the SHA-256 of the public key in hex, as in [`Certificate::fingerprint`].
     #[must_use]
     pub fn fingerprint(&self) -> String {
         fingerprint(&self.key.subject_public_key_info())
     }
 
-    /// The text of `44.request`: PKCS #10.
+    /// Returns the contents of `44.request`: a PKCS #10 request, which proves possession of the key.
     ///
     /// # Errors
-    /// A failure of aws-lc in signing; the request proves possession of the key.
+    /// Fails only if signing fails in aws-lc.
     pub fn request(&self) -> Result<String, TlsError> {
         let mut params = CertificateParams::default();
         params.distinguished_name = subject(self.province, &self.key);
         params.serialize_request(&self.key).and_then(|request| request.pem()).map_err(TlsError::new)
     }
 
-    /// The CA signed by itself. Replicas trust each other by it, so a province runs before the root has answered, and
-    /// after the answer has expired.
+    /// Returns a self-signed CA certificate. Replicas use it as their trust anchor, so a province runs before the root
+    /// has signed its CA and after that signature expires.
     ///
     /// # Errors
-    /// A failure of aws-lc in signing.
+    /// Fails only if signing fails in aws-lc.
     pub fn anchor(&self, now: i64) -> Result<Certificate, TlsError> {
         let signed = ca_params(self.province, &self.key, now, CA_DAYS)?.self_signed(&self.key);
         Certificate::from_der(signed.map_err(TlsError::new)?.der())
     }
 
-    /// A certificate for a node, with a new key.
+    /// Issues a node certificate with a new key.
     pub(crate) fn issue_to(&self, node: NodeName, now: i64) -> Result<(Certificate, PrivateKeyDer<'static>), TlsError> {
         let key = new_key()?;
         let uses = [ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
@@ -80,11 +80,11 @@ impl ProvinceKey {
         Ok((certificate, PrivateKeyDer::Pkcs8(key.serialize_der().into())))
     }
 
-    /// The certificate of a person or a channel, in PEM: for the key of `request` (PKCS #10), as a smart card makes it, or
-    /// else followed by a new key.
+    /// Issues a client certificate for a staff user or channel, in PEM. It certifies the key in `request` (PKCS #10,
+    /// for example from a smart card); without a request, a new key is generated and appended.
     ///
     /// # Errors
-    /// A name that is no DNS label; a damaged request.
+    /// Fails if `name` does not form a valid DNS name or the request is malformed.
     pub fn issue_to_client(
         &self,
         kind: ClientKind,
@@ -118,19 +118,19 @@ impl ProvinceKey {
     }
 }
 
-/// A province's request to be signed by the root. Only province and key are taken from it.
+/// A province's certificate signing request to the root. Only the province and the public key are used.
 #[derive(Debug)]
 pub struct Request {
-    /// The province that it claims to come from; the fingerprint, compared by telephone, proves it.
+    /// The claimed province. Operators verify the claim by comparing the fingerprint by telephone.
     pub province: ProvinceId,
     pub(crate) key: PublicKey,
 }
 
 impl Request {
-    /// Reads `44.request`.
+    /// Parses the contents of `44.request`.
     ///
     /// # Errors
-    /// When it is damaged, not signed by its own key, or names no province.
+    /// Fails if the request is malformed, is not signed by its own key, or names no province.
     pub fn from_pem(text: &str) -> Result<Self, TlsError> {
         let read = CertificateSigningRequestParams::from_pem(text)
             .map_err(|error| TlsError::new(format!("it is no certificate request: {error}")))?;
@@ -142,14 +142,14 @@ impl Request {
         Ok(Self { province, key: read.public_key })
     }
 
-    /// See [`Certificate::fingerprint`].
+    /// Returns the SHA-256 of the public key in hex, as in [`Certificate::fingerprint`].
     #[must_use]
     pub fn fingerprint(&self) -> String {
         fingerprint(&self.key.subject_public_key_info())
     }
 }
 
-/// Two CAs of a province are in use while one follows the other; the key tells their names apart.
+/// Returns the CA's subject name. It includes the key fingerprint, because a province has two CAs during a rotation.
 fn subject(province: ProvinceId, key: &impl PublicKeyData) -> DistinguishedName {
     let mut name = DistinguishedName::new();
     name.push(DnType::OrganizationalUnitName, &fingerprint(&key.subject_public_key_info())[..16]);
@@ -157,7 +157,7 @@ fn subject(province: ProvinceId, key: &impl PublicKeyData) -> DistinguishedName 
     name
 }
 
-/// A CA that is constrained to the names of its province, and to no further CA.
+/// Returns parameters for a CA that is constrained to its province's names and cannot sign further CAs.
 pub(crate) fn ca_params(
     province: ProvinceId,
     key: &impl PublicKeyData,

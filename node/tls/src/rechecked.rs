@@ -1,4 +1,4 @@
-//! A TLS connection that ends when its other end is no longer trusted.
+//! A TLS connection that fails once its peer is no longer trusted.
 
 use std::io;
 use std::pin::Pin;
@@ -13,17 +13,18 @@ use tokio_rustls::TlsStream;
 
 use crate::Credentials;
 
-/// Verifies the other end again after each refresh of the credentials, also while it is silent. Replicas
-/// keep a connection for months, and so would a thief.
+/// Stream that verifies its peer again after each credentials refresh, even while idle. Replicas keep connections for
+/// months, and so could an attacker with a stolen key.
 pub(crate) struct Rechecked {
     stream: TlsStream<TcpStream>,
     credentials: Arc<Credentials>,
-    /// Ends with the first refresh since the last verification began.
+    /// Completes at the first refresh after the last verification began.
     refreshed: Pin<Box<OwnedNotified>>,
 }
 
 impl Rechecked {
-    /// Has to be called before the handshake takes its configuration, so that no refresh is missed.
+    /// Returns the wrapper to apply after the handshake. Call it before the handshake loads its configuration, so that
+    /// no refresh is missed.
     pub(crate) fn after_handshake(
         credentials: Arc<Credentials>,
     ) -> impl FnOnce(TlsStream<TcpStream>) -> Box<dyn Stream> {

@@ -1,4 +1,4 @@
-//! Reasons for a refused connection: a closed list, because they label a metric.
+//! Reasons for rejected handshakes. The set is fixed because it is used as a metric label.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -10,13 +10,13 @@ use mpss_runtime::Clock;
 use parking_lot::Mutex;
 use rustls::{CertificateError, Error, OtherError};
 
-/// Time between two lines of the log with the same reason: strangers must not fill it.
-const LOG_PAUSE: Duration = Duration::from_secs(10);
+/// Minimum interval between log messages with the same reason, so that unauthenticated clients cannot flood the log.
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Counts and logs failed handshakes, incoming and outgoing.
 pub(crate) struct Refusals {
     clock: Arc<dyn Clock>,
-    /// Reason → monotonic time from which it is logged again.
+    /// For each reason, the monotonic time from which it is logged again.
     quiet_until: Mutex<BTreeMap<&'static str, Duration>>,
 }
 
@@ -31,13 +31,13 @@ impl Refusals {
         metrics::counter!("mpss_tls_refused_total", "door" => door, "reason" => reason).increment(1);
         let mut quiet_until = self.quiet_until.lock();
         if quiet_until.get(reason).is_none_or(|until| *until <= now) {
-            quiet_until.insert(reason, now + LOG_PAUSE);
+            quiet_until.insert(reason, now + LOG_INTERVAL);
             tracing::warn!(door, %address, reason, %error, "a TLS handshake failed");
         }
     }
 }
 
-/// A good certificate with a name that has no business at this door.
+/// A valid certificate whose name is not allowed on this listener.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum WrongName {
     #[error("the certificate does not name exactly one node")]
@@ -52,16 +52,16 @@ impl From<WrongName> for Error {
     }
 }
 
-/// The error of TLS behind another; `None` when the connection merely broke.
+/// Finds the TLS error in an error chain. Returns `None` for a plain connection failure.
 pub(crate) fn cause<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a Error> {
     match error.downcast_ref::<io::Error>() {
-        // Its `source` would skip the error that it wraps.
+        // `io::Error::source` would skip the wrapped error.
         Some(wrapper) => cause(wrapper.get_ref()?),
         None => error.downcast_ref().or_else(|| cause(error.source()?)),
     }
 }
 
-/// The label `reason`.
+/// Returns the value of the `reason` label.
 pub(crate) fn reason(error: &Error) -> &'static str {
     match error {
         Error::NoCertificatesPresented => "no_certificate",

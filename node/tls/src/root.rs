@@ -1,4 +1,4 @@
-//! The national root: signs the CAs of provinces, and revokes them.
+//! The national root CA, which signs and revokes the CAs of provinces.
 
 use mpss_runtime::Random;
 use mpss_runtime::real::OsRandom;
@@ -11,11 +11,11 @@ use crate::{Answer, Certificate, DAY, Request, RevocationList, TlsError, provinc
 
 /// Validity of the root, in days: 15 years.
 const ROOT_DAYS: u16 = 5_479;
-/// Usual validity of a province's CA, in days: 3 years.
+/// Default validity of a province's CA, in days: 3 years.
 pub const CA_DAYS: u16 = 1_095;
 const KEY_LABEL: &str = "ENCRYPTED PRIVATE KEY";
 
-/// The root with its secret key.
+/// The root CA with its private key.
 pub struct Root {
     /// The content of `root.pem`.
     pub certificate: Certificate,
@@ -25,10 +25,10 @@ pub struct Root {
 }
 
 impl Root {
-    /// A new root that has revoked nothing.
+    /// Generates a root with an empty revocation list.
     ///
     /// # Errors
-    /// A failure of aws-lc, which draws the key from the operating system.
+    /// Fails only if aws-lc does; it uses the operating system's random generator.
     pub fn generate(nation: &str, now: i64) -> Result<Self, TlsError> {
         let key = certificate::new_key()?;
         let params = certificate::ca_params(&format!("{nation} MPSS root"), now, ROOT_DAYS, 1)?;
@@ -38,10 +38,10 @@ impl Root {
         Ok(Self { certificate, revoked, issuer })
     }
 
-    /// Decrypts the text of `root.key`.
+    /// Decrypts the contents of `root.key`.
     ///
     /// # Errors
-    /// When the passphrase is wrong, or the key is not that of `certificate`.
+    /// Fails if the passphrase is wrong or the key does not match `certificate`.
     pub fn unlock(
         certificate: Certificate,
         revoked: RevocationList,
@@ -59,15 +59,16 @@ impl Root {
         Ok(Self { certificate, revoked, issuer })
     }
 
-    /// The text of `root.key`: PKCS #8 under scrypt and AES-256.
+    /// Returns the contents of `root.key`: PKCS #8, encrypted with scrypt and AES-256. The caller must check the length
+    /// of the passphrase.
     ///
     /// # Errors
-    /// A failure of DER encoding. Any passphrase is taken: the caller checks its length.
+    /// Fails only if DER encoding fails.
     pub fn encrypted_key(&self, passphrase: &str) -> Result<String, TlsError> {
         let (mut salt, mut iv) = ([0; 16], [0; 16]);
         OsRandom.fill(&mut salt);
         OsRandom.fill(&mut iv);
-        // 16 MiB five times over: openssl reads no key that needs 32 MiB.
+        // 16 MiB with parallelism 5: OpenSSL rejects keys that need 32 MiB.
         let cost = scrypt::Params::new(14, 8, 5).map_err(TlsError::new)?;
         let scheme = pbes2::Parameters::generate_scrypt_aes256cbc(cost, &salt, iv).map_err(TlsError::new)?;
         let key = PrivateKeyInfoRef::try_from(self.issuer.key().serialized_der()).map_err(TlsError::new)?;
@@ -77,7 +78,7 @@ impl Root {
     /// Signs the CA of a province.
     ///
     /// # Errors
-    /// Refuses more `days` than the root has left, and names both figures.
+    /// Fails if `days` exceeds the root's remaining validity; the error gives both values.
     pub fn sign(&self, request: &Request, now: i64, days: u16) -> Result<Answer, TlsError> {
         let left = (self.certificate.not_after - now) / DAY;
         if i64::from(days) > left {
@@ -88,10 +89,10 @@ impl Root {
         Ok(Answer { ca, root: self.certificate.clone(), revoked: self.revoked.clone() })
     }
 
-    /// Makes the next list: all that was revoked before, and these CAs as of `since`.
+    /// Issues the next revocation list, with all previous entries plus `cas`, revoked as of `since`.
     ///
     /// # Errors
-    /// A list ends with its root, so `now` has to be before that end.
+    /// Fails unless `now` is before the root's expiry, which is also the list's.
     pub fn revoke(&mut self, cas: &[Certificate], since: i64, now: i64) -> Result<(), TlsError> {
         let mut entries = self.revoked.entries.clone();
         for ca in cas {
@@ -121,7 +122,7 @@ fn list(
 ) -> Result<RevocationList, TlsError> {
     let params = CertificateRevocationListParams {
         this_update: moment(now)?,
-        // The root is offline: a list that expired would stop the nation for want of a ceremony.
+        // The root is offline, so a list that expired earlier would stop all provinces until the next key ceremony.
         next_update: moment(root.not_after)?,
         crl_number: number.into(),
         issuing_distribution_point: None,

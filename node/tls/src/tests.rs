@@ -1,4 +1,4 @@
-//! Nodes of a small nation over real sockets, on a clock that the test moves.
+//! TLS tests over real sockets, with a few provinces and a manually advanced clock.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -21,11 +21,11 @@ use super::folder::{Folder, write};
 use super::*;
 
 const START: i64 = 1_790_000_000;
-const PATIENCE: Duration = Duration::from_mins(1);
-/// No handshake ends by its deadline while a test waits.
+const TIMEOUT: Duration = Duration::from_mins(1);
+/// The timeout is long enough that no handshake expires during a test.
 const BOUNDS: HandshakeBounds = HandshakeBounds { deadline: Duration::from_hours(1), pending_max: 4 };
 
-/// Days since [`START`].
+/// A clock that counts days since [`START`].
 #[derive(Default)]
 struct Calendar(AtomicI64);
 
@@ -55,7 +55,7 @@ impl Nation {
         Self { root, dir: tempfile::tempdir().unwrap(), calendar: Arc::default() }
     }
 
-    /// A new CA of a province, signed.
+    /// Creates a province CA signed by the root.
     fn province(&self, code: u8) -> Folder {
         let key = ProvinceKey::generate(ProvinceId::new(code).unwrap()).unwrap();
         let folder = Folder::new(&self.dir.path().join(key.fingerprint()), key.province);
@@ -69,12 +69,12 @@ impl Nation {
         Credentials::open(folder.clone(), number, self.calendar.clone()).unwrap()
     }
 
-    /// Revokes the CA of `revoked`, and gives the list to the node `told` with this folder.
-    fn revoke(&mut self, revoked: &Credentials, folder: &Folder, told: &Credentials) {
+    /// Revokes the CA of `revoked` and installs the list on `notified`, which uses the given directory.
+    fn revoke(&mut self, revoked: &Credentials, folder: &Folder, notified: &Credentials) {
         self.root.revoke(&[revoked.answer().unwrap().ca], START, START).unwrap();
-        let answer = Answer { revoked: self.root.revoked.clone(), ..told.answer().unwrap() };
+        let answer = Answer { revoked: self.root.revoked.clone(), ..notified.answer().unwrap() };
         write(&folder.answer, &answer.to_pem()).unwrap();
-        assert_eq!(told.refresh(false), Ok(true));
+        assert_eq!(notified.refresh(false), Ok(true));
     }
 
     fn go_to_day(&self, day: i64) {
@@ -82,14 +82,14 @@ impl Nation {
     }
 }
 
-fn door(node: &Arc<Credentials>) -> Arc<dyn Handshake> {
+fn raft_listener(node: &Arc<Credentials>) -> Arc<dyn Handshake> {
     Arc::new(TlsDoor::for_replicas(node.clone(), BOUNDS))
 }
 
-/// Answers with the name of the caller, then the request.
-struct Names;
+/// Responds with the caller's name followed by the request.
+struct NameEcho;
 
-impl Handler for Names {
+impl Handler for NameEcho {
     fn handle(&self, from: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>> {
         let name = from.map_or_else(|| "nobody".to_owned(), |from| from.to_string());
         Some(Box::pin(async move { [name.as_bytes(), &request].concat().into() }))
@@ -102,33 +102,33 @@ struct Replica {
 }
 
 impl Replica {
-    async fn start(door: Arc<dyn Handshake>) -> Self {
-        let transport = TcpTransport::bind_with("127.0.0.1:0", door).await.unwrap();
-        Self { _serving: transport.serve(Arc::new(Names)).await.unwrap(), transport }
+    async fn start(handshake: Arc<dyn Handshake>) -> Self {
+        let transport = TcpTransport::bind_with("127.0.0.1:0", handshake).await.unwrap();
+        Self { _serving: transport.serve(Arc::new(NameEcho)).await.unwrap(), transport }
     }
 
-    /// Calls `other` as replica 1, and again while a stalled machine misses the deadline for connecting.
-    async fn ask(&self, other: &Self, request: Bytes) -> Result<Bytes, CallError> {
+    /// Calls `other` as replica 1, retrying if a stalled machine misses the connect timeout.
+    async fn send(&self, other: &Self, request: Bytes) -> Result<Bytes, CallError> {
         let address = other.transport.local_addr().to_string();
-        let asked = async {
+        let attempts = async {
             loop {
-                match self.transport.call(1, &address, request.clone(), PATIENCE).await {
+                match self.transport.call(1, &address, request.clone(), TIMEOUT).await {
                     Err(CallError::Unreachable(_)) => tokio::task::yield_now().await,
-                    answered => return answered,
+                    result => return result,
                 }
             }
         };
-        tokio::time::timeout(PATIENCE, asked).await.expect("a connection")
+        tokio::time::timeout(TIMEOUT, attempts).await.expect("a connection")
     }
 }
 
 type Connection = Box<dyn mpss_runtime::real::handshake::Stream>;
 
-/// One handshake with `server` as replica 1: both ends, or the reason of the side that refused.
-async fn meet(client: &Arc<Credentials>, server: &Arc<Credentials>) -> Result<(Connection, Connection), &'static str> {
+/// Performs a handshake with `server` as replica 1. Returns both ends, or the reason for the rejection.
+async fn connect_pair(client: &Arc<Credentials>, server: &Arc<Credentials>) -> Result<(Connection, Connection), &'static str> {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-    let (client, server) = (door(client), door(server));
+    let (client, server) = (raft_listener(client), raft_listener(server));
     match tokio::join!(client.connect(socket, 1), server.accept(listener.accept().await.unwrap().0)) {
         (Ok(out), Ok((accepted, _))) => Ok((out, accepted)),
         (Err(error), _) | (_, Err(error)) => Err(refusal::reason(refusal::cause(&error).unwrap())),
@@ -140,75 +140,75 @@ async fn carries(from: &mut Connection, to: &mut Connection) -> bool {
 }
 
 #[tokio::test]
-async fn replicas_know_each_other_before_the_root_has_answered() {
+async fn replicas_authenticate_without_root_bundle() {
     let nation = Nation::new();
     let folder = nation.province(44);
     std::fs::remove_file(&folder.answer).unwrap();
-    let one = Replica::start(door(&nation.node(&folder, 1))).await;
-    let two = Replica::start(door(&nation.node(&folder, 2))).await;
-    // More than a socket takes at once.
-    let answer = two.ask(&one, vec![7; 8 << 20].into()).await.unwrap();
+    let one = Replica::start(raft_listener(&nation.node(&folder, 1))).await;
+    let two = Replica::start(raft_listener(&nation.node(&folder, 2))).await;
+    // More than fits in a socket buffer.
+    let answer = two.send(&one, vec![7; 8 << 20].into()).await.unwrap();
     assert_eq!((&answer[..19], answer.len()), (&b"n2.44.mpss.internal"[..], 19 + (8 << 20)));
 }
 
 #[tokio::test]
-async fn nothing_is_sent_to_another_than_the_replica_that_was_meant() {
+async fn handshake_with_wrong_server_fails() {
     let (nation, elsewhere) = (Nation::new(), Nation::new());
     let folder = nation.province(44);
     let two = nation.node(&folder, 2);
-    assert_eq!(meet(&two, &nation.node(&folder, 3)).await.err(), Some("other_server"));
-    assert_eq!(meet(&two, &nation.node(&nation.province(51), 1)).await.err(), Some("other_server"));
-    assert_eq!(meet(&two, &elsewhere.node(&elsewhere.province(44), 1)).await.err(), Some("unknown_issuer"));
+    assert_eq!(connect_pair(&two, &nation.node(&folder, 3)).await.err(), Some("other_server"));
+    assert_eq!(connect_pair(&two, &nation.node(&nation.province(51), 1)).await.err(), Some("other_server"));
+    assert_eq!(connect_pair(&two, &elsewhere.node(&elsewhere.province(44), 1)).await.err(), Some("unknown_issuer"));
 }
 
 #[tokio::test]
 async fn replica_listener_closes_plaintext_connection() {
     let nation = Nation::new();
     let node = nation.node(&nation.province(44), 1);
-    let (plaintext, server) = (Replica::start(Arc::new(Clear)).await, Replica::start(door(&node)).await);
-    assert!(plaintext.ask(&server, Bytes::new()).await.is_err());
-    assert_eq!(Replica::start(door(&node)).await.ask(&server, Bytes::new()).await.unwrap(), "n1.44.mpss.internal");
+    let (plaintext, server) = (Replica::start(Arc::new(Clear)).await, Replica::start(raft_listener(&node)).await);
+    assert!(plaintext.send(&server, Bytes::new()).await.is_err());
+    assert_eq!(Replica::start(raft_listener(&node)).await.send(&server, Bytes::new()).await.unwrap(), "n1.44.mpss.internal");
 }
 
 #[tokio::test]
-async fn silent_strangers_make_room_for_a_replica() {
+async fn idle_pending_handshakes_are_evicted_for_replica() {
     let nation = Nation::new();
     let folder = nation.province(44);
-    let one = Replica::start(door(&nation.node(&folder, 1))).await;
-    let mut strangers = Vec::new();
+    let one = Replica::start(raft_listener(&nation.node(&folder, 1))).await;
+    let mut idle_clients = Vec::new();
     for _ in 0..3 * BOUNDS.pending_max {
-        strangers.push(TcpStream::connect(one.transport.local_addr()).await.unwrap());
+        idle_clients.push(TcpStream::connect(one.transport.local_addr()).await.unwrap());
     }
-    let two = Replica::start(door(&nation.node(&folder, 2))).await;
-    assert_eq!(two.ask(&one, Bytes::new()).await.unwrap(), "n2.44.mpss.internal");
-    tokio::time::timeout(PATIENCE, strangers[0].read_u8()).await.expect("the oldest was closed").unwrap_err();
+    let two = Replica::start(raft_listener(&nation.node(&folder, 2))).await;
+    assert_eq!(two.send(&one, Bytes::new()).await.unwrap(), "n2.44.mpss.internal");
+    tokio::time::timeout(TIMEOUT, idle_clients[0].read_u8()).await.expect("the oldest was closed").unwrap_err();
 }
 
 #[tokio::test]
-async fn a_revoked_ca_loses_its_standing_connections_and_no_old_file_brings_it_back() {
+async fn revocation_closes_open_connections_and_survives_old_bundle() {
     let mut nation = Nation::new();
     let (old, new) = (nation.province(44), nation.province(44));
-    let (thief, one) = (nation.node(&old, 2), nation.node(&new, 1));
+    let (attacker, one) = (nation.node(&old, 2), nation.node(&new, 1));
     let before = one.answer().unwrap();
-    let (mut out, mut accepted) = meet(&thief, &one).await.unwrap();
+    let (mut out, mut accepted) = connect_pair(&attacker, &one).await.unwrap();
     assert_eq!(one.refresh(true), Ok(true));
     assert!(carries(&mut out, &mut accepted).await, "a renewal breaks nothing");
 
-    let waits_for_the_silent_thief = tokio::spawn(async move { accepted.read_u8().await });
+    let idle_read = tokio::spawn(async move { accepted.read_u8().await });
     tokio::task::yield_now().await;
-    nation.revoke(&thief, &new, &one);
-    tokio::time::timeout(PATIENCE, waits_for_the_silent_thief).await.expect("it is woken").unwrap().unwrap_err();
-    assert_eq!(meet(&one, &nation.node(&old, 1)).await.err(), Some("revoked"), "as a server too");
+    nation.revoke(&attacker, &new, &one);
+    tokio::time::timeout(TIMEOUT, idle_read).await.expect("it is woken").unwrap().unwrap_err();
+    assert_eq!(connect_pair(&one, &nation.node(&old, 1)).await.err(), Some("revoked"), "as a server too");
     write(&new.answer, &before.to_pem()).unwrap();
     assert_eq!(one.refresh(false), Ok(false));
-    assert_eq!(meet(&thief, &one).await.err(), Some("revoked"));
+    assert_eq!(connect_pair(&attacker, &one).await.err(), Some("revoked"));
 }
 
 #[tokio::test]
-async fn a_node_renews_its_certificate_even_while_its_files_are_damaged() {
+async fn node_renews_certificate_despite_corrupt_files() {
     let nation = Nation::new();
     let folder = nation.province(44);
-    let [one, two, forgotten] = [1, 2, 3].map(|number| nation.node(&folder, number));
+    let [one, two, unrenewed] = [1, 2, 3].map(|number| nation.node(&folder, number));
     nation.go_to_day(19);
     assert_eq!(one.refresh(false), Ok(false));
     nation.go_to_day(20);
@@ -216,26 +216,26 @@ async fn a_node_renews_its_certificate_even_while_its_files_are_damaged() {
     write(&folder.key, "").unwrap();
     assert!(two.refresh(false).unwrap_err().to_string().ends_with("44.key: it is no private key in PEM"));
     nation.go_to_day(31);
-    assert_eq!(meet(&two, &one).await.err(), None);
-    assert_eq!(meet(&forgotten, &one).await.err(), Some("expired"));
+    assert_eq!(connect_pair(&two, &one).await.err(), None);
+    assert_eq!(connect_pair(&unrenewed, &one).await.err(), Some("expired"));
 }
 
 #[tokio::test]
-async fn a_province_outlives_its_answer_and_a_clock_that_was_wrong() {
+async fn province_survives_expired_bundle_and_clock_correction() {
     let nation = Nation::new();
     let folder = nation.province(44);
     nation.go_to_day(i64::from(CA_DAYS) + 1);
     let two = nation.node(&folder, 2);
-    assert_eq!(meet(&two, &nation.node(&folder, 1)).await.err(), None);
+    assert_eq!(connect_pair(&two, &nation.node(&folder, 1)).await.err(), None);
     nation.go_to_day(0);
     let one = nation.node(&folder, 1);
-    assert_eq!(meet(&two, &one).await.err(), Some("not_yet_valid"));
+    assert_eq!(connect_pair(&two, &one).await.err(), Some("not_yet_valid"));
     assert_eq!(two.refresh(false), Ok(true));
-    assert_eq!(meet(&two, &one).await.err(), None);
+    assert_eq!(connect_pair(&two, &one).await.err(), None);
 }
 
-/// A peer door that answers every request with the name of the caller, and keeps its connections.
-async fn peer_door(node: Arc<Credentials>) -> String {
+/// Starts an inter-province listener that responds with the caller's name and keeps connections open.
+async fn peer_listener(node: Arc<Credentials>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
     let mut greeter = Greeter::new(listener, Arc::new(TlsDoor::for_provinces(node, BOUNDS)));
@@ -257,30 +257,30 @@ async fn peer_door(node: Arc<Credentials>) -> String {
 }
 
 #[tokio::test]
-async fn a_wrong_address_cuts_a_province_off_and_deceives_nobody() {
+async fn wrong_or_revoked_province_receives_no_request() {
     let mut nation = Nation::new();
     let folder = nation.province(44);
     let (guangdong, sichuan) = (nation.node(&folder, 3), nation.node(&nation.province(51), 2));
-    let (url, link) = (peer_door(sichuan.clone()).await, ProvinceLink::new(guangdong.clone()));
+    let (url, link) = (peer_listener(sichuan.clone()).await, ProvinceLink::new(guangdong.clone()));
     let call = PeerCall { method: "GET".into(), path: "/".into(), headers: Vec::new(), body: Bytes::new() };
-    // A stalled machine may miss the deadline for connecting, so each outcome but a reply is seen several times.
-    let ask = async |code| {
+    // A stalled machine may miss the connect timeout, so `NotSent` is retried several times.
+    let send = async |code| {
         for _ in 0..10 {
-            match link.ask_province(ProvinceId::new(code).unwrap(), &url, &call, PATIENCE).await {
+            match link.ask_province(ProvinceId::new(code).unwrap(), &url, &call, TIMEOUT).await {
                 Err(NoReply::NotSent) => {}
                 reply => return Some(reply.unwrap().body),
             }
         }
         None
     };
-    assert_eq!(ask(51).await.unwrap(), "n3.44.mpss.internal");
-    assert_eq!(ask(11).await, None);
+    assert_eq!(send(51).await.unwrap(), "n3.44.mpss.internal");
+    assert_eq!(send(11).await, None);
     nation.revoke(&sichuan, &folder, &guangdong);
-    assert_eq!(ask(51).await, None, "not by the connection in the pool either");
+    assert_eq!(send(51).await, None, "not by the connection in the pool either");
 }
 
 #[test]
-fn an_answer_that_was_put_together_is_refused() {
+fn tampered_or_mismatched_bundle_is_rejected() {
     let (nation, elsewhere) = (Nation::new(), Nation::new());
     let folder = nation.province(44);
     let answer = |folder: &Folder| nation.node(folder, 1).answer().unwrap();
@@ -301,7 +301,7 @@ fn an_answer_that_was_put_together_is_refused() {
 }
 
 #[test]
-fn a_node_starts_after_an_exchange_of_keys_that_broke_off() {
+fn node_starts_after_interrupted_key_rotation() {
     let nation = Nation::new();
     let (folder, next) = (nation.province(44), nation.province(44));
     let [key, answer] = [&next.key, &next.answer].map(|path| std::fs::read_to_string(path).unwrap());

@@ -1,4 +1,4 @@
-//! Verification of a client: the chain by webpki, then the name.
+//! Client certificate verification: webpki checks the chain, then this module checks the name.
 
 use std::sync::Arc;
 
@@ -13,7 +13,8 @@ use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 use crate::certificate::{BACKDATED, domain_of};
 use crate::refusal::WrongName;
 
-/// The node that a certificate names. Only DNS names count, because a province's CA is constrained in no others.
+/// Returns the node that a certificate names. Only DNS names count, because a province's CA is constrained in no other
+/// name type.
 pub(crate) fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeName, WrongName> {
     let certificate = webpki::EndEntityCert::try_from(certificate).map_err(|_| WrongName::NotANode)?;
     let mut nodes = certificate.valid_dns_names().filter_map(NodeName::parse);
@@ -23,12 +24,12 @@ pub(crate) fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeName, Wron
     }
 }
 
-/// The kinds of callers that a province's CA certifies beside nodes.
+/// The kinds of client, other than nodes, that a province's CA certifies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClientKind {
-    /// `mei.person.44.mpss.internal`
+    /// A staff user, such as `mei.person.44.mpss.internal`.
     Person,
-    /// `app.channel.44.mpss.internal`
+    /// A channel, such as `app.channel.44.mpss.internal`.
     Channel,
 }
 
@@ -37,7 +38,7 @@ impl ClientKind {
         format!(".{}.{}", if self == Self::Person { "person" } else { "channel" }, domain_of(province))
     }
 
-    /// The caller of this kind and province that a verified certificate names.
+    /// Returns the client of this kind and province that a verified certificate names.
     pub(crate) fn named_by(self, province: ProvinceId, certificate: &CertificateDer<'_>) -> Option<Client> {
         let read = webpki::EndEntityCert::try_from(certificate).ok()?;
         let name = read.valid_dns_names().find_map(|name| name.strip_suffix(&self.suffix(province)))?.into();
@@ -47,7 +48,7 @@ impl ClientKind {
     }
 }
 
-/// Admits nodes and nothing else that the same CAs issue.
+/// Verifier that admits node certificates and rejects all others from the same CAs.
 #[derive(Debug)]
 pub(crate) struct NodeVerifier {
     pub(crate) chains: Arc<dyn ClientCertVerifier>,

@@ -1,4 +1,4 @@
-//! Answers that neither pay nor refuse: not now, not understood, not readable, not known yet.
+//! Responses that neither pay nor refuse: busy, invalid request, unparsable and pending.
 
 use std::time::Duration;
 
@@ -7,12 +7,12 @@ use mpss_routing::wire::{PaymentFate, PeerAnswer, PeerResult};
 use mpss_routing::{PeerError, PeerReply};
 use mpss_runtime::Clock;
 
-use super::link::{Fortune, ok, problem};
+use super::link::{LinkFault, ok, problem};
 use super::scene::{home, ms, scene};
 
 #[test]
-fn not_now_is_asked_again_when_it_wants_to_be() {
-    let scene = scene(vec![problem(503, &[("retry-after", "1")]), problem(429, &[])], Fortune::Good);
+fn busy_response_is_retried_after_retry_after() {
+    let scene = scene(vec![problem(503, &[("retry-after", "1")]), problem(429, &[])], LinkFault::Healthy);
     assert_eq!(scene.pay(1), Ok(Ok(1)));
     let world = scene.world.lock().unwrap();
     let pauses: Vec<Duration> = world.calls.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
@@ -21,47 +21,47 @@ fn not_now_is_asked_again_when_it_wants_to_be() {
 }
 
 #[test]
-fn not_now_to_the_end_is_busy_and_nothing_was_done() {
+fn busy_until_deadline_returns_busy() {
     let scene = scene(vec![], problem(503, &[("retry-after", "1")]));
     assert_eq!(scene.pay(1), Err(PeerError::Busy(home())));
-    assert_eq!(scene.tries(), 4, "now, after one, two and three seconds");
-    // Coming again after the buyer has left is no use.
+    assert_eq!(scene.attempts(), 4, "now, after one, two and three seconds");
+    // A retry after the payment deadline would be useless.
     let scene = self::scene(vec![], problem(429, &[("retry-after", "4")]));
-    assert_eq!((scene.pay(1), scene.tries()), (Err(PeerError::Busy(home())), 1));
+    assert_eq!((scene.pay(1), scene.attempts()), (Err(PeerError::Busy(home())), 1));
     assert_eq!(scene.clock.monotonic(), Duration::ZERO);
     assert!(scene.dispatch.open_circuits().is_empty());
 }
 
 #[test]
-fn a_503_from_something_in_between_proves_nothing() {
-    let plain = Fortune::Says(PeerReply { status: 503, headers: vec![], body: Bytes::new() });
+fn intermediary_503_is_unknown_outcome() {
+    let plain = LinkFault::Responds(PeerReply { status: 503, headers: vec![], body: Bytes::new() });
     let scene = scene(vec![], plain);
     assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
 }
 
 #[test]
-fn what_was_not_understood_is_not_repeated() {
+fn invalid_request_is_not_retried() {
     let scene = scene(vec![], problem(400, &[]));
     assert_eq!(scene.pay(1), Err(PeerError::NotUnderstood { province: home(), status: 400 }));
-    assert_eq!(scene.tries(), 1);
+    assert_eq!(scene.attempts(), 1);
 }
 
 #[test]
-fn an_answer_nobody_can_read_may_hide_a_debit() {
+fn unparsable_response_is_treated_as_possible_debit() {
     let garbled = PeerReply { status: 200, headers: vec![], body: Bytes::from_static(b"{\"result\":") };
-    let scene = scene(vec![Fortune::Says(garbled)], Fortune::Good);
+    let scene = scene(vec![LinkFault::Responds(garbled)], LinkFault::Healthy);
     assert_eq!(scene.pay(1), Ok(Ok(1)), "asked again with the same id");
-    let scene = self::scene(vec![], Fortune::Says(PeerReply { status: 500, headers: vec![], body: Bytes::new() }));
+    let scene = self::scene(vec![], LinkFault::Responds(PeerReply { status: 500, headers: vec![], body: Bytes::new() }));
     assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
 }
 
 #[test]
-fn a_home_that_waits_for_whoever_has_the_money_is_asked_again_and_stays_reachable() {
+fn pending_payment_is_retried_and_keeps_circuit_closed() {
     let pending = PeerAnswer { result: PeerResult::fate(PaymentFate::Unknown, None), log_index: 1 };
-    let scene = scene(vec![Fortune::Says(ok(&pending)), Fortune::Says(ok(&pending))], Fortune::Good);
+    let scene = scene(vec![LinkFault::Responds(ok(&pending)), LinkFault::Responds(ok(&pending))], LinkFault::Healthy);
     assert_eq!(scene.pay(1), Ok(Ok(1)));
-    assert_eq!(scene.tries(), 3);
-    let scene = self::scene(vec![], Fortune::Says(ok(&pending)));
+    assert_eq!(scene.attempts(), 3);
+    let scene = self::scene(vec![], LinkFault::Responds(ok(&pending)));
     for serial in 0..5 {
         assert_eq!(scene.pay(serial), Err(PeerError::Unknown(home())), "left to the effect worker");
     }

@@ -1,4 +1,4 @@
-//! The circuit of a province: what opens it, what closes it, and what it has no part in.
+//! Tests of what opens and closes a province's circuit breaker.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{LogTime, OrderId, PaymentId, ProvinceId, Refusal, ReversalId};
@@ -6,33 +6,33 @@ use mpss_routing::wire::PeerResult;
 use mpss_routing::{Paid, PeerError};
 use mpss_runtime::Clock;
 
-use super::link::{Fortune, Rule, problem};
-use super::scene::{here, home, message, ms, scene, scene_with};
+use super::link::{LinkFault, Rule, problem};
+use super::scene::{here, home, message, ms, scene, fixture_with};
 use crate::virtual_time::run;
 
 #[test]
-fn after_failures_in_a_row_payments_are_refused_at_once_until_one_gets_through() {
-    let scene = scene(vec![], Fortune::Unreachable);
-    // The first payment's own tries open the circuit; it goes on waiting for the province to come back.
+fn open_circuit_fails_payments_fast_until_probe_succeeds() {
+    let scene = scene(vec![], LinkFault::Unreachable);
+    // The first payment's own attempts open the circuit, but it keeps waiting for the province to recover.
     assert_eq!(scene.pay(1), Err(PeerError::Unreachable(home())));
     assert_eq!(scene.dispatch.open_circuits(), [home()]);
-    let (tries, now) = (scene.tries(), scene.clock.monotonic());
+    let (attempts, now) = (scene.attempts(), scene.clock.monotonic());
     assert_eq!(scene.pay(2), Err(PeerError::Unreachable(home())));
-    assert_eq!((scene.tries(), scene.clock.monotonic()), (tries, now), "not sent, not waited for");
-    // Another province is none of its business.
+    assert_eq!((scene.attempts(), scene.clock.monotonic()), (attempts, now), "not sent, not waited for");
+    // Other provinces are unaffected.
     let other = ProvinceId::new(11).unwrap();
-    scene.world.lock().unwrap().then = Fortune::Good;
+    scene.world.lock().unwrap().then = LinkFault::Healthy;
     let paid = run(&scene.clock, scene.dispatch.pay(other, message(3)));
     assert_eq!(paid, Ok(Ok(Paid { held: false, log_index: 1 })));
-    // When its time is over, the next payment probes and closes it.
+    // After the open period, the next payment probes and closes the circuit.
     run(&scene.clock, scene.clock.sleep(ms(2_000)));
     assert_eq!(scene.pay(4), Ok(Ok(2)));
     assert!(scene.dispatch.open_circuits().is_empty());
 }
 
 #[test]
-fn a_reversal_probes_an_open_circuit_and_closes_it() {
-    let scene = scene(vec![], Fortune::RequestLost);
+fn reversal_probes_and_closes_open_circuit() {
+    let scene = scene(vec![], LinkFault::RequestLost);
     assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
     while scene.dispatch.open_circuits().is_empty() {
         assert!(scene.pay(1).is_err());
@@ -45,15 +45,15 @@ fn a_reversal_probes_an_open_circuit_and_closes_it() {
     };
     assert_eq!(reverse(), Err(PeerError::Unknown(home())), "it was sent");
     assert_eq!(scene.pay(2), Err(PeerError::Unreachable(home())), "still open");
-    scene.world.lock().unwrap().then = Fortune::Good;
+    scene.world.lock().unwrap().then = LinkFault::Healthy;
     assert_eq!(reverse(), Ok(Ok(77)));
     assert_eq!(scene.pay(2), Ok(Ok(1)));
 }
 
 #[test]
-fn refusals_do_not_open_a_circuit_and_time_outs_inside_the_province_do() {
+fn gateway_timeouts_open_circuit_but_refusals_do_not() {
     let refuse: Rule = Box::new(|_| PeerResult::refused(Refusal::InsufficientFunds));
-    let scene = scene_with(vec![], Fortune::Good, 1, refuse);
+    let scene = fixture_with(vec![], LinkFault::Healthy, 1, refuse);
     for serial in 0..50 {
         assert_eq!(scene.pay(serial), Ok(Err(Refusal::InsufficientFunds)));
     }

@@ -1,5 +1,4 @@
-//! A link on which each call meets its own fortune, and the home province behind it, which decides each
-//! payment once.
+//! A fake link with a scripted fault per call, and a home province that decides each payment once.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
@@ -16,40 +15,40 @@ use crate::virtual_time::VirtualClock;
 
 /// Fault of one call.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Fortune {
-    /// Arrives, and so does the answer.
-    Good,
-    /// Arrives twice; the second answer comes back.
+pub(crate) enum LinkFault {
+    /// The request and the response both arrive.
+    Healthy,
+    /// The request arrives twice; the second response is returned.
     Twice,
-    /// Never arrives.
+    /// The request is lost.
     RequestLost,
-    /// Arrives; the answer does not.
-    AnswerLost,
-    /// Arrives; the answer comes after this time.
-    AnswerAfter(Duration),
-    /// Arrives after this time; the answer is lost.
+    /// The request arrives; the response is lost.
+    ResponseLost,
+    /// The request arrives; the response is delayed by this time.
+    ResponseAfter(Duration),
+    /// The request is delayed by this time; the response is lost.
     ArrivesAfter(Duration),
     /// No node can be reached.
     Unreachable,
-    /// No address.
+    /// The province has no address.
     NotConnected,
-    /// A node answers this and does nothing.
-    Says(PeerReply),
+    /// A node returns this response without processing the request.
+    Responds(PeerReply),
 }
 
-/// What the home province decides about a payment the first time it sees it.
+/// The home province's decision on a payment when it first receives it.
 pub(crate) type Rule = Box<dyn Fn(&PaymentMessage) -> PeerResult + Send>;
 
 /// A link, and the home province behind it.
 pub(crate) struct World {
     pub(crate) clock: VirtualClock,
-    pub(crate) fortunes: VecDeque<Fortune>,
-    /// Behaviour after all faults are played.
-    pub(crate) then: Fortune,
+    pub(crate) faults: VecDeque<LinkFault>,
+    /// Behaviour after the scripted faults are used up.
+    pub(crate) then: LinkFault,
     pub(crate) rule: Rule,
     pub(crate) decided: BTreeMap<String, PeerAnswer>,
     pub(crate) captures: BTreeMap<String, u32>,
-    pub(crate) on_the_way: Vec<(Duration, PeerCall)>,
+    pub(crate) in_flight: Vec<(Duration, PeerCall)>,
     pub(crate) calls: Vec<(Duration, PeerDoor, PeerCall, Duration)>,
 }
 
@@ -57,8 +56,8 @@ pub(crate) struct World {
 pub(crate) struct Link(pub(crate) Arc<Mutex<World>>);
 
 impl World {
-    /// The home province sees a call.
-    fn arrives(&mut self, call: &PeerCall) -> PeerReply {
+    /// Processes a call in the home province.
+    fn receive(&mut self, call: &PeerCall) -> PeerReply {
         if call.path != "/peer/v1/payments" {
             return ok(&PeerAnswer { result: PeerResult::Done, log_index: 77 });
         }
@@ -67,24 +66,24 @@ impl World {
         if let Some(first) = self.decided.get(&id) {
             return ok(first);
         }
-        let answer = PeerAnswer { result: (self.rule)(&message), log_index: 1 + self.decided.len() as u64 };
-        if answer.result == PeerResult::Done {
+        let response = PeerAnswer { result: (self.rule)(&message), log_index: 1 + self.decided.len() as u64 };
+        if response.result == PeerResult::Done {
             *self.captures.entry(id.clone()).or_default() += 1;
         }
-        let passing = matches!(&answer.result, PeerResult::Refused { number, .. }
+        let transient = matches!(&response.result, PeerResult::Refused { number, .. }
             if [Refusal::NotHome.number(), Refusal::PasswordChanged.number()].contains(number));
-        if !passing {
-            self.decided.insert(id, answer.clone());
+        if !transient {
+            self.decided.insert(id, response.clone());
         }
-        ok(&answer)
+        ok(&response)
     }
 
-    /// Lets everything arrive that was still on its way.
+    /// Delivers the delayed requests that are due by `until`.
     pub(crate) fn settle(&mut self, until: Duration) {
-        let (due, later) = std::mem::take(&mut self.on_the_way).into_iter().partition(|(at, _)| *at <= until);
-        self.on_the_way = later;
+        let (due, later) = std::mem::take(&mut self.in_flight).into_iter().partition(|(at, _)| *at <= until);
+        self.in_flight = later;
         for (_, call) in due {
-            self.arrives(&call);
+            self.receive(&call);
         }
     }
 
@@ -97,52 +96,52 @@ impl PeerTransport for Link {
     fn call(
         &self,
         province: ProvinceId,
-        door: PeerDoor,
+        api: PeerDoor,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
         let mut world = self.0.lock().unwrap();
         let now = world.clock.monotonic();
         world.settle(now);
-        world.calls.push((now, door, call.clone(), deadline));
-        let fortune = world.fortunes.pop_front().unwrap_or_else(|| world.then.clone());
-        let reply = match fortune {
-            Fortune::Good => Ok(world.arrives(&call)),
-            Fortune::Twice => {
-                world.arrives(&call);
-                Ok(world.arrives(&call))
+        world.calls.push((now, api, call.clone(), deadline));
+        let fault = world.faults.pop_front().unwrap_or_else(|| world.then.clone());
+        let reply = match fault {
+            LinkFault::Healthy => Ok(world.receive(&call)),
+            LinkFault::Twice => {
+                world.receive(&call);
+                Ok(world.receive(&call))
             }
-            Fortune::RequestLost => return Box::pin(futures::future::pending()),
-            Fortune::AnswerLost => {
-                world.arrives(&call);
+            LinkFault::RequestLost => return Box::pin(futures::future::pending()),
+            LinkFault::ResponseLost => {
+                world.receive(&call);
                 return Box::pin(futures::future::pending());
             }
-            Fortune::AnswerAfter(delay) => {
-                let reply = world.arrives(&call);
+            LinkFault::ResponseAfter(delay) => {
+                let reply = world.receive(&call);
                 let wait = world.clock.sleep(delay);
                 return Box::pin(async move {
                     wait.await;
                     Ok(reply)
                 });
             }
-            Fortune::ArrivesAfter(delay) => {
-                world.on_the_way.push((now + delay, call));
+            LinkFault::ArrivesAfter(delay) => {
+                world.in_flight.push((now + delay, call));
                 return Box::pin(futures::future::pending());
             }
-            Fortune::Unreachable => Err(PeerError::Unreachable(province)),
-            Fortune::NotConnected => Err(PeerError::NotConnected(province)),
-            Fortune::Says(reply) => Ok(reply),
+            LinkFault::Unreachable => Err(PeerError::Unreachable(province)),
+            LinkFault::NotConnected => Err(PeerError::NotConnected(province)),
+            LinkFault::Responds(reply) => Ok(reply),
         };
         Box::pin(std::future::ready(reply))
     }
 }
 
-pub(crate) fn ok(answer: &PeerAnswer) -> PeerReply {
-    PeerReply { status: 200, headers: vec![("content-type".into(), "application/json".into())], body: encode(answer) }
+pub(crate) fn ok(response: &PeerAnswer) -> PeerReply {
+    PeerReply { status: 200, headers: vec![("content-type".into(), "application/json".into())], body: encode(response) }
 }
 
-pub(crate) fn problem(status: u16, headers: &[(&str, &str)]) -> Fortune {
+pub(crate) fn problem(status: u16, headers: &[(&str, &str)]) -> LinkFault {
     let mut all = vec![("content-type".to_owned(), "application/problem+json".to_owned())];
     all.extend(headers.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
-    Fortune::Says(PeerReply { status, headers: all, body: Bytes::from_static(b"{}") })
+    LinkFault::Responds(PeerReply { status, headers: all, body: Bytes::from_static(b"{}") })
 }

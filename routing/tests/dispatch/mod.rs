@@ -1,4 +1,4 @@
-//! Payments sent home over a link that loses, delays and repeats, in virtual time.
+//! Payment dispatch over a link that loses, delays and duplicates messages, in virtual time.
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 

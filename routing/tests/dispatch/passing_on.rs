@@ -1,5 +1,4 @@
-//! A caller's request that belongs to another province: passed on as it is, once, for as long as the caller
-//! waits.
+//! Request forwarding: unchanged, for one hop, and with the caller's timeout.
 
 use std::time::Duration;
 
@@ -9,7 +8,7 @@ use mpss_routing::wire::FORWARDED_HEADER;
 use mpss_routing::{PeerCall, PeerError, PeerReply};
 use mpss_runtime::Clock;
 
-use super::link::{Fortune, problem};
+use super::link::{LinkFault, problem};
 use super::scene::{home, ms, scene};
 use crate::virtual_time::run;
 
@@ -23,13 +22,13 @@ fn public_call(headers: &[(&str, &str)]) -> PeerCall {
 }
 
 #[test]
-fn a_callers_request_is_passed_on_as_it_is_and_once() {
+fn request_is_forwarded_unchanged_and_only_once() {
     let reply = PeerReply {
         status: 201,
         headers: vec![("idempotent-replayed".into(), "true".into()), ("connection".into(), "close".into())],
         body: Bytes::from_static(b"{\"order_id\":\"O\"}"),
     };
-    let scene = scene(vec![Fortune::Says(reply)], Fortune::Unreachable);
+    let scene = scene(vec![LinkFault::Responds(reply)], LinkFault::Unreachable);
     let call = public_call(&[("idempotency-key", "k1"), ("host", "node"), ("connection", "keep-alive")]);
     let back = run(&scene.clock, scene.dispatch.forward(home(), call.clone())).unwrap();
     assert_eq!((back.status, back.body), (201, Bytes::from_static(b"{\"order_id\":\"O\"}")));
@@ -40,9 +39,9 @@ fn a_callers_request_is_passed_on_as_it_is_and_once() {
     assert_eq!(sent.2.header("idempotency-key"), Some("k1"));
     assert_eq!(sent.2.header(FORWARDED_HEADER), Some("44"));
     assert_eq!((sent.2.header("host"), sent.2.header("connection")), (None, None));
-    // The receiving side does not pass it on again.
+    // The receiving province does not forward it again.
     let again = run(&scene.clock, scene.dispatch.forward(home(), sent.2));
-    assert_eq!((again, scene.tries()), (Err(PeerError::ForwardedBefore(home())), 1));
+    assert_eq!((again, scene.attempts()), (Err(PeerError::ForwardedBefore(home())), 1));
     assert_eq!(
         run(&scene.clock, scene.dispatch.forward(home(), public_call(&[("MPSS-Forwarded", "11")]))),
         Err(PeerError::ForwardedBefore(home()))
@@ -50,8 +49,8 @@ fn a_callers_request_is_passed_on_as_it_is_and_once() {
 }
 
 #[test]
-fn passing_on_tells_not_reached_from_unknown_and_hands_back_every_status() {
-    let scene = scene(vec![Fortune::Unreachable, Fortune::AnswerLost], problem(503, &[("retry-after", "2")]));
+fn forwarding_distinguishes_unreachable_from_unknown_and_returns_any_status() {
+    let scene = scene(vec![LinkFault::Unreachable, LinkFault::ResponseLost], problem(503, &[("retry-after", "2")]));
     let forward = |call| run(&scene.clock, scene.dispatch.forward(home(), call));
     assert_eq!(forward(public_call(&[])), Err(PeerError::Unreachable(home())));
     assert_eq!(scene.clock.monotonic(), Duration::ZERO);
@@ -62,21 +61,21 @@ fn passing_on_tells_not_reached_from_unknown_and_hands_back_every_status() {
 }
 
 #[test]
-fn passing_on_waits_as_long_as_the_caller_does() {
+fn forwarding_uses_caller_timeout() {
     for (headers, waited) in [
         (vec![("mpss-deadline-ms", "1500")], 1_500),
         (vec![("mpss-deadline-ms", "999999999")], 60_000),
         (vec![("prefer", "wait=20")], 28_000),
         (vec![("mpss-deadline-ms", "soon")], 8_000),
     ] {
-        let scene = scene(vec![], Fortune::RequestLost);
+        let scene = scene(vec![], LinkFault::RequestLost);
         assert_eq!(
             run(&scene.clock, scene.dispatch.forward(home(), public_call(&headers))),
             Err(PeerError::Unknown(home()))
         );
         assert_eq!(scene.clock.monotonic(), ms(waited), "{headers:?}");
         let world = scene.world.lock().unwrap();
-        let told: Vec<_> = world.calls[0].2.headers.iter().filter(|(name, _)| name == "mpss-deadline-ms").collect();
-        assert_eq!(told, [&("mpss-deadline-ms".to_owned(), waited.to_string())], "told once, as it is");
+        let timeouts: Vec<_> = world.calls[0].2.headers.iter().filter(|(name, _)| name == "mpss-deadline-ms").collect();
+        assert_eq!(timeouts, [&("mpss-deadline-ms".to_owned(), waited.to_string())], "told once, as it is");
     }
 }

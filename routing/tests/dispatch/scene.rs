@@ -1,4 +1,4 @@
-//! A province that pays over a link, on a clock of its own: what every test here begins with.
+//! Test fixture: a serving province that pays over a fake link, on a virtual clock.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -10,7 +10,7 @@ use mpss_routing::wire::{PaymentMessage, PeerResult};
 use mpss_routing::{Dispatch, DispatchOptions, PeerError};
 use mpss_runtime::Random;
 
-use super::link::{Fortune, Link, Rule, World};
+use super::link::{LinkFault, Link, Rule, World};
 use crate::virtual_time::{Seeded, VirtualClock, run};
 
 pub(crate) fn home() -> ProvinceId {
@@ -37,31 +37,31 @@ fn options() -> DispatchOptions {
     }
 }
 
-pub(crate) struct Scene {
+pub(crate) struct Fixture {
     pub(crate) clock: VirtualClock,
     pub(crate) world: Arc<Mutex<World>>,
     pub(crate) dispatch: Dispatch,
 }
 
-pub(crate) fn scene_with(fortunes: Vec<Fortune>, then: Fortune, seed: u64, rule: Rule) -> Scene {
+pub(crate) fn fixture_with(faults: Vec<LinkFault>, then: LinkFault, seed: u64, rule: Rule) -> Fixture {
     let clock = VirtualClock::default();
     let world = Arc::new(Mutex::new(World {
         clock: clock.clone(),
-        fortunes: fortunes.into(),
+        faults: faults.into(),
         then,
         rule,
         decided: BTreeMap::new(),
         captures: BTreeMap::new(),
-        on_the_way: Vec::new(),
+        in_flight: Vec::new(),
         calls: Vec::new(),
     }));
     let random: Arc<dyn Random> = Arc::new(Seeded::new(seed));
     let dispatch = Dispatch::new(Arc::new(Link(world.clone())), Arc::new(clock.clone()), random, options());
-    Scene { clock, world, dispatch }
+    Fixture { clock, world, dispatch }
 }
 
-pub(crate) fn scene(fortunes: Vec<Fortune>, then: Fortune) -> Scene {
-    scene_with(fortunes, then, 1, Box::new(|_| PeerResult::Done))
+pub(crate) fn scene(faults: Vec<LinkFault>, then: LinkFault) -> Fixture {
+    fixture_with(faults, then, 1, Box::new(|_| PeerResult::Done))
 }
 
 pub(crate) fn message(serial: u16) -> PaymentMessage {
@@ -85,17 +85,17 @@ pub(crate) fn message(serial: u16) -> PaymentMessage {
     }
 }
 
-impl Scene {
+impl Fixture {
     pub(crate) fn pay(&self, serial: u16) -> Result<Result<u64, Refusal>, PeerError> {
         let paid = run(&self.clock, self.dispatch.pay(home(), message(serial)))?;
         Ok(paid.map(|paid| paid.log_index))
     }
 
-    pub(crate) fn tries(&self) -> usize {
+    pub(crate) fn attempts(&self) -> usize {
         self.world.lock().unwrap().calls.len()
     }
 
-    /// Everything that is still on its way arrives, then counts.
+    /// Delivers all delayed requests, then returns the number of captures.
     pub(crate) fn captured(&self) -> u32 {
         let mut world = self.world.lock().unwrap();
         world.settle(Duration::MAX);

@@ -1,5 +1,4 @@
-//! Reversals, refunds, credits and questions for a fate: one try each, with its own message, because whoever
-//! stored them asks again.
+//! Reversals, refunds, credits and status queries make one attempt each, because the caller retries them.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{LogTime, Money, Msisdn, OrderId, PaymentId, RefundId, Refusal, ReversalId, TransferId};
@@ -8,13 +7,13 @@ use mpss_routing::wire::{
 };
 use mpss_routing::{PeerCall, PeerError};
 
-use super::link::{Fortune, ok};
+use super::link::{LinkFault, ok};
 use super::scene::{here, home, scene};
 use crate::virtual_time::run;
 
 #[test]
-fn what_is_stored_and_forwarded_is_tried_once_with_its_own_message() {
-    let scene = scene(vec![], Fortune::Good);
+fn store_and_forward_calls_send_their_message_once() {
+    let scene = scene(vec![], LinkFault::Healthy);
     let at = LogTime(1_795_437_296_789);
     let (payment, order) = (PaymentId::issue(at, here(), 7), OrderId::issue(at, here(), 7));
     let (reversal, refund) = (ReversalId::issue(at, here(), 8), RefundId::issue(at, here(), 9));
@@ -46,18 +45,18 @@ fn what_is_stored_and_forwarded_is_tried_once_with_its_own_message() {
 }
 
 #[test]
-fn a_fate_comes_back_with_its_reason() {
+fn status_query_returns_refusal_reason() {
     let payment = PaymentId::issue(LogTime(1_795_437_296_789), here(), 7);
-    for (fate, because) in [
+    for (fate, reason) in [
         (PaymentFate::Captured, None),
         (PaymentFate::Reversed, None),
         (PaymentFate::Unknown, None),
         (PaymentFate::Declined, Some(Refusal::PasswordLocked(LogTime(9)))),
     ] {
-        let answer = ok(&PeerAnswer { result: PeerResult::fate(fate, because), log_index: 3 });
-        let scene = scene(vec![Fortune::Says(answer)], Fortune::RequestLost);
-        assert_eq!(run(&scene.clock, scene.dispatch.fate(home(), payment)), Ok((fate, because)));
+        let response = ok(&PeerAnswer { result: PeerResult::fate(fate, reason), log_index: 3 });
+        let scene = scene(vec![LinkFault::Responds(response)], LinkFault::RequestLost);
+        assert_eq!(run(&scene.clock, scene.dispatch.fate(home(), payment)), Ok((fate, reason)));
         assert_eq!(run(&scene.clock, scene.dispatch.fate(home(), payment)), Err(PeerError::Unknown(home())));
-        assert_eq!(scene.tries(), 2, "one try each");
+        assert_eq!(scene.attempts(), 2, "one try each");
     }
 }

@@ -1,4 +1,4 @@
-//! Thousands of drawn links: what a payment is said to be is what became of it.
+//! Randomized test over thousands of faulty links: a payment's reported result matches its effect.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -8,35 +8,35 @@ use mpss_routing::PeerError;
 use mpss_routing::wire::PeerResult;
 use mpss_runtime::Clock;
 
-use super::link::{Fortune, Rule, problem};
-use super::scene::{message, ms, scene_with};
+use super::link::{LinkFault, Rule, problem};
+use super::scene::{message, ms, fixture_with};
 use crate::virtual_time::Seeded;
 
-/// Whatever the link does: no payment is captured twice, what is said to be captured is, what is said
-/// to be refused or not done is not and never will be, and nobody waits longer than promised.
+/// No payment is captured twice, one reported as captured is captured, one reported as refused or not sent is never
+/// captured, and no call exceeds its deadline.
 #[test]
-fn what_is_returned_is_true_whatever_the_link_does() {
+fn reported_result_matches_effect_under_random_faults() {
     let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
     for seed in 0..3_000 {
         let draw = Seeded::new(seed);
-        let fortune = |draw: &Seeded| match draw.draw() % 12 {
-            0 | 1 => Fortune::Good,
-            2 => Fortune::Twice,
-            3 => Fortune::RequestLost,
-            4 => Fortune::AnswerLost,
-            5 => Fortune::AnswerAfter(ms(draw.draw() % 5_000)),
-            6 => Fortune::ArrivesAfter(ms(draw.draw() % 9_000)),
-            7 | 8 => Fortune::Unreachable,
+        let fault = |draw: &Seeded| match draw.draw() % 12 {
+            0 | 1 => LinkFault::Healthy,
+            2 => LinkFault::Twice,
+            3 => LinkFault::RequestLost,
+            4 => LinkFault::ResponseLost,
+            5 => LinkFault::ResponseAfter(ms(draw.draw() % 5_000)),
+            6 => LinkFault::ArrivesAfter(ms(draw.draw() % 9_000)),
+            7 | 8 => LinkFault::Unreachable,
             9 => problem(503, &[("retry-after", "1")]),
             10 => problem(504, &[]),
             _ => problem(429, &[]),
         };
-        let fortunes = (0..draw.draw() % 6).map(|_| fortune(&draw)).collect();
-        let verdict = draw.draw() % 4;
+        let faults = (0..draw.draw() % 6).map(|_| fault(&draw)).collect();
+        let rule_kind = draw.draw() % 4;
         let turn = Mutex::new(draw.draw());
-        let rule: Rule = Box::new(move |_| match verdict {
+        let rule: Rule = Box::new(move |_| match rule_kind {
             0 => PeerResult::refused(Refusal::InsufficientFunds),
-            // Not home for now: the plan is just being replaced, and some of its nodes know it already.
+            // Intermittent `NotHome`: the plan is being replaced and only some nodes have the new one.
             1 => {
                 let mut turn = turn.lock().unwrap();
                 *turn /= 2;
@@ -44,8 +44,8 @@ fn what_is_returned_is_true_whatever_the_link_does() {
             }
             _ => PeerResult::Done,
         });
-        let last = fortune(&draw);
-        let scene = scene_with(fortunes, last, seed, rule);
+        let last = fault(&draw);
+        let scene = fixture_with(faults, last, seed, rule);
         for serial in 0..3 {
             let id = message(serial).payment_id;
             let begun = scene.clock.monotonic();
@@ -54,7 +54,7 @@ fn what_is_returned_is_true_whatever_the_link_does() {
             assert!(took <= ms(4_000), "seed {seed}: {took:?}");
             let captured = scene.settled_captures().get(&id).copied().unwrap_or_default();
             assert!(captured <= 1, "seed {seed}: debited twice");
-            let word = match &result {
+            let outcome = match &result {
                 Ok(Ok(_)) => {
                     assert_eq!(captured, 1, "seed {seed}: said to be captured");
                     "captured"
@@ -69,14 +69,14 @@ fn what_is_returned_is_true_whatever_the_link_does() {
                     "not done"
                 }
             };
-            *seen.entry(word).or_default() += 1;
+            *seen.entry(outcome).or_default() += 1;
         }
         let world = scene.world.lock().unwrap();
         for (_, _, call, deadline) in &world.calls {
             assert!(*deadline <= ms(2_000) && call.header("mpss-deadline-ms").is_some());
         }
     }
-    for word in ["captured", "refused", "unknown", "not done"] {
-        assert!(seen.get(word).copied().unwrap_or_default() > 300, "the search reaches everything: {seen:?}");
+    for outcome in ["captured", "refused", "unknown", "not done"] {
+        assert!(seen.get(outcome).copied().unwrap_or_default() > 300, "the search reaches everything: {seen:?}");
     }
 }

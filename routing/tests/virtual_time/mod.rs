@@ -1,4 +1,5 @@
-//! Time that passes only when everybody waits: hours of retries in no time, and the same every time.
+//! Virtual time that advances only when all tasks are blocked, so that long retry sequences run instantly and
+//! deterministically.
 #![allow(dead_code, reason = "each test file uses a part of it")]
 
 use std::collections::BTreeMap;
@@ -17,12 +18,12 @@ struct Time {
     waiting: BTreeMap<(Duration, u64), Waker>,
 }
 
-/// A clock that [`run`] moves.
+/// A clock that [`run`] advances.
 #[derive(Clone, Default)]
 pub(crate) struct VirtualClock(Arc<Mutex<Time>>);
 
 impl VirtualClock {
-    /// Moves on to the next moment somebody waits for.
+    /// Advances to the earliest timer. Returns `false` if there is none.
     fn advance(&self) -> bool {
         let mut time = self.0.lock().expect("not poisoned");
         let Some(((at, _), waker)) = time.waiting.pop_first() else { return false };
@@ -65,10 +66,10 @@ impl Wake for Flag {
     }
 }
 
-/// Runs a future to its end, moving `clock` whenever it can not go on.
+/// Runs a future to completion, advancing `clock` whenever it is blocked.
 ///
 /// # Panics
-/// When it waits for something that will never happen.
+/// Panics if the future is blocked and no timer is pending.
 pub(crate) fn run<T>(clock: &VirtualClock, future: impl Future<Output = T>) -> T {
     let flag = Arc::new(Flag(AtomicBool::new(false)));
     let waker = Waker::from(flag.clone());
