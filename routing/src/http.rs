@@ -168,7 +168,7 @@ pub type OnFailure = Box<dyn Fn(&reqwest::Error) + Send + Sync>;
 /// Panics if `builder` is configured with a TLS library other than reqwest's.
 #[must_use]
 pub fn sockets_of(builder: reqwest::ClientBuilder, on_failure: OnFailure) -> Arc<dyn NodeLink> {
-    Arc::new(Sockets(builder.build().expect("a client that loads nothing from the machine"), on_failure))
+    Arc::new(Sockets(builder.build().expect("the client loads no system configuration"), on_failure))
 }
 
 /// Returns a client builder for calls between nodes. It trusts none of the system's CAs.

@@ -426,7 +426,7 @@ mod tests {
     #[test]
     fn byte_order_mark_and_crlf_are_tolerated() {
         let plain = format!("{HEADER}1330000,1330009,44,china-telecom\n1330010,1330010,11,china-mobile\n");
-        let expected = parse_plan(&plain, 5).expect("good");
+        let expected = parse_plan(&plain, 5).expect("valid");
         assert_eq!(expected.epoch, 5);
         for text in [
             plain.replace('\n', "\r\n"),
@@ -456,14 +456,14 @@ mod tests {
     }
 
     fn small_plan() -> NumberPlan {
-        parse_plan(&format!("{HEADER}1330000,1330009,44,china-telecom\n"), 1).expect("good")
+        parse_plan(&format!("{HEADER}1330000,1330009,44,china-telecom\n"), 1).expect("valid")
     }
 
     #[test]
     fn porting_changes_operator_from_its_time_but_not_home() {
         let mut plan = small_plan();
         let text = "msisdn,operator,from\n13300001234,china-mobile,2026-02-01T00:00:00+08:00\n";
-        plan.ported = parse_portability(text, &plan).expect("good");
+        plan.ported = parse_portability(text, &plan).expect("valid");
         let number = Msisdn::new(13_300_001_234).expect("valid");
         let from = plan.ported[&number].from;
         assert_eq!(from.to_string(), "2026-01-31T16:00:00.000Z");
@@ -511,7 +511,7 @@ mod tests {
             let text = format!("{PORTABILITY_HEADER}\n{body}");
             assert_eq!(parse_portability(&text, &plan).expect_err(body).to_string(), expected);
         }
-        assert_eq!(parse_portability("msisdn,operator,from\n", &plan), Ok(BTreeMap::new()), "nobody was ported");
+        assert_eq!(parse_portability("msisdn,operator,from\n", &plan), Ok(BTreeMap::new()), "no ported numbers");
         assert_eq!(
             parse_portability_bytes(b"msisdn,operator,from\n\xff", &plan).expect_err("no text").to_string(),
             "portability file, line 2: the line is not UTF-8"

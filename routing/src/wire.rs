@@ -392,7 +392,7 @@ pub fn decode<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, WireError
 /// Panics if `message` cannot be serialized as JSON, which never happens for the types of this module.
 #[must_use]
 pub fn encode<T: Serialize>(message: &T) -> bytes::Bytes {
-    serde_json::to_vec(message).expect("structs of texts and numbers can be written as JSON").into()
+    serde_json::to_vec(message).expect("structs of strings and numbers serialize as JSON").into()
 }
 
 /// Masks a number for logging. An invalid number is hidden entirely.

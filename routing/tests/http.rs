@@ -169,7 +169,8 @@ async fn body(peers: &HttpPeers) -> String {
 #[tokio::test]
 async fn request_and_response_are_unchanged() {
     let headers = "idempotent-replayed: true\r\nx-two: a\r\nx-two: b\r\n";
-    let node = Node::start(Behaviour::Responds(response("422 Unprocessable Content", headers, "{\"code\":\"x\"}"))).await;
+    let node =
+        Node::start(Behaviour::Responds(response("422 Unprocessable Content", headers, "{\"code\":\"x\"}"))).await;
     let peers = peers(&[node.url()]);
     let reply = send(&peers, DEADLINE).await.unwrap();
     assert_eq!((reply.status, reply.body.as_ref()), (422, b"{\"code\":\"x\"}".as_slice()));
@@ -226,7 +227,7 @@ async fn failover_remembers_working_node() {
     // A listener appears at the first address, but the last working node is still tried first.
     let revived = socket.listen(8).unwrap();
     assert_eq!(body(&peers).await, "second");
-    assert!(futures::FutureExt::now_or_never(revived.accept()).is_none(), "nobody knocked");
+    assert!(futures::FutureExt::now_or_never(revived.accept()).is_none(), "no connection was attempted");
 }
 
 #[tokio::test]
@@ -336,7 +337,7 @@ async fn path_cannot_redirect_to_another_host() {
     }
     let call = PeerCall { method: "GET".into(), path: "//evil.example/".into(), headers: vec![], body: Bytes::new() };
     let reply = peers.call(province(), PeerDoor::Peer, call, DEADLINE).await.unwrap();
-    assert_eq!(reply.body.as_ref(), b"trapped", "a path, however it looks");
+    assert_eq!(reply.body.as_ref(), b"trapped", "treated as a path");
     let bad_header = PeerCall { headers: vec![("a\r\nb".into(), "c".into())], ..call_to("/") };
     assert_eq!(
         peers.call(province(), PeerDoor::Peer, bad_header, DEADLINE).await,

@@ -137,20 +137,20 @@ fn every_province_yields_distinct_own_subscribers() {
         assert!(subscribers_of(&plan, province).take(3_000).eq(drawn), "the same every time");
         assert!(subscribers_of(&plan, province).numbers() > 4_000_000);
     }
-    assert_eq!(subscribers_of(&plan, ProvinceId::NATIONAL).next(), None, "nobody's home");
+    assert_eq!(subscribers_of(&plan, ProvinceId::NATIONAL).next(), None, "the national platform has no subscribers");
 }
 
 #[test]
 fn small_province_yields_each_number_once() {
     let text = "first_prefix,last_prefix,province,operator\n1330000,1330003,54,china-telecom\n\
                 1410000,1410003,54,china-telecom\n1890000,1890001,54,china-telecom\n1890002,1890002,54,china-mobile\n";
-    let mut plan = parse_plan(text, 1).expect("good");
+    let mut plan = parse_plan(text, 1).expect("valid");
     let ported_number = Msisdn::new(13_300_010_000).expect("valid");
     let ported = mpss_domain::number_plan::Ported { operator: Operator::ChinaMobile, from: NOW, before: None };
     plan.ported.insert(ported_number, ported);
     let tibet = ProvinceId::new(54).expect("Tibet");
     let all: BTreeSet<Msisdn> = subscribers_of(&plan, tibet).collect();
-    assert_eq!(subscribers_of(&plan, tibet).count(), 59_999, "six prefixes, without the number that was carried away");
+    assert_eq!(subscribers_of(&plan, tibet).count(), 59_999, "six prefixes, without the ported number");
     assert_eq!(all.len(), 59_999);
     assert!(!all.contains(&ported_number));
 }

@@ -86,7 +86,8 @@ fn national_product_is_sold_to_all_and_paid_at_home() {
 #[test]
 fn foreign_or_unknown_number_is_refused_before_visibility() {
     let plan = national_plan();
-    let (unicom, unassigned) = (Msisdn::new(13_000_000_000).expect("valid"), Msisdn::new(10_000_000_000).expect("valid"));
+    let (unicom, unassigned) =
+        (Msisdn::new(13_000_000_000).expect("valid"), Msisdn::new(10_000_000_000).expect("valid"));
     for scope in [Scope::Local, Scope::Roaming, Scope::National] {
         for serving in everywhere() {
             let refused = |msisdn| route(&plan, NOW, msisdn, serving, scope, serving);
@@ -104,7 +105,7 @@ fn route_reports_epoch_and_respects_porting() {
     let msisdn = subscribers_of(&plan, home).next().expect("has some");
     assert_eq!(route(&plan, NOW, msisdn, home, Scope::Local, home), Ok(Route::Local { epoch: 9 }));
     let text = format!("msisdn,operator,from\n{msisdn},china-unicom,{NOW}\n");
-    plan.ported = mpss_routing::plan_file::parse_portability(&text, &plan).expect("good");
+    plan.ported = mpss_routing::plan_file::parse_portability(&text, &plan).expect("valid");
     assert_eq!(route(&plan, NOW, msisdn, home, Scope::Local, home), Err(Refusal::ForeignOperator));
     let before = LogTime(NOW.0 - 1);
     assert_eq!(route(&plan, before, msisdn, home, Scope::Local, home), Ok(Route::Local { epoch: 9 }));

@@ -64,7 +64,11 @@ impl Receipt {
                     let found = listed.len() as u64;
                     for (at, stated) in [(1, announced), (at, number(at, "rejected", count)?)] {
                         if stated != found {
-                            return Err(Fault::new(at, "rejected", format!("it says {stated}, but {found} are listed")));
+                            return Err(Fault::new(
+                                at,
+                                "rejected",
+                                format!("it says {stated}, but {found} are listed"),
+                            ));
                         }
                     }
                     return match lines.next() {

@@ -1,8 +1,7 @@
-//! A simulated bank: cards, holds, what became of every message, and a socket to be reached at; and a desk that
-//! answers subscribers who want a card to be bound.
+//! Simulated bank: cards, holds and transaction records behind a socket, plus endpoints for card binding requests.
 //!
 //! ```text
-//!  socket ─▶ wire ─▶ temper: what becomes of it ─▶ host: the bank's books ─▶ wire ─▶ socket
+//!  socket ─▶ wire ─▶ fault injection ─▶ host: the bank's ledger ─▶ wire ─▶ socket
 //! ```
 
 mod binding_requests;

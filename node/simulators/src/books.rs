@@ -1,5 +1,5 @@
-//! The books of a simulated counterparty: a line for each thing that it really did, and its own reconciliation file of a
-//! day (accounting 3.1, 3.2). They are never made from the platform's, so that reconciling the two proves something.
+//! Ledger of a simulated counterparty: one entry per executed transaction, and its daily reconciliation file
+//! (accounting 3.1, 3.2). It is never derived from the platform's data, so reconciling the two is a real test.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -14,35 +14,35 @@ use mpss_formats::{CanonicalWriter, Line};
 use mpss_runtime::Clock;
 use serde::Deserialize;
 
-/// Where every simulator serves its file of a day.
+/// Path at which every simulator serves its daily file.
 pub(crate) const PATH: &str = "/simulator/books/{day}";
-/// Lines that one party keeps; beyond them its oldest days are lost.
+/// Maximum entries per party; beyond that the oldest are dropped.
 const LINES_MAX: usize = 2_000_000;
-/// The province whose file is given when none is named.
-const USUAL_PROVINCE: &str = "44";
+/// Default of the `province` query parameter.
+const DEFAULT_PROVINCE: &str = "44";
 
-/// One thing that a party did.
+/// One ledger entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BookLine {
-    /// Whose file it is in: a province's two digits, or an SP's id. In everybody's when the party can not tell.
+    /// The customer whose file lists the entry: a two-digit province code or an SP id. `None` lists it in every file.
     pub customer: Option<String>,
-    /// Its kind, in the words of accounting 3.1.
+    /// Kind of entry, as in accounting 3.1.
     pub kind: &'static str,
-    /// The platform's id of it; empty when the party was not told one.
+    /// The platform's id; empty if the party did not receive one.
     pub our_id: String,
     /// The party's own reference; empty when it has none.
     pub their_id: String,
     /// The amount, never negative.
     pub amount: Money,
-    /// When it was done.
+    /// Transaction time.
     pub at: LogTime,
-    /// The party's day that it is booked on.
+    /// The party's business day for the entry.
     pub day: BusinessDay,
 }
 
-/// What a party is about to book.
+/// A ledger entry that is not yet dated.
 #[derive(Debug, Clone)]
-pub(crate) struct Deed {
+pub(crate) struct NewEntry {
     pub(crate) customer: Option<String>,
     pub(crate) kind: &'static str,
     pub(crate) our_id: String,
@@ -50,8 +50,8 @@ pub(crate) struct Deed {
     pub(crate) amount: Money,
 }
 
-impl Deed {
-    /// What a rail did for the call with this key, which names the province that called.
+impl NewEntry {
+    /// Creates the entry for a rail call. `key` identifies the calling province.
     pub(crate) fn of_call(kind: &'static str, key: &str, reference: &str, amount_fen: i64) -> Self {
         Self {
             customer: province_of::<CallId>(key),
@@ -63,97 +63,97 @@ impl Deed {
     }
 }
 
-/// The two digits of the province that issued an id.
+/// Returns the two-digit code of the province that issued `id`.
 pub(crate) fn province_of<I: IssuedId + std::str::FromStr>(id: &str) -> Option<String> {
     Some(id.parse::<I>().ok()?.province()?.to_string())
 }
 
-/// A party's books. Without a clock their time stands at 0, so that a deterministic run reads none by accident.
+/// A party's ledger. Without a clock its time stays at 0, so that a deterministic run never reads the system clock.
 #[derive(Default)]
 pub struct Books {
     clock: Option<Arc<dyn Clock>>,
     lines: VecDeque<BookLine>,
-    /// The day of the last booking, or the one that the last cut opened.
+    /// The day of the last entry, or the day opened by the last cut.
     open: Option<BusinessDay>,
-    /// The last day of which a line was dropped.
+    /// The latest day from which an entry was dropped.
     lost_to: Option<BusinessDay>,
 }
 
 impl Books {
-    /// Dates lines by this clock from now on.
+    /// Uses `clock` to date entries from now on.
     pub fn follow(&mut self, clock: Arc<dyn Clock>) {
         self.clock = Some(clock);
     }
 
-    /// Every line, in the order of booking.
+    /// Returns all entries in booking order.
     pub fn lines(&self) -> impl Iterator<Item = &BookLine> {
         self.lines.iter()
     }
 
-    /// The lines of one customer's file of a day, oldest first.
+    /// Returns the entries of one customer's daily file, oldest first.
     #[must_use]
     pub fn of_day(&self, customer: &str, day: BusinessDay) -> Vec<BookLine> {
         let is_in =
-            |line: &&BookLine| line.day == day && line.customer.as_deref().is_none_or(|whose| whose == customer);
+            |line: &&BookLine| line.day == day && line.customer.as_deref().is_none_or(|owner| owner == customer);
         let mut lines: Vec<_> = self.lines.iter().filter(is_in).cloned().collect();
         lines.sort_by_key(|line| line.at);
         lines
     }
 
-    /// The day that is booked on now: the calendar day in China time, or a later one after a cut.
+    /// Returns the current business day: the calendar day in China time, or a later one after a cut.
     #[must_use]
     pub fn day(&self) -> BusinessDay {
         let calendar = self.now().business_day();
         self.open.map_or(calendar, |open| open.max(calendar))
     }
 
-    /// The party's time.
+    /// Returns the party's current time.
     #[must_use]
     pub fn now(&self) -> LogTime {
         LogTime(self.clock.as_ref().map_or(0, |clock| clock.wall_ms()))
     }
 
-    /// True when its days are those of a calendar.
+    /// Returns `true` if a clock is set, so that business days follow the calendar.
     pub(crate) const fn has_clock(&self) -> bool {
         self.clock.is_some()
     }
 
-    /// Closes the day that was last booked on. A cut that comes after midnight has done so skips no day.
+    /// Closes the day of the last entry. A cut after midnight does not skip a day.
     pub(crate) fn cut(&mut self) {
         let calendar = self.now().business_day();
         self.open = Some(self.open.unwrap_or(calendar).next().max(calendar));
     }
 
-    /// Books something that is done now; returns the day that it is booked on.
-    pub(crate) fn book(&mut self, deed: Deed) -> BusinessDay {
+    /// Books an entry at the current time and returns its business day.
+    pub(crate) fn book(&mut self, entry: NewEntry) -> BusinessDay {
         let day = self.day();
         self.open = Some(day);
-        self.push(deed, self.now(), day);
+        self.push(entry, self.now(), day);
         day
     }
 
-    /// Books something that the party learns of later.
-    pub(crate) fn book_as_of(&mut self, deed: Deed, at: LogTime) {
-        self.push(deed, at, at.business_day());
+    /// Books an entry at a past time.
+    pub(crate) fn book_as_of(&mut self, entry: NewEntry, at: LogTime) {
+        self.push(entry, at, at.business_day());
     }
 
-    /// Puts the lines of a customer under the name by which it is known from now on.
+    /// Moves the entries of customer `from` to customer `to`.
     pub(crate) fn rename(&mut self, from: &str, to: &str) {
         let theirs = self.lines.iter_mut().filter(|line| line.customer.as_deref() == Some(from));
         theirs.for_each(|line| line.customer = Some(to.to_owned()));
     }
 
-    fn push(&mut self, Deed { customer, kind, our_id, their_id, amount }: Deed, at: LogTime, day: BusinessDay) {
+    fn push(&mut self, NewEntry { customer, kind, our_id, their_id, amount }: NewEntry, at: LogTime, day: BusinessDay) {
         if self.lines.len() >= LINES_MAX {
             self.lost_to = self.lost_to.max(self.lines.pop_front().map(|line| line.day));
         }
         self.lines.push_back(BookLine { customer, kind, our_id, their_id, amount, at, day });
     }
 
-    /// One customer's file of a day in the canonical CSV; its total line names `counterparty`.
+    /// Returns one customer's daily file as canonical CSV, with `counterparty` in the total line.
     ///
     /// # Errors
-    /// A sentence, when lines of that day are no longer kept.
+    /// Fails if entries of that day were dropped.
     pub fn file(&self, counterparty: &str, customer: &str, day: BusinessDay) -> Result<Vec<u8>, String> {
         if self.lost_to >= Some(day) {
             return Err(format!("only the last {LINES_MAX} lines are kept, and some of {day} are not among them"));
@@ -170,11 +170,11 @@ impl Books {
                 ..Line::default()
             });
         }
-        // Dated by the day, not by the request: the same books give the same bytes.
+        // Date the file by its day, not by the request, so that the same ledger yields the same bytes.
         Ok(writer.finish(counterparty, day, day.next().start()))
     }
 
-    /// The same as the answer to a tester.
+    /// Returns [`Self::file`] as an HTTP response.
     pub(crate) fn served(&self, counterparty: &str, customer: &str, day: BusinessDay) -> Response {
         match self.file(counterparty, customer, day) {
             Ok(file) => ([(header::CONTENT_TYPE, "text/csv; charset=utf-8")], file).into_response(),
@@ -189,13 +189,13 @@ impl std::fmt::Debug for Books {
     }
 }
 
-/// Why a tester's request is refused.
+/// Error response of a test control endpoint.
 pub(crate) type Refused = (StatusCode, String);
 
-/// The day in the path.
-pub(crate) struct AskedDay(pub(crate) BusinessDay);
+/// Extractor for the day in the path.
+pub(crate) struct DayParam(pub(crate) BusinessDay);
 
-impl<S: Send + Sync> FromRequestParts<S> for AskedDay {
+impl<S: Send + Sync> FromRequestParts<S> for DayParam {
     type Rejection = Refused;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Refused> {
@@ -204,24 +204,24 @@ impl<S: Send + Sync> FromRequestParts<S> for AskedDay {
     }
 }
 
-/// `?province=`, or the usual one.
-pub(crate) struct AskedProvince(pub(crate) ProvinceId);
+/// Extractor for `?province=`, which defaults to [`DEFAULT_PROVINCE`].
+pub(crate) struct ProvinceParam(pub(crate) ProvinceId);
 
-impl<S: Send + Sync> FromRequestParts<S> for AskedProvince {
+impl<S: Send + Sync> FromRequestParts<S> for ProvinceParam {
     type Rejection = Refused;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Refused> {
         #[derive(Deserialize)]
-        struct Asked {
+        struct Params {
             province: Option<String>,
         }
-        let asked = Query::<Asked>::try_from_uri(&parts.uri).ok();
-        let province = asked.and_then(|asked| asked.province.as_deref().unwrap_or(USUAL_PROVINCE).parse().ok());
+        let params = Query::<Params>::try_from_uri(&parts.uri).ok();
+        let province = params.and_then(|params| params.province.as_deref().unwrap_or(DEFAULT_PROVINCE).parse().ok());
         province.map(Self).ok_or_else(|| invalid("province: two digits, such as 44"))
     }
 }
 
-/// A refusal of form.
+/// Returns a 400 response.
 pub(crate) fn invalid(what: impl Into<String>) -> Refused {
     (StatusCode::BAD_REQUEST, what.into())
 }

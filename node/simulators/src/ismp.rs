@@ -1,7 +1,7 @@
-//! A simulated ISMP: phone bills, what is reserved on them, and what became of every key.
+//! Simulated ISMP: phone accounts, their holds, and the result of each idempotency key.
 //!
-//! Every line of the nation has a bill with credit on it until told otherwise. A key is done once,
-//! whatever is repeated, late or out of order; a cancelled reservation that comes later is refused.
+//! Every number has an account with default credit. Each key is executed once, even if requests are duplicated, late or
+//! reordered. A reservation that arrives after its cancellation is declined.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,19 +22,19 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::books::{self, AskedDay, AskedProvince, Books, Deed};
-use super::keys::{Keys, Whose};
+use super::books::{self, Books, DayParam, NewEntry, ProvinceParam};
+use super::keys::{KeySubjects, Keys};
 use super::manner::{Fate, Temper};
-use super::{at_once, over_http};
+use super::{in_process, over_http};
 
-/// Default credit of a line, in fen: a thousand yuan.
+/// Default credit of an account, in fen: a thousand yuan.
 const CREDIT_FEN: i64 = 100_000;
 
-/// One phone line.
+/// The account of one phone number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Line {
-    /// It can be used.
+    /// `true` if the number is in service.
     pub in_service: bool,
     /// Billing mode: prepaid or postpaid.
     pub billing: IsmpBilling,
@@ -55,28 +55,28 @@ impl Default for Line {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Reservation {
     Held(i64),
-    /// Confirmed, or cancelled: over.
-    Over,
+    /// Confirmed or cancelled.
+    Closed,
 }
 
-/// Books of a simulated ISMP.
+/// State of a simulated ISMP.
 #[derive(Debug, Default)]
 pub struct IsmpBook {
-    /// What it did, day by day.
+    /// The reconciliation ledger.
     pub books: Books,
     lines: BTreeMap<String, Line>,
     keys: Keys<IsmpAnswer>,
     reservations: BTreeMap<String, Reservation>,
-    /// Requests that moved money.
+    /// Number of calls executed successfully.
     moved: u64,
 }
 
 impl IsmpBook {
-    /// Answers a request. `refused` makes it refuse what it would do.
+    /// Processes a request. If `refused` is set, declines a new call with that reason.
     pub fn answer(&mut self, request: &IsmpRequest, refused: Option<IsmpReason>) -> IsmpReply {
         self.keys.count();
         match request {
-            IsmpRequest::Query(key) => IsmpReply::Call(self.keys.ask(key).unwrap_or(IsmpAnswer::NeverSeen)),
+            IsmpRequest::Query(key) => IsmpReply::Call(self.keys.query(key).unwrap_or(IsmpAnswer::NeverSeen)),
             IsmpRequest::Line(msisdn) => {
                 let line = self.line(*msisdn);
                 IsmpReply::Line(if line.in_service {
@@ -89,7 +89,7 @@ impl IsmpBook {
                 if let Some(known) = self.keys.known(&call.key) {
                     return IsmpReply::Call(known);
                 }
-                let answer = match refused.map_or_else(|| self.act(call), Err) {
+                let answer = match refused.map_or_else(|| self.execute(call), Err) {
                     Ok(()) => IsmpAnswer::Approved { reference: self.approve(call) },
                     Err(reason) => IsmpAnswer::Declined { reason },
                 };
@@ -98,7 +98,7 @@ impl IsmpBook {
         }
     }
 
-    /// Books a call that was done, and gives its reference.
+    /// Books an executed call and returns its reference.
     fn approve(&mut self, call: &IsmpCall) -> String {
         let reference = self.keys.next_reference('R');
         let kind = match call.verb {
@@ -107,11 +107,11 @@ impl IsmpBook {
             IsmpVerb::Credit if call.of.is_some() => "refund",
             IsmpVerb::Credit => "credit",
         };
-        self.books.book(Deed::of_call(kind, &call.key, &reference, call.amount_fen));
+        self.books.book(NewEntry::of_call(kind, &call.key, &reference, call.amount_fen));
         reference
     }
 
-    fn act(&mut self, call: &IsmpCall) -> Result<(), IsmpReason> {
+    fn execute(&mut self, call: &IsmpCall) -> Result<(), IsmpReason> {
         let amount = call.amount_fen;
         if amount <= 0 {
             return Err(IsmpReason::Refused);
@@ -119,7 +119,7 @@ impl IsmpBook {
         let of = call.of.clone().unwrap_or_default();
         match call.verb {
             IsmpVerb::Reserve => {
-                // It was cancelled before it came.
+                // The cancellation arrived first.
                 if self.reservations.contains_key(&call.key) {
                     return Err(IsmpReason::NoSuchReservation);
                 }
@@ -144,16 +144,16 @@ impl IsmpBook {
                 let line = self.lines.entry(call.msisdn.clone()).or_default();
                 line.reserved_fen -= held;
                 line.credit_fen += held - amount;
-                self.reservations.insert(of, Reservation::Over);
+                self.reservations.insert(of, Reservation::Closed);
             }
-            IsmpVerb::Cancel => match self.reservations.insert(of, Reservation::Over) {
+            IsmpVerb::Cancel => match self.reservations.insert(of, Reservation::Closed) {
                 Some(Reservation::Held(held)) => {
                     let line = self.lines.entry(call.msisdn.clone()).or_default();
                     line.reserved_fen -= held;
                     line.credit_fen += held;
                 }
-                // It never came, and can not come any more.
-                None | Some(Reservation::Over) => {}
+                // Nothing is held; the entry just inserted blocks a late reservation.
+                None | Some(Reservation::Closed) => {}
             },
             IsmpVerb::Credit => {
                 self.lines.entry(call.msisdn.clone()).or_default().credit_fen += amount;
@@ -163,31 +163,31 @@ impl IsmpBook {
         Ok(())
     }
 
-    /// A line as it is now.
+    /// Returns the current account of a number.
     #[must_use]
     pub fn line(&self, msisdn: Msisdn) -> Line {
         self.lines.get(&msisdn.to_string()).copied().unwrap_or_default()
     }
 
-    /// Sets a line.
+    /// Sets the account of a number.
     pub fn set_line(&mut self, msisdn: Msisdn, line: Line) {
         self.lines.insert(msisdn.to_string(), line);
     }
 
-    /// The most questions about one key.
+    /// Returns the highest number of status queries for any one key.
     #[must_use]
     pub fn most_asked(&self) -> u32 {
         self.keys.most_asked()
     }
 
-    /// Requests that came: all, and those that moved money.
+    /// Returns the numbers of all requests and of calls executed successfully.
     #[must_use]
     pub const fn counts(&self) -> (u64, u64) {
         (self.keys.requests(), self.moved)
     }
 }
 
-/// The reason of this name; a plain refusal for others.
+/// Returns the decline reason called `name`, or the generic one.
 #[must_use]
 pub fn reason_named(name: &str) -> IsmpReason {
     match name {
@@ -202,28 +202,28 @@ pub fn reason_named(name: &str) -> IsmpReason {
 /// A simulated ISMP behind HTTP. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct IsmpSimulator {
-    /// The simulated system's books.
+    /// The simulated system's state.
     pub book: Arc<Mutex<IsmpBook>>,
     /// Simulated faults and latency.
     pub temper: Arc<Temper>,
-    lines: Arc<Whose>,
+    lines: Arc<KeySubjects>,
 }
 
 impl IsmpSimulator {
-    /// An ISMP where every line is in service.
+    /// Creates an ISMP in which every number is in service.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), lines: Arc::default() }
     }
 
-    /// The same, with books that are dated by this clock.
+    /// Uses `clock` to date ledger entries.
     #[must_use]
     pub fn following(self, clock: Arc<dyn Clock>) -> Self {
         self.book.lock().books.follow(clock);
         self
     }
 
-    /// Its interface: calls in, behaviour and memory for testers.
+    /// Returns the ISMP's API and the test control endpoints.
     pub fn router(&self) -> Router {
         let routes = Router::new()
             .route("/ismp/v1/calls", post(call))
@@ -239,7 +239,7 @@ impl IsmpSimulator {
             .merge(routes)
     }
 
-    /// The fault to play on a request.
+    /// Draws the faults for a request.
     fn fate(&self, request: &IsmpRequest) -> Fate {
         match request {
             IsmpRequest::Call(call) => {
@@ -251,7 +251,7 @@ impl IsmpSimulator {
         }
     }
 
-    async fn answered(&self, request: IsmpRequest) -> Response {
+    async fn respond(&self, request: IsmpRequest) -> Response {
         let answer = |refused: Option<&str>| match self.book.lock().answer(&request, refused.map(reason_named)) {
             IsmpReply::Call(answer) => Json(answer).into_response(),
             IsmpReply::Line(line) => Json(line).into_response(),
@@ -261,24 +261,24 @@ impl IsmpSimulator {
 }
 
 async fn call(State(ismp): State<IsmpSimulator>, Json(call): Json<IsmpCall>) -> Response {
-    ismp.answered(IsmpRequest::Call(call)).await
+    ismp.respond(IsmpRequest::Call(call)).await
 }
 
 async fn query(State(ismp): State<IsmpSimulator>, Path(key): Path<String>) -> Response {
-    ismp.answered(IsmpRequest::Query(key)).await
+    ismp.respond(IsmpRequest::Query(key)).await
 }
 
 async fn line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>) -> Response {
     match msisdn.parse() {
-        Ok(msisdn) => ismp.answered(IsmpRequest::Line(msisdn)).await,
+        Ok(msisdn) => ismp.respond(IsmpRequest::Line(msisdn)).await,
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
     }
 }
 
 async fn file(
     State(ismp): State<IsmpSimulator>,
-    AskedDay(day): AskedDay,
-    AskedProvince(province): AskedProvince,
+    DayParam(day): DayParam,
+    ProvinceParam(province): ProvinceParam,
 ) -> Response {
     ismp.book.lock().books.served("ismp", &province.to_string(), day)
 }
@@ -307,7 +307,9 @@ async fn show_line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>
 }
 
 impl IsmpLink for IsmpSimulator {
-    fn exchange(&self, request: IsmpRequest, patience: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
-        at_once(&self.fate(&request), patience, |refused| self.book.lock().answer(&request, refused.map(reason_named)))
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
+        in_process(&self.fate(&request), timeout, |refused| {
+            self.book.lock().answer(&request, refused.map(reason_named))
+        })
     }
 }

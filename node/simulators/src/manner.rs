@@ -1,8 +1,8 @@
-//! Fault injection for simulated peers: late, silent, refusing, repeating itself, crashing. The same words for all of
-//! them, set while they run, for everybody or for one card or line.
+//! Fault injection for simulated peers: latency, loss, refusals, duplicates and crashes. All simulators share these
+//! settings, which are set at run time, globally or for one card or phone number.
 //!
 //! ```text
-//!  request ─▶ fate: [lost] ─▶ worked on, once or twice ─▶ [answer lost] ─▶ [late] ─▶ answered, once or twice
+//!  request ─▶ [lost] ─▶ executed or refused ─▶ [response lost] ─▶ [late] ─▶ response, once or twice
 //! ```
 
 use std::collections::{BTreeMap, VecDeque};
@@ -16,34 +16,34 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde::{Deserialize, Serialize};
 
-/// Shares are parts of a million.
+/// Denominator of fault rates.
 const MILLION: u32 = 1_000_000;
 
-/// Fault rates and latency of a simulated peer. Rates are in parts of a million requests.
+/// Fault profile of a simulated peer. Rates are per million requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Manner {
-    /// Every answer takes this long, in ms.
+    /// Latency of every response, in ms.
     pub latency_ms: u64,
-    /// Requests that never arrive.
+    /// Rate of requests that are lost.
     pub lost: u32,
-    /// Requests that are done and whose answer never comes.
+    /// Rate of requests that are executed but whose response is lost.
     pub answer_lost: u32,
-    /// Requests whose answer comes `late_ms` after it was due.
+    /// Rate of responses that are delayed by `late_ms`.
     pub late: u32,
     /// Delay of late responses, in ms.
     pub late_ms: u64,
-    /// Answers that come twice.
+    /// Rate of responses that are sent twice.
     pub twice: u32,
-    /// Requests that are refused.
+    /// Rate of requests that are refused.
     pub refused: u32,
-    /// Code of refusals, in the peer's protocol; its default when empty.
+    /// Refusal code in the peer's protocol; empty selects its default.
     pub refusal: String,
-    /// Requests after which the peer crashes: everybody is cut off, what was done stays done.
+    /// Rate of requests after which the peer crashes, dropping connections but keeping its state.
     pub crash: u32,
-    /// Nothing is answered at all.
+    /// If `true`, all requests are lost.
     pub dead: bool,
-    /// Faults of the next requests; then the rates apply again.
+    /// Scripted faults for the next requests, after which the rates apply again.
     pub next: Vec<Trouble>,
 }
 
@@ -51,119 +51,118 @@ pub struct Manner {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Trouble {
-    /// It is answered as it should be.
+    /// No fault.
     None,
-    /// It never arrives.
+    /// The request is lost.
     Lost,
-    /// It is done, and the answer never comes.
+    /// The request is executed, but the response is lost.
     AnswerLost,
-    /// It is done, and the answer comes late.
+    /// The request is executed, and the response is delayed.
     Late,
-    /// It is answered twice.
+    /// The response is sent twice.
     Twice,
-    /// It is refused.
+    /// The request is refused.
     Refused,
-    /// It is done, and the peer crashes before it answers.
+    /// The request is executed, and the peer crashes before responding.
     Crash,
 }
 
 /// Faults that apply to one request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fate {
-    /// It never arrives.
+    /// `true` if the request is lost.
     pub lost: bool,
-    /// It is refused, with this code.
+    /// Refusal code, if the request is refused.
     pub refused: Option<String>,
-    /// Its answer never comes.
+    /// `true` if the response is lost.
     pub answer_lost: bool,
-    /// Its answer comes after so many ms.
+    /// Delay of the response, in ms.
     pub after_ms: u64,
-    /// Its answer comes so many times.
+    /// Number of times the response is sent.
     pub times: u32,
-    /// The peer crashes before it answers.
+    /// `true` if the peer crashes before responding.
     pub crash: bool,
 }
 
-/// A peer's manner, that to some of those it serves when it has another one to them, and the dice they are
-/// played with.
+/// Fault injector: a default fault profile, overrides per card or phone number, and a seeded random generator.
 pub struct Temper {
     inner: Mutex<Inner>,
 }
 
 struct Inner {
-    usual: Mood,
-    /// By card or line.
-    own: BTreeMap<String, Mood>,
-    dice: StdRng,
+    default_profile: ProfileState,
+    /// Overrides by card or phone number.
+    overrides: BTreeMap<String, ProfileState>,
+    rng: StdRng,
 }
 
-/// A manner, and what is left of what comes next.
+/// A fault profile with its remaining scripted faults.
 #[derive(Default)]
-struct Mood {
+struct ProfileState {
     manner: Manner,
     next: VecDeque<Trouble>,
 }
 
 impl std::fmt::Debug for Temper {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Temper").field("manner", &self.inner.lock().usual.manner).finish_non_exhaustive()
+        f.debug_struct("Temper").field("manner", &self.inner.lock().default_profile.manner).finish_non_exhaustive()
     }
 }
 
 impl Temper {
-    /// Behaves well until told otherwise. Equal seeds behave equally.
+    /// Creates an injector without faults. The same seed yields the same sequence of draws.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        let (usual, own, dice) = (Mood::default(), BTreeMap::new(), StdRng::seed_from_u64(seed));
-        Self { inner: Mutex::new(Inner { usual, own, dice }) }
+        let (default_profile, overrides, rng) = (ProfileState::default(), BTreeMap::new(), StdRng::seed_from_u64(seed));
+        Self { inner: Mutex::new(Inner { default_profile, overrides, rng }) }
     }
 
-    /// Sets how it behaves from now on.
+    /// Sets the default fault profile.
     pub fn behave(&self, manner: Manner) {
-        self.inner.lock().usual = Mood::of(manner);
+        self.inner.lock().default_profile = ProfileState::of(manner);
     }
 
-    /// Sets how it behaves from now on when it is about this card or line, however it behaves to others.
-    pub fn behave_to(&self, whom: &str, manner: Manner) {
-        self.inner.lock().own.insert(whom.to_owned(), Mood::of(manner));
+    /// Sets the fault profile for one card or phone number, overriding the default.
+    pub fn behave_to(&self, subject: &str, manner: Manner) {
+        self.inner.lock().overrides.insert(subject.to_owned(), ProfileState::of(manner));
     }
 
-    /// The current behaviour.
+    /// Returns the default fault profile.
     #[must_use]
     pub fn manner(&self) -> Manner {
-        self.inner.lock().usual.now()
+        self.inner.lock().default_profile.now()
     }
 
-    /// Behaviour for this card or line.
+    /// Returns the fault profile that applies to a card or phone number.
     #[must_use]
-    pub fn manner_to(&self, whom: &str) -> Manner {
+    pub fn manner_to(&self, subject: &str) -> Manner {
         let inner = self.inner.lock();
-        inner.own.get(whom).unwrap_or(&inner.usual).now()
+        inner.overrides.get(subject).unwrap_or(&inner.default_profile).now()
     }
 
     /// Draws the faults of the next request.
     #[must_use]
     pub fn fate(&self) -> Fate {
-        let Inner { usual, dice, .. } = &mut *self.inner.lock();
-        usual.fate(dice)
+        let Inner { default_profile, rng, .. } = &mut *self.inner.lock();
+        default_profile.fate(rng)
     }
 
-    /// Draws the faults of the next request for this card or line.
+    /// Draws the faults of the next request for a card or phone number.
     #[must_use]
-    pub fn fate_to(&self, whom: &str) -> Fate {
-        let Inner { usual, own, dice } = &mut *self.inner.lock();
-        own.get_mut(whom).unwrap_or(usual).fate(dice)
+    pub fn fate_to(&self, subject: &str) -> Fate {
+        let Inner { default_profile, overrides, rng } = &mut *self.inner.lock();
+        overrides.get_mut(subject).unwrap_or(default_profile).fate(rng)
     }
 }
 
 /// HTTP control interface for testers.
 impl Temper {
-    /// `PUT {path}`: how it behaves to everybody.
+    /// Returns the route `PUT {path}`, which sets the default fault profile.
     pub fn router(self: &Arc<Self>, path: &str) -> Router {
         Router::new().route(path, put(behave)).with_state(self.clone())
     }
 
-    /// `PUT` and `GET {path}`: how it behaves when it is about the card or line that the path names.
+    /// Returns the routes `PUT` and `GET {path}` for the fault profile of the card or phone number in the path.
     pub(super) fn router_to(self: &Arc<Self>, path: &str) -> Router {
         Router::new().route(path, put(behave_to).get(show_to)).with_state(self.clone())
     }
@@ -176,18 +175,18 @@ async fn behave(State(temper): State<Arc<Temper>>, Json(manner): Json<Manner>) -
 
 async fn behave_to(
     State(temper): State<Arc<Temper>>,
-    Path(whom): Path<String>,
+    Path(subject): Path<String>,
     Json(manner): Json<Manner>,
 ) -> Json<Manner> {
-    temper.behave_to(&whom, manner);
-    Json(temper.manner_to(&whom))
+    temper.behave_to(&subject, manner);
+    Json(temper.manner_to(&subject))
 }
 
-async fn show_to(State(temper): State<Arc<Temper>>, Path(whom): Path<String>) -> Json<Manner> {
-    Json(temper.manner_to(&whom))
+async fn show_to(State(temper): State<Arc<Temper>>, Path(subject): Path<String>) -> Json<Manner> {
+    Json(temper.manner_to(&subject))
 }
 
-impl Mood {
+impl ProfileState {
     fn of(mut manner: Manner) -> Self {
         let next = std::mem::take(&mut manner.next).into();
         Self { manner, next }
@@ -197,14 +196,14 @@ impl Mood {
         Manner { next: self.next.iter().copied().collect(), ..self.manner.clone() }
     }
 
-    fn fate(&mut self, dice: &mut StdRng) -> Fate {
+    fn fate(&mut self, rng: &mut StdRng) -> Fate {
         let Self { manner, next } = self;
         let mut fate = Fate { after_ms: manner.latency_ms, times: 1, ..Fate::default() };
         if manner.dead {
             fate.lost = true;
             return fate;
         }
-        let trouble = next.pop_front().unwrap_or_else(|| {
+        let fault = next.pop_front().unwrap_or_else(|| {
             let rates = [
                 (manner.lost, Trouble::Lost),
                 (manner.answer_lost, Trouble::AnswerLost),
@@ -213,16 +212,16 @@ impl Mood {
                 (manner.refused, Trouble::Refused),
                 (manner.crash, Trouble::Crash),
             ];
-            let mut thrown = dice.random_range(0..MILLION);
-            for (rate, trouble) in rates {
-                if thrown < rate {
-                    return trouble;
+            let mut roll = rng.random_range(0..MILLION);
+            for (rate, fault) in rates {
+                if roll < rate {
+                    return fault;
                 }
-                thrown -= rate.min(thrown);
+                roll -= rate.min(roll);
             }
             Trouble::None
         });
-        match trouble {
+        match fault {
             Trouble::None => {}
             Trouble::Lost => fate.lost = true,
             Trouble::AnswerLost => fate.answer_lost = true,
@@ -240,9 +239,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_comes_next_comes_before_the_rates_and_rates_are_kept() {
+    fn scripted_faults_precede_rates_and_rates_hold() {
         let temper = Temper::new(7);
-        assert_eq!(temper.fate(), Fate { times: 1, ..Fate::default() }, "good until told otherwise");
+        assert_eq!(temper.fate(), Fate { times: 1, ..Fate::default() }, "no faults by default");
         let manner = Manner { next: vec![Trouble::Lost, Trouble::Twice], twice: 250_000, ..Manner::default() };
         temper.behave(manner.clone());
         assert_eq!(temper.manner(), manner);
@@ -255,14 +254,14 @@ mod tests {
     }
 
     #[test]
-    fn one_may_be_treated_otherwise_than_the_others() {
+    fn override_is_independent_of_default_profile() {
         let temper = Temper::new(7);
         temper.behave_to("a", Manner { next: vec![Trouble::None, Trouble::Lost], ..Manner::default() });
         temper.behave(Manner { dead: true, ..Manner::default() });
         assert!(!temper.fate_to("a").lost);
         assert!(temper.fate().lost && temper.fate_to("b").lost);
-        assert_eq!(temper.manner_to("a").next, [Trouble::Lost], "others have not used it up");
+        assert_eq!(temper.manner_to("a").next, [Trouble::Lost], "other requests do not consume the scripted fault");
         assert!(temper.fate_to("a").lost);
-        assert!(!temper.fate_to("a").lost, "its own manner goes on when nothing comes next");
+        assert!(!temper.fate_to("a").lost, "the override persists after its scripted faults");
     }
 }

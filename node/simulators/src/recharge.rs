@@ -1,7 +1,7 @@
-//! A simulated recharge platform: its cards, and what became of every key.
+//! Simulated recharge platform: its cards, and the result of each idempotency key.
 //!
-//! It has no card until it is told of one. A key is done once, whatever is repeated, late or out of order; a
-//! card that was released before it was asked for can not be set aside under that key any more.
+//! It starts without cards. Each key is executed once, even if requests are duplicated, late or reordered. A
+//! reservation (`set_aside`) that arrives after its release is declined.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,25 +21,25 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::books::{self, AskedDay, AskedProvince, Books, Deed};
-use super::keys::{Keys, Whose};
+use super::books::{self, Books, DayParam, NewEntry, ProvinceParam};
+use super::keys::{KeySubjects, Keys};
 use super::manner::{Fate, Temper};
-use super::{at_once, over_http};
+use super::{in_process, over_http};
 
 /// Status of a recharge card.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Standing {
-    /// It can be used.
+    /// The card can be used.
     #[default]
     Active,
-    /// It was not activated, or it is locked.
+    /// The card is not activated or is locked.
     NotActive,
-    /// Its last day is over.
+    /// The card has expired.
     Expired,
-    /// Kept for a key.
+    /// The card is reserved under a key.
     SetAside,
-    /// Used by a key.
+    /// The card was redeemed.
     Used,
 }
 
@@ -49,38 +49,38 @@ pub enum Standing {
 pub struct Card {
     /// Face value, in fen.
     pub worth_fen: i64,
-    /// Status: `active` when not given.
+    /// Status; `active` by default.
     #[serde(default)]
     pub state: Standing,
-    /// Key of the call that set it aside or used it.
+    /// Key of the call that reserved the card.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
 }
 
-/// Books of a simulated recharge platform.
+/// State of a simulated recharge platform.
 #[derive(Debug, Default)]
 pub struct RechargeBook {
-    /// What it did, day by day.
+    /// The reconciliation ledger.
     pub books: Books,
     cards: BTreeMap<String, Card>,
     keys: Keys<RechargeAnswer>,
-    forbidden: BTreeSet<String>,
-    /// Requests that changed a card.
+    blocked_keys: BTreeSet<String>,
+    /// Number of calls executed successfully.
     moved: u64,
 }
 
 impl RechargeBook {
-    /// Answers a request. `refused` makes it refuse what it would do.
+    /// Processes a request. If `refused` is set, declines a new call with that reason.
     pub fn answer(&mut self, request: &RechargeRequest, refused: Option<RechargeReason>) -> RechargeAnswer {
         self.keys.count();
         let call = match request {
-            RechargeRequest::Query(key) => return self.keys.ask(key).unwrap_or(RechargeAnswer::NeverSeen),
+            RechargeRequest::Query(key) => return self.keys.query(key).unwrap_or(RechargeAnswer::NeverSeen),
             RechargeRequest::Call(call) => call,
         };
         if let Some(known) = self.keys.known(&call.key) {
             return known;
         }
-        let answer = match refused.map_or_else(|| self.act(call), Err) {
+        let answer = match refused.map_or_else(|| self.execute(call), Err) {
             Ok(amount_fen) => {
                 self.moved += 1;
                 RechargeAnswer::Approved { reference: self.keys.next_reference('X'), amount_fen }
@@ -90,10 +90,10 @@ impl RechargeBook {
         self.keys.keep(&call.key, answer)
     }
 
-    fn act(&mut self, call: &RechargeCall) -> Result<Option<i64>, RechargeReason> {
+    fn execute(&mut self, call: &RechargeCall) -> Result<Option<i64>, RechargeReason> {
         if call.verb == RechargeVerb::SetAside {
             let pin = call.pin.as_ref().ok_or(RechargeReason::Refused)?;
-            if self.forbidden.contains(&call.key) {
+            if self.blocked_keys.contains(&call.key) {
                 return Err(RechargeReason::NotSetAside);
             }
             let card = self.cards.get_mut(pin.reveal()).ok_or(RechargeReason::UnknownPin)?;
@@ -112,11 +112,16 @@ impl RechargeBook {
         match (call.verb, card) {
             (RechargeVerb::Use, Some(card)) => {
                 card.state = Standing::Used;
-                self.books.book(Deed::of_call("capture", &call.key, &self.keys.next_reference('X'), card.worth_fen));
+                self.books.book(NewEntry::of_call(
+                    "capture",
+                    &call.key,
+                    &self.keys.next_reference('X'),
+                    card.worth_fen,
+                ));
             }
             (RechargeVerb::Use, None) => return Err(RechargeReason::NotSetAside),
             (_, card) => {
-                self.forbidden.insert(of);
+                self.blocked_keys.insert(of);
                 if let Some(card) = card {
                     (card.state, card.key) = (Standing::Active, None);
                 }
@@ -125,44 +130,44 @@ impl RechargeBook {
         Ok(None)
     }
 
-    /// A card as it is now.
+    /// Returns the card with this PIN.
     #[must_use]
     pub fn card(&self, pin: &str) -> Option<&Card> {
         self.cards.get(pin)
     }
 
-    /// Makes a card, or changes it.
+    /// Creates or replaces a card.
     pub fn set_card(&mut self, pin: &str, card: Card) {
         self.cards.insert(pin.to_owned(), card);
     }
 
-    /// Total face value of used cards, in fen.
+    /// Returns the total face value of redeemed cards, in fen.
     #[must_use]
     pub fn used_fen(&self) -> i64 {
         let used = self.cards.values().filter(|card| card.state == Standing::Used);
         used.map(|card| card.worth_fen).sum()
     }
 
-    /// Number of cards set aside.
+    /// Returns the number of reserved cards.
     #[must_use]
     pub fn set_aside(&self) -> usize {
         self.cards.values().filter(|card| card.state == Standing::SetAside).count()
     }
 
-    /// The most questions about one key.
+    /// Returns the highest number of status queries for any one key.
     #[must_use]
     pub fn most_asked(&self) -> u32 {
         self.keys.most_asked()
     }
 
-    /// Requests that came: all, and those that changed a card.
+    /// Returns the numbers of all requests and of calls executed successfully.
     #[must_use]
     pub const fn counts(&self) -> (u64, u64) {
         (self.keys.requests(), self.moved)
     }
 }
 
-/// The reason of this name; a plain refusal for others.
+/// Returns the decline reason called `name`, or the generic one.
 #[must_use]
 pub fn reason_named(name: &str) -> RechargeReason {
     match name {
@@ -179,29 +184,29 @@ pub fn reason_named(name: &str) -> RechargeReason {
 /// A simulated recharge platform behind HTTP. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct RechargeSimulator {
-    /// The simulated system's books.
+    /// The simulated system's state.
     pub book: Arc<Mutex<RechargeBook>>,
     /// Simulated faults and latency.
     pub temper: Arc<Temper>,
-    /// By PIN; only a `set_aside` names it.
-    pins: Arc<Whose>,
+    /// The PIN for each key; only a `set_aside` call carries it.
+    pins: Arc<KeySubjects>,
 }
 
 impl RechargeSimulator {
-    /// A platform without cards.
+    /// Creates a platform without cards.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), pins: Arc::default() }
     }
 
-    /// The same, with books that are dated by this clock.
+    /// Uses `clock` to date ledger entries.
     #[must_use]
     pub fn following(self, clock: Arc<dyn Clock>) -> Self {
         self.book.lock().books.follow(clock);
         self
     }
 
-    /// Its interface: calls in, behaviour and memory for testers.
+    /// Returns the platform's API and the test control endpoints.
     pub fn router(&self) -> Router {
         let routes = Router::new()
             .route("/recharge/v1/calls", post(call))
@@ -216,11 +221,11 @@ impl RechargeSimulator {
             .merge(routes)
     }
 
-    /// The fault to play on a request.
+    /// Draws the faults for a request.
     fn fate(&self, request: &RechargeRequest) -> Fate {
         let key = match request {
             RechargeRequest::Call(call) => {
-                // A question about a use or a release names that call alone, and is about the same card.
+                // A status query for a use or release carries only that call's key, so map it to the same card.
                 match (&call.pin, &call.of) {
                     (Some(pin), _) => self.pins.note(&call.key, pin.reveal()),
                     (None, Some(of)) => self.pins.note(&call.key, &self.pins.of(of)),
@@ -233,24 +238,24 @@ impl RechargeSimulator {
         self.temper.fate_to(&self.pins.of(key))
     }
 
-    async fn answered(&self, request: RechargeRequest) -> Response {
+    async fn respond(&self, request: RechargeRequest) -> Response {
         let answer = |refused: Option<&str>| self.book.lock().answer(&request, refused.map(reason_named));
         over_http(self.fate(&request), |refused| Json(answer(refused)).into_response()).await
     }
 }
 
 async fn call(State(platform): State<RechargeSimulator>, Json(call): Json<RechargeCall>) -> Response {
-    platform.answered(RechargeRequest::Call(call)).await
+    platform.respond(RechargeRequest::Call(call)).await
 }
 
 async fn query(State(platform): State<RechargeSimulator>, Path(key): Path<String>) -> Response {
-    platform.answered(RechargeRequest::Query(key)).await
+    platform.respond(RechargeRequest::Query(key)).await
 }
 
 async fn file(
     State(platform): State<RechargeSimulator>,
-    AskedDay(day): AskedDay,
-    AskedProvince(province): AskedProvince,
+    DayParam(day): DayParam,
+    ProvinceParam(province): ProvinceParam,
 ) -> Response {
     platform.book.lock().books.served("recharge", &province.to_string(), day)
 }
@@ -280,8 +285,10 @@ async fn show_card(State(platform): State<RechargeSimulator>, Path(pin): Path<St
 }
 
 impl RechargeLink for RechargeSimulator {
-    fn exchange(&self, request: RechargeRequest, patience: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>> {
-        at_once(&self.fate(&request), patience, |refused| self.book.lock().answer(&request, refused.map(reason_named)))
+    fn exchange(&self, request: RechargeRequest, timeout: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>> {
+        in_process(&self.fate(&request), timeout, |refused| {
+            self.book.lock().answer(&request, refused.map(reason_named))
+        })
     }
 }
 
@@ -301,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_card_is_used_once_and_a_key_is_answered_the_same() {
+    fn card_is_used_once_and_duplicate_key_gets_same_response() {
         let mut book = RechargeBook::default();
         let card: Card = serde_json::from_str(r#"{"worth_fen": 5000}"#).expect("a card");
         book.set_card("12345678", card);
@@ -322,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_released_before_it_came_can_not_come() {
+    fn reservation_after_its_release_is_declined() {
         let mut book = RechargeBook::default();
         book.set_card("12345678", Card { worth_fen: 100, state: Standing::Active, key: None });
         let release = call("r", RechargeVerb::Release, None, Some("a"));
@@ -333,9 +340,9 @@ mod tests {
         assert_eq!(book.card("12345678").expect("made").state, Standing::Active);
     }
 
-    /// The gateway and the simulator over a socket, with the manners a tester sets.
+    /// Runs the gateway against the simulator over a socket, with injected faults.
     #[tokio::test(start_paused = true)]
-    async fn it_is_spoken_with_over_http() {
+    async fn gateway_works_over_http_with_faults() {
         mpss_runtime::testing::advance_in_steps();
         use mpss_gateways::recharge::HttpRecharge;
 
@@ -345,11 +352,11 @@ mod tests {
         let served = tokio::spawn(super::super::serve(listener, RechargeSimulator::new(1).router(), ended));
         let tester = reqwest::Client::new();
         let put = async |path: &str, body: serde_json::Value| {
-            let answer = tester.put(format!("{url}{path}")).json(&body).send().await.expect("an answer");
+            let answer = tester.put(format!("{url}{path}")).json(&body).send().await.expect("a response");
             assert!(answer.status().is_success(), "{path}: {}", answer.status());
         };
-        let seen = async |path: &str| {
-            let answer = tester.get(format!("{url}{path}")).send().await.expect("an answer");
+        let fetch = async |path: &str| {
+            let answer = tester.get(format!("{url}{path}")).send().await.expect("a response");
             answer.json::<serde_json::Value>().await.expect("JSON")
         };
         put("/simulator/recharge/cards/12345678", json!({"worth_fen": 5_000})).await;
@@ -359,15 +366,15 @@ mod tests {
         let query = || RechargeRequest::Query("a".into());
         assert_eq!(link.exchange(query(), long).await, Ok(RechargeAnswer::NeverSeen));
 
-        // Done, and nobody hears of it; then it is asked about.
+        // The call is executed but its response is lost; a status query then finds it.
         put("/simulator/recharge/cards/12345678/manner", json!({"next": ["answer_lost"]})).await;
         assert_eq!(link.exchange(set_aside.clone(), short).await, Err(Lost::Unknown));
         let worth = RechargeAnswer::Approved { reference: "X00000000001".into(), amount_fen: Some(5_000) };
         assert_eq!(link.exchange(query(), long).await, Ok(worth.clone()));
-        assert_eq!(link.exchange(set_aside.clone(), long).await, Ok(worth), "the same key is answered the same");
-        assert_eq!(seen("/simulator/recharge/cards/12345678").await["state"], "set_aside");
+        assert_eq!(link.exchange(set_aside.clone(), long).await, Ok(worth), "a duplicate key gets the same response");
+        assert_eq!(fetch("/simulator/recharge/cards/12345678").await["state"], "set_aside");
 
-        // Refused with a code, late, and lost: what is lost is not done.
+        // Refused, lost and late requests. A lost request is not executed.
         put("/simulator/recharge", json!({"next": ["refused"], "refusal": "expired"})).await;
         let other = call("b", RechargeVerb::SetAside, Some("87654321"), None);
         let expired = RechargeAnswer::Declined { reason: RechargeReason::Expired };
@@ -375,18 +382,18 @@ mod tests {
         put("/simulator/recharge/cards/12345678/manner", json!({"next": ["lost"], "latency_ms": 1})).await;
         let used = call("u", RechargeVerb::Use, None, Some("a"));
         assert_eq!(link.exchange(used.clone(), short).await, Err(Lost::Unknown));
-        assert_eq!(seen("/simulator/recharge").await["used_fen"], 0);
+        assert_eq!(fetch("/simulator/recharge").await["used_fen"], 0);
         put("/simulator/recharge/cards/12345678/manner", json!({"next": ["late"], "late_ms": 5_000})).await;
         assert_eq!(link.exchange(used.clone(), short).await, Err(Lost::Unknown));
-        let told = seen("/simulator/recharge").await;
-        assert_eq!((&told["used_fen"], &told["most_asked"]), (&json!(5_000), &json!(2)), "{told}");
+        let state = fetch("/simulator/recharge").await;
+        assert_eq!((&state["used_fen"], &state["most_asked"]), (&json!(5_000), &json!(2)), "{state}");
         assert!(matches!(link.exchange(used, long).await, Ok(RechargeAnswer::Approved { amount_fen: None, .. })));
-        assert_eq!(seen("/simulator/recharge/cards/12345678").await["key"], "a");
+        assert_eq!(fetch("/simulator/recharge/cards/12345678").await["key"], "a");
 
         let _ = end.send(true);
         drop((link, tester));
         let _ = tokio::time::timeout(Duration::from_secs(5), served).await;
         let gone = HttpRecharge::new("http://127.0.0.1:1").expect("a client");
-        assert_eq!(gone.exchange(query(), short).await, Err(Lost::NotSent), "nobody listens there");
+        assert_eq!(gone.exchange(query(), short).await, Err(Lost::NotSent), "no listener");
     }
 }

@@ -1,4 +1,4 @@
-//! Verification of our signatures by a simulated peer.
+//! Verification of the platform's signatures by a simulated peer.
 
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
@@ -10,7 +10,7 @@ use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::shared_key_signature::verify;
 
-/// An HMAC key, and the clock by which its signatures are dated and verified.
+/// An HMAC key, with the clock used to create and verify its signatures.
 pub(super) struct SharedKey {
     pub(super) bytes: Vec<u8>,
     /// The machine's clock if unset.
@@ -39,7 +39,7 @@ impl std::fmt::Debug for SharedKey {
     }
 }
 
-/// Signed components, besides the body.
+/// The signature header and the signed parts of a request other than the body.
 pub(super) struct Signed {
     method: Method,
     target: String,
@@ -57,8 +57,8 @@ impl<S: Send + Sync> FromRequestParts<S> for Signed {
 }
 
 impl Signed {
-    /// Was it signed with this key, now and with this body?
-    pub(super) fn is_with(&self, key: &SharedKey, body: &[u8]) -> bool {
+    /// Returns `true` if the request has a fresh, valid signature by `key` over `body`.
+    pub(super) fn is_signed_by(&self, key: &SharedKey, body: &[u8]) -> bool {
         verify(&key.bytes, &self.header, key.now_ms(), self.method.as_str(), &self.target, body).is_ok()
     }
 }

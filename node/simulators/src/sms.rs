@@ -1,6 +1,6 @@
-//! The simulated SMS centre: keeps texts by number, drops repetitions by `message_id`, and can
-//! refuse, be slow, or lose its answers. With a node to bring them to it takes what a subscriber sends
-//! (`POST /simulator/sms/{msisdn}/words`) and signs it, as often as a tester wants.
+//! Simulated SMSC. It stores SMS by recipient, deduplicates them by `message_id`, and can refuse, delay or lose its
+//! responses. If configured with a node, it also delivers signed inbound SMS (`POST /simulator/sms/{msisdn}/words`),
+//! optionally with duplicates.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,63 +20,63 @@ use tokio::sync::{Notify, mpsc};
 use super::nodes::{Heard, Nodes};
 use super::remembered::Remembered;
 
-/// Message ids remembered.
+/// Maximum number of message ids kept for deduplication.
 const MESSAGES_MAX: usize = 1_000_000;
-/// Numbers remembered.
+/// Maximum number of recipients kept.
 const NUMBERS_MAX: usize = 100_000;
-/// Texts kept for one number; the oldest go first.
+/// Maximum number of SMS kept per recipient; the oldest are dropped first.
 const TEXTS_PER_NUMBER_MAX: usize = 100;
-/// Longest delay a slow centre can be given, in ms.
+/// Maximum delay in slow mode, in ms.
 const DELAY_MS_MAX: u64 = 600_000;
-/// Most repetitions of one inbound SMS.
+/// Maximum number of deliveries of one inbound SMS.
 const TIMES_MAX: u8 = 20;
-/// Longest that a handset waits for the answer to what was sent from it.
-const ANSWER_MAX: Duration = Duration::from_secs(3);
-/// Largest request, in bytes.
+/// Maximum time that the handset page waits for a reply SMS.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum size of a request body, in bytes.
 const BODY_BYTES_MAX: usize = 8 << 20;
 
-/// Digits of a code.
+/// Number of digits in a confirmation code.
 const CODE_DIGITS: usize = 6;
-/// Words in front of the code in a purchase confirmation, in either language.
-const ASKS: [&str; 2] = ["请回复Y", "Reply Y"];
+/// The prompt that precedes the code in a purchase confirmation, in each language.
+const PROMPTS: [&str; 2] = ["请回复Y", "Reply Y"];
 
-/// The code of a text that asks a subscriber to confirm.
+/// Extracts the code from an SMS that requests a purchase confirmation.
 #[must_use]
 pub fn code_in(text: &str) -> Option<&str> {
-    let behind = ASKS.iter().find_map(|asks| Some(text.split_once(asks)?.1))?;
-    behind.get(..CODE_DIGITS).filter(|code| code.bytes().all(|byte| byte.is_ascii_digit()))
+    let rest = PROMPTS.iter().find_map(|prompt| Some(text.split_once(prompt)?.1))?;
+    rest.get(..CODE_DIGITS).filter(|code| code.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// The centre's response.
+/// How the SMSC responds to submissions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
-    /// Takes every text.
+    /// Accepts every SMS.
     #[default]
     Accepts,
-    /// Takes none: 503.
+    /// Rejects every SMS with 503.
     Refuses,
-    /// Takes every text and answers 500, so that the sender believes it failed.
+    /// Accepts every SMS but responds with 500, so that the sender assumes failure.
     LosesAnswers,
-    /// Takes every text after `delay_ms`.
+    /// Accepts every SMS and responds after `delay_ms`.
     Slow,
 }
 
-/// Behaviour of a simulated SMS centre.
+/// Behaviour of a simulated SMSC.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Behaviour {
     /// Response to submissions.
     pub mode: Mode,
-    /// Latency of a slow centre, in ms.
+    /// Latency in slow mode, in ms.
     #[serde(default)]
     pub delay_ms: u64,
 }
 
-/// A text as it reached the centre.
+/// An SMS as submitted to the SMSC.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Text {
-    /// The sender's id; a repetition has the same.
+    /// The sender's message id; the same for a duplicate.
     pub message_id: String,
     /// Recipient's number.
     pub to: String,
@@ -87,36 +87,36 @@ pub struct Text {
     pub language: String,
 }
 
-/// Texts to one number.
+/// The SMS sent to one number.
 #[derive(Debug, Clone, Default)]
 struct Inbox {
     received: u64,
     texts: std::collections::VecDeque<Text>,
 }
 
-/// Totals of texts received by the centre.
+/// Counters of the SMSC.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Totals {
-    /// Requests.
+    /// Number of submission requests.
     pub requests: u64,
-    /// Texts, each counted once.
+    /// Number of distinct SMS accepted.
     pub texts: u64,
-    /// Texts that came again.
+    /// Number of duplicate SMS.
     pub repetitions: u64,
-    /// Texts turned away.
+    /// Number of SMS rejected.
     pub refused: u64,
-    /// Messages of subscribers brought to nodes, repetitions included.
+    /// Number of inbound SMS sent to nodes, including duplicates.
     #[serde(default)]
     pub words: u64,
 }
 
-/// An inbound SMS to play.
+/// An inbound SMS to simulate.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SentWords {
-    /// The words.
+    /// Text of the message.
     pub text: String,
-    /// Number of deliveries: more than one when our answer was lost.
+    /// Number of deliveries; more than one simulates a lost acknowledgement.
     #[serde(default = "once")]
     pub times: u8,
 }
@@ -125,22 +125,22 @@ const fn once() -> u8 {
     1
 }
 
-struct Centre {
+struct Smsc {
     behaviour: Behaviour,
     totals: Totals,
     message_ids: Remembered<()>,
     inboxes: Remembered<Inbox>,
-    /// Whoever hears of each text once.
+    /// Receives each distinct SMS once.
     listener: Option<mpsc::UnboundedSender<Text>>,
 }
 
-/// The SMS centre. Cheap to clone.
+/// A simulated SMSC. Cheap to clone.
 #[derive(Clone)]
 pub struct SmsSimulator {
-    centre: Arc<Mutex<Centre>>,
-    /// Told of each text that arrives.
+    smsc: Arc<Mutex<Smsc>>,
+    /// Notified whenever SMS arrive.
     arrived: Arc<Notify>,
-    /// Nodes that take inbound SMS.
+    /// Nodes that receive inbound SMS.
     nodes: Option<Arc<Nodes>>,
 }
 
@@ -153,7 +153,7 @@ impl std::fmt::Debug for SmsSimulator {
 impl Default for SmsSimulator {
     fn default() -> Self {
         Self {
-            centre: Arc::new(Mutex::new(Centre {
+            smsc: Arc::new(Mutex::new(Smsc {
                 behaviour: Behaviour::default(),
                 totals: Totals::default(),
                 message_ids: Remembered::new(MESSAGES_MAX),
@@ -167,67 +167,67 @@ impl Default for SmsSimulator {
 }
 
 impl SmsSimulator {
-    /// A centre that has seen nothing.
+    /// Creates an empty SMSC.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The same centre, which brings what subscribers send to the nodes at `urls` and signs it with `key`.
+    /// Delivers inbound SMS to the nodes at `urls`, signed with `key`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
+    /// Fails if the HTTP client cannot be built.
     pub fn bringing_words_to(mut self, urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
         self.nodes = Some(Arc::new(Nodes::new(urls, key)?));
         Ok(self)
     }
 
-    /// Every text that comes from now on, once.
+    /// Returns a receiver of each distinct SMS from now on. It replaces any earlier receiver.
     #[must_use]
     pub fn listen(&self) -> mpsc::UnboundedReceiver<Text> {
         let (listener, texts) = mpsc::unbounded_channel();
-        self.centre.lock().listener = Some(listener);
+        self.smsc.lock().listener = Some(listener);
         texts
     }
 
-    /// A subscriber sends words: what the node answered, the last time.
+    /// Delivers an inbound SMS and returns the node's last response, or `None` if no node is configured.
     pub async fn send_words(&self, from: &str, words: &SentWords) -> Option<Heard> {
         let nodes = self.nodes.as_ref()?;
         let body = json!({ "from": from, "text": words.text });
-        let body = serde_json::to_vec(&body).expect("two texts can be written as JSON");
-        let mut heard = None;
+        let body = serde_json::to_vec(&body).expect("two strings serialize as JSON");
+        let mut response = None;
         for _ in 0..words.times.clamp(1, TIMES_MAX) {
             let key = format!("words-{}", self.next_key());
-            heard = Some(nodes.ask("POST", "/v1/sms/words", &key, &body).await);
+            response = Some(nodes.request("POST", "/v1/sms/words", &key, &body).await);
         }
-        heard
+        response
     }
 
-    /// Another one for each message: the node knows repetitions by their words.
+    /// Returns a new request id for each delivery, because the node detects duplicates by their text.
     fn next_key(&self) -> u64 {
-        let mut centre = self.centre.lock();
-        centre.totals.words += 1;
-        centre.totals.words
+        let mut smsc = self.smsc.lock();
+        smsc.totals.words += 1;
+        smsc.totals.words
     }
 
-    /// Sets how the centre behaves from now on.
+    /// Sets the SMSC's behaviour.
     pub fn behave(&self, behaviour: Behaviour) {
-        self.centre.lock().behaviour = behaviour;
+        self.smsc.lock().behaviour = behaviour;
     }
 
-    /// Totals of texts received.
+    /// Returns the counters.
     #[must_use]
     pub fn totals(&self) -> Totals {
-        self.centre.lock().totals
+        self.smsc.lock().totals
     }
 
-    /// The centre's interface: texts in, behaviour and memory for testers.
+    /// Returns the submission endpoint and the test control endpoints.
     pub fn router(&self) -> Router {
         Router::new()
-            .route("/messages", post(take_messages))
+            .route("/messages", post(submit))
             .route("/simulator/sms", get(show_totals).put(set_behaviour))
             .route("/simulator/sms/{msisdn}", get(show_number))
-            .route("/simulator/sms/{msisdn}/words", post(bring_words))
+            .route("/simulator/sms/{msisdn}/words", post(deliver_inbound))
             .route("/simulator/sms/{msisdn}/handset", get(show_handset).post(send_from_handset))
             .layer(axum::extract::DefaultBodyLimit::max(BODY_BYTES_MAX))
             .with_state(self.clone())
@@ -240,8 +240,8 @@ struct Messages {
     messages: Vec<Text>,
 }
 
-impl Centre {
-    fn take(&mut self, messages: Vec<Text>) {
+impl Smsc {
+    fn accept(&mut self, messages: Vec<Text>) {
         for message in messages {
             if !self.message_ids.note(&message.message_id) {
                 self.totals.repetitions += 1;
@@ -249,7 +249,7 @@ impl Centre {
             }
             self.totals.texts += 1;
             if let Some(listener) = &self.listener {
-                // Whoever has stopped listening misses nothing that anybody waits for.
+                // The receiver may have been dropped.
                 let _ = listener.send(message.clone());
             }
             let inbox = self.inboxes.entry(&message.to, Inbox::default);
@@ -262,18 +262,18 @@ impl Centre {
     }
 }
 
-async fn take_messages(State(simulator): State<SmsSimulator>, Json(request): Json<Messages>) -> Response {
+async fn submit(State(simulator): State<SmsSimulator>, Json(request): Json<Messages>) -> Response {
     let ids: Vec<_> = request.messages.iter().map(|message| message.message_id.clone()).collect();
     let behaviour = {
-        let mut centre = simulator.centre.lock();
-        centre.totals.requests += 1;
-        if centre.behaviour.mode == Mode::Refuses {
-            centre.totals.refused += ids.len() as u64;
+        let mut smsc = simulator.smsc.lock();
+        smsc.totals.requests += 1;
+        if smsc.behaviour.mode == Mode::Refuses {
+            smsc.totals.refused += ids.len() as u64;
         } else {
-            centre.take(request.messages);
+            smsc.accept(request.messages);
             simulator.arrived.notify_waiters();
         }
-        centre.behaviour
+        smsc.behaviour
     };
     match behaviour.mode {
         Mode::Refuses => return StatusCode::SERVICE_UNAVAILABLE.into_response(),
@@ -290,47 +290,47 @@ async fn set_behaviour(State(simulator): State<SmsSimulator>, Json(behaviour): J
 }
 
 async fn show_totals(State(simulator): State<SmsSimulator>) -> Json<serde_json::Value> {
-    let centre = simulator.centre.lock();
-    Json(json!({ "behaviour": centre.behaviour, "totals": centre.totals }))
+    let smsc = simulator.smsc.lock();
+    Json(json!({ "behaviour": smsc.behaviour, "totals": smsc.totals }))
 }
 
-async fn bring_words(
+async fn deliver_inbound(
     State(simulator): State<SmsSimulator>,
     Path(msisdn): Path<String>,
     Json(words): Json<SentWords>,
 ) -> Response {
     match simulator.send_words(&msisdn, &words).await {
-        Some(heard) => Json(heard).into_response(),
+        Some(response) => Json(response).into_response(),
         None => (StatusCode::CONFLICT, "start it with --node and --config, to bring words to a node").into_response(),
     }
 }
 
 async fn show_number(State(simulator): State<SmsSimulator>, Path(msisdn): Path<String>) -> Json<serde_json::Value> {
-    let centre = simulator.centre.lock();
-    let inbox = centre.inboxes.get(&msisdn).cloned().unwrap_or_default();
+    let smsc = simulator.smsc.lock();
+    let inbox = smsc.inboxes.get(&msisdn).cloned().unwrap_or_default();
     Json(json!({ "msisdn": msisdn, "received": inbox.received, "texts": inbox.texts }))
 }
 
-/// The screen of a subscriber's phone, for people who would rather look than read JSON.
+/// HTML page that shows a subscriber's phone screen.
 #[derive(askama::Template)]
 #[template(path = "simulator/handset.html")]
 struct Handset {
     msisdn: String,
     received: u64,
-    /// The newest first.
+    /// The SMS received, newest first.
     texts: Vec<Text>,
-    /// There is a node to bring words to.
+    /// `true` if a node is configured to receive inbound SMS.
     sends: bool,
 }
 
-/// A text that is written on the handset.
+/// Form data for an SMS typed on the handset page.
 #[derive(Deserialize)]
-struct Written {
+struct HandsetForm {
     text: String,
 }
 
 async fn show_handset(State(simulator): State<SmsSimulator>, Path(msisdn): Path<String>) -> Response {
-    let Inbox { received, texts } = simulator.centre.lock().inboxes.get(&msisdn).cloned().unwrap_or_default();
+    let Inbox { received, texts } = simulator.smsc.lock().inboxes.get(&msisdn).cloned().unwrap_or_default();
     let handset =
         Handset { msisdn, received, texts: texts.into_iter().rev().collect(), sends: simulator.nodes.is_some() };
     match handset.render() {
@@ -339,19 +339,19 @@ async fn show_handset(State(simulator): State<SmsSimulator>, Path(msisdn): Path<
     }
 }
 
-/// Sends what was written, and shows the handset again with the answer on it when one comes.
+/// Sends the typed SMS, waits briefly for a reply, and redirects to the handset page.
 async fn send_from_handset(
     State(simulator): State<SmsSimulator>,
     Path(msisdn): Path<String>,
-    Form(written): Form<Written>,
+    Form(form): Form<HandsetForm>,
 ) -> Response {
     let received =
-        |simulator: &SmsSimulator| simulator.centre.lock().inboxes.get(&msisdn).map_or(0, |inbox| inbox.received);
+        |simulator: &SmsSimulator| simulator.smsc.lock().inboxes.get(&msisdn).map_or(0, |inbox| inbox.received);
     let before = received(&simulator);
-    if simulator.send_words(&msisdn, &SentWords { text: written.text, times: 1 }).await.is_none() {
+    if simulator.send_words(&msisdn, &SentWords { text: form.text, times: 1 }).await.is_none() {
         return (StatusCode::CONFLICT, "start it with --node and --config, to bring words to a node").into_response();
     }
-    let answered = async {
+    let replied = async {
         loop {
             let arrived = simulator.arrived.notified();
             if received(&simulator) > before {
@@ -360,8 +360,8 @@ async fn send_from_handset(
             arrived.await;
         }
     };
-    // Without an answer the handset shows none.
-    let _ = tokio::time::timeout(ANSWER_MAX, answered).await;
+    // On timeout the page is shown without a reply.
+    let _ = tokio::time::timeout(REPLY_TIMEOUT, replied).await;
     (StatusCode::SEE_OTHER, [(LOCATION, format!("/simulator/sms/{msisdn}/handset"))]).into_response()
 }
 

@@ -1,17 +1,14 @@
-//! Any number of simulated service providers.
+//! Simulator for any number of service providers (SPs).
 //!
-//! An SP comes to life with its first notice and accepts until told otherwise. A notice that comes
-//! twice (same `notice_id`) is answered twice and acted on once: what an SP *did* is counted apart
-//! from what it was *asked*.
+//! An SP is created by its first webhook and accepts orders by default. A duplicate webhook (same `notice_id`) gets a
+//! response but is executed only once; executions and requests are counted separately.
 //!
-//! Once it was told the platform's keys (`PUT /simulator/platform-keys`) it takes only what is signed with one of them,
-//! and an SP that was given a key (`PUT /simulator/sps/{name}/key`) asks nodes what a tester has it ask
-//! (`POST /simulator/sps/{name}/requests`), signed.
+//! After `PUT /simulator/platform-keys`, webhooks must be signed with one of those keys. An SP with its own key
+//! (`PUT /simulator/sps/{name}/key`) sends signed requests to nodes on demand (`POST /simulator/sps/{name}/requests`).
 //!
-//! Every SP has every bill whose number ends in digits: the last six of them, as fen, are due, so
-//! `E-2026-10-008650` is of 86.50 yuan; none is due when they are all zero. A bill is paid once an order
-//! for it was accepted, until that order is called off. Its customer is what its number begins with, up to
-//! the first `-`.
+//! Every bill number that ends in digits exists at every SP. Its last six digits are the amount due in fen, so
+//! `E-2026-10-008650` is 86.50 yuan; if they are all zero, the bill is unknown. A bill is paid from the acceptance of
+//! an order for it until that order is cancelled. Its customer is the part of the number before the first `-`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,27 +28,27 @@ use serde_json::json;
 
 use super::remembered::Remembered;
 use super::silence;
-use super::sp_signing::{Asking, Checks, OwnKey, PlatformKeys, ask};
+use super::sp_signing::{Checks, OutboundRequest, OwnKey, PlatformKeys, send_signed};
 
 mod books;
 mod isag;
 
 pub use books::{EventFeed, EventPage, MoneyEvent, MoneyEventKind, SpBooks};
 
-/// Digits at the end of a bill's number that say what is due, in fen.
+/// Number of trailing digits of a bill number that give the amount due in fen.
 const BILL_DIGITS: usize = 6;
-/// Orders one SP remembers.
+/// Maximum number of orders kept per SP.
 const ORDERS_MAX: usize = 200_000;
-/// Notice ids one SP remembers.
+/// Maximum number of webhook ids kept per SP.
 const NOTICES_MAX: usize = 400_000;
-/// SPs one simulator plays.
+/// Maximum number of SPs per simulator.
 const SPS_MAX: usize = 10_000;
-/// Longest delay a slow SP can be given, in ms.
+/// Maximum delay in slow mode, in ms.
 const DELAY_MS_MAX: u64 = 600_000;
-/// Largest request, in bytes.
+/// Maximum size of a request body, in bytes.
 const BODY_BYTES_MAX: usize = 8 << 20;
 
-/// An SP's answer to a delivery notice.
+/// How an SP responds to a delivery webhook.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
@@ -60,13 +57,13 @@ pub enum Mode {
     Accepts,
     /// Refuses every order.
     Refuses,
-    /// Takes the request and never answers.
+    /// Receives the request and never responds.
     Silent,
     /// Accepts after `delay_ms`.
     Slow,
-    /// Accepts, says everything twice, and adds an answer nobody asked for.
+    /// Accepts, lists each result twice, and adds one for an unknown order.
     Duplicates,
-    /// Answers 200 with bytes that are no answer.
+    /// Responds with 200 and a malformed body.
     Garbage,
 }
 
@@ -74,12 +71,12 @@ pub enum Mode {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Behaviour {
-    /// For every product that is not named.
+    /// Mode for products not listed in `products`.
     pub mode: Mode,
     /// Latency of a slow SP, in ms.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub delay_ms: u64,
-    /// Products that are answered in another way.
+    /// Mode overrides by product id.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub products: BTreeMap<String, Mode>,
 }
@@ -98,15 +95,15 @@ impl Behaviour {
 /// An SP's record of one order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderSeen {
-    /// Delivery notices that came for it, repetitions included.
+    /// Number of delivery webhooks received, including duplicates.
     pub deliver_notices: u64,
-    /// Cancel notices that came for it, repetitions included.
+    /// Number of cancellation webhooks received, including duplicates.
     pub cancel_notices: u64,
-    /// Number of deliveries. More than once would be a double delivery.
+    /// Number of deliveries; more than one would be a double delivery.
     pub delivered: u64,
-    /// It was called off.
+    /// `true` if the order was cancelled.
     pub cancelled: bool,
-    /// The bill it pays.
+    /// The bill that the order pays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bill_number: Option<String>,
 }
@@ -119,7 +116,7 @@ struct Sp {
     delivered: u64,
     refused: u64,
     cancelled: u64,
-    /// Requests that were not taken because of their signature.
+    /// Number of requests rejected for a missing or invalid signature.
     not_signed: u64,
     /// Signs its requests to the platform.
     signer: Option<Arc<Signer>>,
@@ -151,11 +148,11 @@ impl Default for Sp {
 /// All SPs of one simulator. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct SpSimulator {
-    /// What its SPs did. Locked after `sps` by whoever needs both.
+    /// The ledger of all SPs. If both locks are needed, lock `sps` first.
     pub book: Arc<Mutex<SpBooks>>,
     feed: Option<Arc<dyn EventFeed>>,
     sps: Arc<Mutex<BTreeMap<String, Sp>>>,
-    /// Verifies notices, once the platform's keys are set.
+    /// Verifies webhooks once the platform's keys are set.
     checks: Arc<Mutex<Option<Arc<Checks>>>>,
 }
 
@@ -166,37 +163,37 @@ impl std::fmt::Debug for SpSimulator {
 }
 
 impl SpSimulator {
-    /// A simulator without any SP yet.
+    /// Creates a simulator without SPs.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The same, with books that are dated by this clock.
+    /// Uses `clock` to date ledger entries.
     #[must_use]
     pub fn following(self, clock: Arc<dyn Clock>) -> Self {
         self.book.lock().books.follow(clock);
         self
     }
 
-    /// The same, with SPs that learn of refunds and prizes from this feed.
+    /// Makes the SPs read refunds and prizes from `feed`.
     #[must_use]
     pub fn reading(self, feed: Arc<dyn EventFeed>) -> Self {
         Self { feed: Some(feed), ..self }
     }
 
-    /// Sets how an SP behaves from now on.
+    /// Sets an SP's behaviour.
     pub fn behave(&self, sp: &str, behaviour: Behaviour) {
         self.with_sp(sp, |sp| sp.behaviour = behaviour);
     }
 
-    /// An SP's record of one order.
+    /// Returns an SP's record of one order.
     #[must_use]
     pub fn order(&self, sp: &str, order: &str) -> Option<OrderSeen> {
         self.sps.lock().get(sp)?.orders.get(order).cloned()
     }
 
-    /// The simulator's interface: notices in, behaviour and memory for testers.
+    /// Returns the webhook endpoints and the test control endpoints.
     pub fn router(&self) -> Router {
         Router::new()
             .route("/sps/{name}/notices", post(take_notices))
@@ -205,7 +202,7 @@ impl SpSimulator {
             .route("/simulator/sps", get(list))
             .route("/simulator/platform-keys", put(set_platform_keys))
             .route("/simulator/sps/{name}/key", put(set_key))
-            .route("/simulator/sps/{name}/requests", post(ask_node))
+            .route("/simulator/sps/{name}/requests", post(request_node))
             .route("/simulator/sps/{name}", put(set_behaviour).get(show))
             .route("/simulator/sps/{name}/orders/{order}", get(show_order))
             .layer(axum::extract::DefaultBodyLimit::max(BODY_BYTES_MAX))
@@ -216,20 +213,20 @@ impl SpSimulator {
         self.with_sp(name, |sp| sp.take(name, notices, &mut self.book.lock()))
     }
 
-    fn with_sp<R>(&self, name: &str, act: impl FnOnce(&mut Sp) -> R) -> R {
+    fn with_sp<R>(&self, name: &str, action: impl FnOnce(&mut Sp) -> R) -> R {
         let mut sps = self.sps.lock();
         if sps.len() >= SPS_MAX && !sps.contains_key(name) {
-            // Names come from tests; the one that sorts first goes, so that memory stays bounded.
+            // Tests choose the names, so evict the first in sort order to limit memory.
             sps.pop_first();
         }
-        act(sps.entry(name.to_owned()).or_default())
+        action(sps.entry(name.to_owned()).or_default())
     }
 }
 
 /// Request body of `POST {notice_url}`.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(untagged)]
-enum Coming {
+enum WebhookBody {
     Notices { notices: Vec<Notice> },
     Bill { bill_query: BillQuery },
 }
@@ -247,7 +244,7 @@ struct Notice {
     order_id: String,
     #[serde(default)]
     sp_id: String,
-    /// Yuan with two places.
+    /// Yuan with two decimal places.
     #[serde(default)]
     amount: String,
     #[serde(default)]
@@ -271,7 +268,7 @@ struct Answer {
     reason: Option<&'static str>,
 }
 
-/// Response to one request, decided under the lock and carried out without it.
+/// Response to one request, computed under the lock and sent after releasing it.
 #[derive(Default)]
 struct Plan {
     answers: Vec<Answer>,
@@ -280,7 +277,7 @@ struct Plan {
 }
 
 impl Sp {
-    /// Remembers the notices, does what they ask for at most once, and decides on the answer.
+    /// Records the webhooks, executes each at most once, and plans the response.
     fn take(&mut self, name: &str, notices: &[Notice], books: &mut SpBooks) -> Plan {
         self.requests += 1;
         let mut plan = Plan::default();
@@ -290,10 +287,10 @@ impl Sp {
             let first_time = self.notice_ids.note(&notice.notice_id);
             self.repetitions += u64::from(!first_time);
             let mode = self.behaviour.mode_for(&notice.product_id);
-            let seen = self.orders.entry(&notice.order_id, OrderSeen::default);
+            let record = self.orders.entry(&notice.order_id, OrderSeen::default);
             match notice.kind {
-                NoticeKind::Deliver => seen.deliver_notices += 1,
-                NoticeKind::Cancel => seen.cancel_notices += 1,
+                NoticeKind::Deliver => record.deliver_notices += 1,
+                NoticeKind::Cancel => record.cancel_notices += 1,
             }
             match mode {
                 Mode::Silent => continue,
@@ -305,15 +302,16 @@ impl Sp {
                 Mode::Accepts | Mode::Refuses | Mode::Duplicates => {}
             }
             let payer = notice.bill_number.as_ref().map(|number| self.bills.entry(number, || None));
-            // A bill that another order has paid is not paid again.
-            let taken = payer.as_ref().is_some_and(|payer| payer.as_ref().is_some_and(|by| *by != notice.order_id));
-            let refuses = (mode == Mode::Refuses || taken) && notice.kind == NoticeKind::Deliver;
-            seen.bill_number.clone_from(&notice.bill_number);
+            // A bill that another order has paid cannot be paid again.
+            let already_paid =
+                payer.as_ref().is_some_and(|payer| payer.as_ref().is_some_and(|by| *by != notice.order_id));
+            let refuses = (mode == Mode::Refuses || already_paid) && notice.kind == NoticeKind::Deliver;
+            record.bill_number.clone_from(&notice.bill_number);
             match notice.kind {
                 NoticeKind::Deliver if refuses => self.refused += u64::from(first_time),
-                // An order that was called off is not delivered by a notice that overtook the cancel.
-                NoticeKind::Deliver if seen.delivered == 0 && !seen.cancelled => {
-                    seen.delivered += 1;
+                // A delivery webhook that arrives after the cancellation does not deliver the order.
+                NoticeKind::Deliver if record.delivered == 0 && !record.cancelled => {
+                    record.delivered += 1;
                     self.delivered += 1;
                     books.book(name, "sale", notice);
                     if let Some(payer) = payer {
@@ -322,11 +320,11 @@ impl Sp {
                 }
                 NoticeKind::Deliver => {}
                 NoticeKind::Cancel => {
-                    if seen.delivered > 0 && !seen.cancelled {
+                    if record.delivered > 0 && !record.cancelled {
                         books.book(name, "reversal", notice);
                     }
-                    self.cancelled += u64::from(!seen.cancelled);
-                    seen.cancelled = true;
+                    self.cancelled += u64::from(!record.cancelled);
+                    record.cancelled = true;
                     if let Some(payer) = payer.filter(|payer| payer.as_ref() == Some(&notice.order_id)) {
                         *payer = None;
                     }
@@ -335,7 +333,7 @@ impl Sp {
             let answer = Answer {
                 order_id: notice.order_id.clone(),
                 result: if refuses { "refused" } else { "accepted" },
-                reason: refuses.then_some(if taken { "paid already" } else { "not available" }),
+                reason: refuses.then_some(if already_paid { "paid already" } else { "not available" }),
             };
             if mode == Mode::Duplicates {
                 plan.answers.push(answer.clone());
@@ -350,7 +348,7 @@ impl Sp {
         plan
     }
 
-    /// Answer to a bill query; `None` from a silent SP.
+    /// Returns the response to a bill query, or `None` in silent or garbage mode.
     fn bill(&self, query: &BillQuery) -> Option<serde_json::Value> {
         if matches!(self.behaviour.mode_for(&query.product_id), Mode::Silent | Mode::Garbage) {
             return None;
@@ -392,12 +390,12 @@ async fn take_notices(
         simulator.with_sp(&name, |sp| sp.not_signed += 1);
         return (StatusCode::UNAUTHORIZED, fault.to_string()).into_response();
     }
-    let Ok(coming) = serde_json::from_slice::<Coming>(&body) else {
+    let Ok(webhook) = serde_json::from_slice::<WebhookBody>(&body) else {
         return StatusCode::UNPROCESSABLE_ENTITY.into_response();
     };
-    let notices = match coming {
-        Coming::Notices { notices } => notices,
-        Coming::Bill { bill_query } => {
+    let notices = match webhook {
+        WebhookBody::Notices { notices } => notices,
+        WebhookBody::Bill { bill_query } => {
             return match simulator.with_sp(&name, |sp| sp.bill(&bill_query)) {
                 Some(bill) => Json(json!({ "bill": bill })).into_response(),
                 None => silence().await,
@@ -411,7 +409,7 @@ async fn take_notices(
     answered(&plan, notices.len(), || Json(json!({ "answers": plan.answers })).into_response()).await
 }
 
-/// Answers so many notices as planned: in time, late or never.
+/// Responds to a request with `notices` webhooks as planned: immediately, late or never.
 async fn answered(plan: &Plan, notices: usize, answer: impl FnOnce() -> Response) -> Response {
     if plan.answers.is_empty() && notices > 0 && !plan.garbage {
         return silence().await;
@@ -431,7 +429,7 @@ async fn set_behaviour(
     Json(behaviour)
 }
 
-/// From now on only what is signed with one of these keys is taken: what `GET /v1/keys` of a node shows.
+/// Sets the platform keys that webhooks must be signed with. The body is a node's response to `GET /v1/keys`.
 async fn set_platform_keys(State(simulator): State<SpSimulator>, Json(shown): Json<PlatformKeys>) -> StatusCode {
     let Some(checks) = Checks::new(&shown) else { return StatusCode::UNPROCESSABLE_ENTITY };
     *simulator.checks.lock() = Some(Arc::new(checks));
@@ -449,16 +447,16 @@ async fn set_key(
     StatusCode::NO_CONTENT
 }
 
-/// Has an SP ask a node, signed, and shows what it was answered.
-async fn ask_node(
+/// Makes an SP send a signed request to a node, and returns the node's response.
+async fn request_node(
     State(simulator): State<SpSimulator>,
     Path(name): Path<String>,
-    Json(asking): Json<Asking>,
+    Json(request): Json<OutboundRequest>,
 ) -> Response {
     let Some(signer) = simulator.with_sp(&name, |sp| sp.signer.clone()) else {
         return (StatusCode::CONFLICT, "this SP has no key").into_response();
     };
-    match ask(&signer, &asking).await {
+    match send_signed(&signer, &request).await {
         Ok(answer) => Json(answer).into_response(),
         Err(error) => (StatusCode::BAD_GATEWAY, error).into_response(),
     }
@@ -466,7 +464,7 @@ async fn ask_node(
 
 #[derive(Debug, Deserialize)]
 struct ShowQuery {
-    /// Orders shown, newest first.
+    /// Number of orders to show, newest first.
     orders: Option<usize>,
 }
 
@@ -484,7 +482,7 @@ async fn show(
 
 async fn show_order(State(simulator): State<SpSimulator>, Path((name, order)): Path<(String, String)>) -> Response {
     match simulator.order(&name, &order) {
-        Some(seen) => Json(seen).into_response(),
+        Some(record) => Json(record).into_response(),
         None => StatusCode::NOT_FOUND.into_response(),
     }
 }

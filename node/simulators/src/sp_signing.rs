@@ -1,5 +1,5 @@
-//! Signatures at a simulated SP: it believes only what the platform has signed, once it was told the platform's keys,
-//! and signs what it asks itself with a key that it was given.
+//! Message signatures of a simulated SP. It verifies webhooks once the platform's keys are set, and signs its own
+//! requests with a configured key.
 
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
@@ -12,12 +12,12 @@ use mpss_secrets::message_signature::{
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// Signatures that are remembered.
+/// Maximum number of nonces kept for replay detection.
 const NONCES_MAX: usize = 100_000;
 /// Timeout of a request to the node, in ms.
 const DEADLINE_MS: u64 = 70_000;
 
-/// One of the keys that `GET /v1/keys` shows.
+/// One key in the response of `GET /v1/keys`.
 #[derive(Debug, Clone, Deserialize)]
 pub(super) struct PlatformKey {
     key_id: String,
@@ -31,14 +31,14 @@ pub(super) struct PlatformKeys {
     keys: Vec<PlatformKey>,
 }
 
-/// Verifies signatures of notices.
+/// Verifier for webhook signatures.
 pub(super) struct Checks {
     keys: Vec<(String, CheckKey)>,
     nonces: Nonces,
 }
 
 impl Checks {
-    /// Believes these keys; nothing when one of them can not be read.
+    /// Creates a verifier that trusts these keys. Returns `None` if any is invalid.
     pub(super) fn new(shown: &PlatformKeys) -> Option<Self> {
         let keys = shown.keys.iter().map(|key| {
             let check = CheckKey::new(algorithm(&key.algorithm)?, &hex::decode(&key.public_key).ok()?).ok()?;
@@ -47,7 +47,7 @@ impl Checks {
         Some(Self { keys: keys.collect::<Option<_>>()?, nonces: Nonces::new(NONCES_MAX) })
     }
 
-    /// Was this posted by the platform, now, and never before?
+    /// Verifies that the request has a fresh platform signature and is not a replay.
     pub(super) fn check(&self, method: &Method, uri: &Uri, headers: &HeaderMap, body: &[u8]) -> Result<(), Fault> {
         let host = headers.get("host").and_then(|host| host.to_str().ok()).unwrap_or_default();
         let message = Message {
@@ -82,36 +82,36 @@ pub(super) struct OwnKey {
 /// A request that a simulated SP sends to a node.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Asking {
+pub(super) struct OutboundRequest {
     /// `http://host:port`.
     node: String,
     method: String,
     /// Path and query.
     path: String,
-    /// Of a change.
+    /// Idempotency key; ignored for `GET`.
     #[serde(default)]
     request_id: String,
     #[serde(default)]
     body: Value,
-    /// `wait=N`, say.
+    /// Value of the `Prefer` header, such as `wait=N`.
     #[serde(default)]
     prefer: String,
 }
 
 impl OwnKey {
-    /// The key itself; nothing when it is none.
+    /// Returns a signer, or `None` if the key is invalid.
     pub(super) fn signer(&self) -> Option<Signer> {
         let key = SignKey::new(algorithm(&self.algorithm)?, &hex::decode(&self.secret).ok()?).ok()?;
         Some(Signer { key_id: self.key_id.clone(), key })
     }
 }
 
-/// Asks a node, signed, and gives what it answered.
-pub(super) async fn ask(signer: &Signer, asking: &Asking) -> Result<Value, String> {
-    let url = reqwest::Url::parse(&format!("{}{}", asking.node, asking.path)).map_err(|error| error.to_string())?;
-    let method = Method::from_bytes(asking.method.as_bytes()).map_err(|error| error.to_string())?;
+/// Sends a signed request to a node and returns the status and body of its response.
+pub(super) async fn send_signed(signer: &Signer, request: &OutboundRequest) -> Result<Value, String> {
+    let url = reqwest::Url::parse(&format!("{}{}", request.node, request.path)).map_err(|error| error.to_string())?;
+    let method = Method::from_bytes(request.method.as_bytes()).map_err(|error| error.to_string())?;
     let changes = method != Method::GET;
-    let body = if changes { Bytes::from(asking.body.to_string()) } else { Bytes::new() };
+    let body = if changes { Bytes::from(request.body.to_string()) } else { Bytes::new() };
     let mut headers = HeaderMap::new();
     let mut put = |name: &'static str, value: &str| {
         let value = HeaderValue::from_str(value).map_err(|error| error.to_string())?;
@@ -121,10 +121,10 @@ pub(super) async fn ask(signer: &Signer, asking: &Asking) -> Result<Value, Strin
     if changes {
         put("content-type", "application/json")?;
         put(CONTENT_DIGEST, &content_digest(&body))?;
-        put("idempotency-key", &asking.request_id)?;
+        put("idempotency-key", &request.request_id)?;
     }
-    if !asking.prefer.is_empty() {
-        put("prefer", &asking.prefer)?;
+    if !request.prefer.is_empty() {
+        put("prefer", &request.prefer)?;
     }
     let host = url.host_str().unwrap_or_default();
     let authority = url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
@@ -144,9 +144,9 @@ pub(super) async fn ask(signer: &Signer, asking: &Asking) -> Result<Value, Strin
     let signed = signer.sign(&message, covered, &Signature::draw(TokioClock::new().wall_ms() / 1_000, &OsRandom));
     headers.extend(signed);
     let client = mpss_gateways::client(std::time::Duration::from_millis(DEADLINE_MS)).map_err(|e| e.to_string())?;
-    let answer = client.request(method, url).headers(headers).body(body).send().await.map_err(|e| e.to_string())?;
-    let status = answer.status().as_u16();
-    let text = answer.text().await.map_err(|error| error.to_string())?;
+    let response = client.request(method, url).headers(headers).body(body).send().await.map_err(|e| e.to_string())?;
+    let status = response.status().as_u16();
+    let text = response.text().await.map_err(|error| error.to_string())?;
     let body = serde_json::from_str(&text).unwrap_or(Value::String(text));
     Ok(json!({ "status": status, "body": body }))
 }

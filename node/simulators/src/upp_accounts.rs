@@ -1,7 +1,7 @@
-//! Virtual accounts that a simulated UPP keeps, and what became of every key.
+//! Virtual accounts of the simulated UPP, and the result of each idempotency key.
 //!
-//! It has no account until it is told of one. A key is done once, whatever is repeated, late or out of order; a
-//! reservation that was released before it came is refused.
+//! It starts without accounts. Each key is executed once, even if requests are duplicated, late or reordered. A
+//! reservation that arrives after its release is declined.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,11 +21,11 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::books::{Books, Deed};
-use super::keys::{Keys, Whose};
+use super::books::{Books, NewEntry};
+use super::keys::{KeySubjects, Keys};
 use super::manner::{Fate, Temper};
 use super::signed::{SharedKey, Signed};
-use super::{at_once, over_http};
+use super::{in_process, over_http};
 
 /// One account.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,33 +40,33 @@ pub struct Purse {
 
 /// Status of a hold or a capture.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Piece {
-    /// Set aside.
+enum HoldState {
+    /// On hold, in fen.
     Held(i64),
-    /// Taken.
-    Taken(i64),
-    /// Captured, released, or reversed: over.
-    Over,
+    /// Captured, in fen.
+    Captured(i64),
+    /// A hold that was captured or released, or a capture that was reversed.
+    Closed,
 }
 
 /// Accounts of a simulated UPP.
 #[derive(Debug, Default)]
 pub struct Purses {
-    /// What it did, day by day.
+    /// The reconciliation ledger.
     pub books: Books,
-    purses: BTreeMap<String, Purse>,
+    accounts: BTreeMap<String, Purse>,
     keys: Keys<UppAnswer>,
-    pieces: BTreeMap<String, Piece>,
+    holds: BTreeMap<String, HoldState>,
 }
 
 impl Purses {
-    /// Answers a request. `refused` makes it refuse what it would do.
+    /// Processes a request. If `refused` is set, declines a new call with that reason.
     pub fn answer(&mut self, request: &UppRequest, refused: Option<UppReason>) -> UppReply {
         self.keys.count();
         match request {
-            UppRequest::Query(key) => UppReply::Call(self.keys.ask(key).unwrap_or(UppAnswer::NeverSeen)),
+            UppRequest::Query(key) => UppReply::Call(self.keys.query(key).unwrap_or(UppAnswer::NeverSeen)),
             UppRequest::Account(msisdn) => {
-                let purse = self.purses.get(&msisdn.to_string());
+                let purse = self.accounts.get(&msisdn.to_string());
                 UppReply::Account(
                     purse.map_or(UppAccount::None, |purse| UppAccount::Open { balance_fen: purse.balance_fen }),
                 )
@@ -75,7 +75,7 @@ impl Purses {
                 if let Some(known) = self.keys.known(&call.key) {
                     return UppReply::Call(known);
                 }
-                let answer = match refused.map_or_else(|| self.act(call), Err) {
+                let answer = match refused.map_or_else(|| self.execute(call), Err) {
                     Ok(()) => UppAnswer::Approved { reference: self.approve(call) },
                     Err(reason) => UppAnswer::Declined { reason },
                 };
@@ -84,7 +84,7 @@ impl Purses {
         }
     }
 
-    /// Books a call that was done, and gives its reference.
+    /// Books an executed call and returns its reference.
     fn approve(&mut self, call: &UppCall) -> String {
         let reference = self.keys.next_reference('U');
         let kind = match call.verb {
@@ -94,21 +94,21 @@ impl Purses {
             UppVerb::Credit if call.of.is_some() => "refund",
             UppVerb::Credit => "credit",
         };
-        self.books.book(Deed::of_call(kind, &call.key, &reference, call.amount_fen));
+        self.books.book(NewEntry::of_call(kind, &call.key, &reference, call.amount_fen));
         reference
     }
 
-    fn act(&mut self, call: &UppCall) -> Result<(), UppReason> {
+    fn execute(&mut self, call: &UppCall) -> Result<(), UppReason> {
         let amount = call.amount_fen;
         if amount <= 0 {
             return Err(UppReason::Refused);
         }
         let of = call.of.clone().unwrap_or_default();
-        let purse = self.purses.get_mut(&call.msisdn).ok_or(UppReason::NoAccount)?;
+        let purse = self.accounts.get_mut(&call.msisdn).ok_or(UppReason::NoAccount)?;
         match call.verb {
             UppVerb::Reserve => {
-                // It was released before it came.
-                if self.pieces.contains_key(&call.key) {
+                // The release arrived first.
+                if self.holds.contains_key(&call.key) {
                     return Err(UppReason::NothingThere);
                 }
                 if purse.balance_fen < amount {
@@ -116,10 +116,10 @@ impl Purses {
                 }
                 purse.balance_fen -= amount;
                 purse.reserved_fen += amount;
-                self.pieces.insert(call.key.clone(), Piece::Held(amount));
+                self.holds.insert(call.key.clone(), HoldState::Held(amount));
             }
             UppVerb::Capture => {
-                let Some(Piece::Held(held)) = self.pieces.get(&of).copied() else {
+                let Some(HoldState::Held(held)) = self.holds.get(&of).copied() else {
                     return Err(UppReason::NothingThere);
                 };
                 if amount > held {
@@ -127,58 +127,58 @@ impl Purses {
                 }
                 purse.reserved_fen -= held;
                 purse.balance_fen += held - amount;
-                self.pieces.insert(of, Piece::Over);
-                self.pieces.insert(call.key.clone(), Piece::Taken(amount));
+                self.holds.insert(of, HoldState::Closed);
+                self.holds.insert(call.key.clone(), HoldState::Captured(amount));
             }
             UppVerb::Release => {
-                let held = self.pieces.insert(of.clone(), Piece::Over);
+                let held = self.holds.insert(of.clone(), HoldState::Closed);
                 match held {
-                    Some(Piece::Held(held)) => {
+                    Some(HoldState::Held(held)) => {
                         purse.reserved_fen -= held;
                         purse.balance_fen += held;
                     }
-                    // What was taken is not released: it is reversed.
-                    Some(Piece::Taken(taken)) => {
-                        self.pieces.insert(of, Piece::Taken(taken));
+                    // A capture cannot be released, only reversed.
+                    Some(HoldState::Captured(captured)) => {
+                        self.holds.insert(of, HoldState::Captured(captured));
                         return Err(UppReason::Refused);
                     }
-                    Some(Piece::Over) | None => {}
+                    Some(HoldState::Closed) | None => {}
                 }
             }
             UppVerb::Reverse => {
-                let Some(Piece::Taken(taken)) = self.pieces.get(&of).copied() else {
+                let Some(HoldState::Captured(captured)) = self.holds.get(&of).copied() else {
                     return Err(UppReason::NothingThere);
                 };
-                if amount != taken {
+                if amount != captured {
                     return Err(UppReason::LimitExceeded);
                 }
-                purse.balance_fen += taken;
-                self.pieces.insert(of, Piece::Over);
+                purse.balance_fen += captured;
+                self.holds.insert(of, HoldState::Closed);
             }
             UppVerb::Credit => purse.balance_fen += amount,
         }
         Ok(())
     }
 
-    /// An account as it is now.
+    /// Returns the account of a number.
     #[must_use]
     pub fn purse(&self, msisdn: Msisdn) -> Option<Purse> {
-        self.purses.get(&msisdn.to_string()).copied()
+        self.accounts.get(&msisdn.to_string()).copied()
     }
 
-    /// Makes an account, or changes it.
+    /// Creates or replaces an account.
     pub fn set_purse(&mut self, msisdn: Msisdn, purse: Purse) {
-        self.purses.insert(msisdn.to_string(), purse);
+        self.accounts.insert(msisdn.to_string(), purse);
     }
 
-    /// The most questions about one key.
+    /// Returns the highest number of status queries for any one key.
     #[must_use]
     pub fn most_asked(&self) -> u32 {
         self.keys.most_asked()
     }
 }
 
-/// The reason of this name; a plain refusal for others.
+/// Returns the decline reason called `name`, or the generic one.
 #[must_use]
 pub fn reason_named(name: &str) -> UppReason {
     match name {
@@ -193,23 +193,23 @@ pub fn reason_named(name: &str) -> UppReason {
 /// The accounts of a simulated UPP. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct UppAccounts {
-    /// The simulated system's books.
+    /// The simulated system's state.
     pub book: Arc<Mutex<Purses>>,
     /// Simulated faults and latency.
     pub temper: Arc<Temper>,
-    owners: Arc<Whose>,
+    owners: Arc<KeySubjects>,
     pub(super) key: Arc<SharedKey>,
 }
 
 impl UppAccounts {
-    /// Without an account; requests over HTTP have to be signed with `key`.
+    /// Creates a simulator without accounts. HTTP requests must be signed with `key`.
     #[must_use]
     pub fn new(seed: u64, key: Vec<u8>) -> Self {
         let temper = Arc::new(Temper::new(seed));
         Self { book: Arc::default(), temper, owners: Arc::default(), key: Arc::new(SharedKey::new(key)) }
     }
 
-    /// Its interface: calls in, behaviour and memory for testers.
+    /// Returns the account API and the test control endpoints.
     pub fn router(&self) -> Router {
         let routes = Router::new()
             .route("/upp/v1/calls", post(call))
@@ -224,7 +224,7 @@ impl UppAccounts {
             .merge(routes)
     }
 
-    /// The fault to play on a request.
+    /// Draws the faults for a request.
     fn fate(&self, request: &UppRequest) -> Fate {
         match request {
             UppRequest::Call(call) => {
@@ -236,8 +236,8 @@ impl UppAccounts {
         }
     }
 
-    async fn answered(&self, from: &Signed, body: &[u8], request: UppRequest) -> Response {
-        if !from.is_with(&self.key, body) {
+    async fn respond(&self, from: &Signed, body: &[u8], request: UppRequest) -> Response {
+        if !from.is_signed_by(&self.key, body) {
             return StatusCode::UNAUTHORIZED.into_response();
         }
         let answer = |refused: Option<&str>| match self.book.lock().answer(&request, refused.map(reason_named)) {
@@ -250,18 +250,18 @@ impl UppAccounts {
 
 async fn call(State(upp): State<UppAccounts>, signed: Signed, body: Bytes) -> Response {
     match serde_json::from_slice(&body) {
-        Ok(call) => upp.answered(&signed, &body, UppRequest::Call(call)).await,
+        Ok(call) => upp.respond(&signed, &body, UppRequest::Call(call)).await,
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
     }
 }
 
 async fn query(State(upp): State<UppAccounts>, Path(key): Path<String>, signed: Signed) -> Response {
-    upp.answered(&signed, &[], UppRequest::Query(key)).await
+    upp.respond(&signed, &[], UppRequest::Query(key)).await
 }
 
 async fn account(State(upp): State<UppAccounts>, Path(msisdn): Path<String>, signed: Signed) -> Response {
     match msisdn.parse() {
-        Ok(msisdn) => upp.answered(&signed, &[], UppRequest::Account(msisdn)).await,
+        Ok(msisdn) => upp.respond(&signed, &[], UppRequest::Account(msisdn)).await,
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
     }
 }
@@ -270,7 +270,7 @@ async fn show(State(upp): State<UppAccounts>) -> Json<serde_json::Value> {
     let manner = upp.temper.manner();
     let book = upp.book.lock();
     Json(json!({
-        "manner": manner, "accounts": book.purses.len(), "requests": book.keys.requests(), "most_asked": book.most_asked(),
+        "manner": manner, "accounts": book.accounts.len(), "requests": book.keys.requests(), "most_asked": book.most_asked(),
     }))
 }
 
@@ -286,8 +286,10 @@ async fn show_purse(State(upp): State<UppAccounts>, Path(msisdn): Path<String>) 
 }
 
 impl UppLink for UppAccounts {
-    fn exchange(&self, request: UppRequest, patience: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
-        at_once(&self.fate(&request), patience, |refused| self.book.lock().answer(&request, refused.map(reason_named)))
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
+        in_process(&self.fate(&request), timeout, |refused| {
+            self.book.lock().answer(&request, refused.map(reason_named))
+        })
     }
 }
 
@@ -299,13 +301,13 @@ mod tests {
     use crate::manner::{Manner, Trouble};
     use mpss_gateways::upp_account::HttpUppAccounts;
 
-    fn whom() -> Msisdn {
+    fn subscriber() -> Msisdn {
         Msisdn::new(18_900_000_001).expect("a number")
     }
 
     fn call(key: &str, verb: UppVerb, amount_fen: i64, of: Option<&str>) -> UppRequest {
         let of = of.map(str::to_owned);
-        UppRequest::Call(UppCall { key: key.into(), verb, msisdn: whom().to_string(), amount_fen, of })
+        UppRequest::Call(UppCall { key: key.into(), verb, msisdn: subscriber().to_string(), amount_fen, of })
     }
 
     fn approved(reply: &UppReply) -> bool {
@@ -313,31 +315,35 @@ mod tests {
     }
 
     #[test]
-    fn money_is_set_aside_taken_and_given_back_once() {
+    fn reserve_capture_and_reverse_apply_once() {
         let mut book = Purses::default();
         let declined = |reason| UppReply::Call(UppAnswer::Declined { reason });
         assert_eq!(book.answer(&call("a", UppVerb::Reserve, 60, None), None), declined(UppReason::NoAccount));
-        book.set_purse(whom(), Purse { balance_fen: 100, reserved_fen: 0 });
+        book.set_purse(subscriber(), Purse { balance_fen: 100, reserved_fen: 0 });
         let first = book.answer(&call("b", UppVerb::Reserve, 60, None), None);
         assert!(approved(&first));
-        assert_eq!(book.answer(&call("b", UppVerb::Reserve, 60, None), None), first, "a key is answered the same");
+        assert_eq!(
+            book.answer(&call("b", UppVerb::Reserve, 60, None), None),
+            first,
+            "a duplicate key gets the same response"
+        );
         assert_eq!(book.answer(&call("c", UppVerb::Reserve, 41, None), None), declined(UppReason::InsufficientFunds));
         assert_eq!(book.answer(&call("d", UppVerb::Capture, 61, Some("b")), None), declined(UppReason::LimitExceeded));
         assert!(approved(&book.answer(&call("e", UppVerb::Capture, 50, Some("b")), None)));
-        assert_eq!(book.purse(whom()), Some(Purse { balance_fen: 50, reserved_fen: 0 }));
+        assert_eq!(book.purse(subscriber()), Some(Purse { balance_fen: 50, reserved_fen: 0 }));
         assert_eq!(book.answer(&call("f", UppVerb::Capture, 1, Some("b")), None), declined(UppReason::NothingThere));
         assert_eq!(book.answer(&call("g", UppVerb::Reverse, 49, Some("e")), None), declined(UppReason::LimitExceeded));
         assert!(approved(&book.answer(&call("h", UppVerb::Reverse, 50, Some("e")), None)));
         assert_eq!(book.answer(&call("i", UppVerb::Reverse, 50, Some("e")), None), declined(UppReason::NothingThere));
-        assert_eq!(book.purse(whom()), Some(Purse { balance_fen: 100, reserved_fen: 0 }));
-        // What was released before it came can not come.
+        assert_eq!(book.purse(subscriber()), Some(Purse { balance_fen: 100, reserved_fen: 0 }));
+        // A reservation that arrives after its release is declined.
         assert!(approved(&book.answer(&call("j", UppVerb::Release, 10, Some("k")), None)));
         assert_eq!(book.answer(&call("k", UppVerb::Reserve, 10, None), None), declined(UppReason::NothingThere));
     }
 
-    /// The gateway and the simulator over a socket, signed, with the manners a tester sets.
+    /// Runs the gateway against the simulator over a socket, with signatures and injected faults.
     #[tokio::test(start_paused = true)]
-    async fn it_is_spoken_with_over_http() {
+    async fn gateway_works_over_http_with_faults() {
         mpss_runtime::testing::advance_in_steps();
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
@@ -345,33 +351,33 @@ mod tests {
         let upp = UppAccounts::new(1, vec![7; 32]);
         let served = tokio::spawn(super::super::serve(listener, upp.router(), ended));
         let tester = reqwest::Client::new();
-        let at = format!("{url}/simulator/upp/accounts/{}", whom());
-        let made = tester.put(&at).json(&json!({"balance_fen": 100})).send().await.expect("an answer");
+        let at = format!("{url}/simulator/upp/accounts/{}", subscriber());
+        let made = tester.put(&at).json(&json!({"balance_fen": 100})).send().await.expect("a response");
         assert!(made.status().is_success());
         let link = |key: u8| HttpUppAccounts::new(&url, vec![key; 32], Arc::new(TokioClock::new())).expect("a client");
         let (long, short) = (Duration::from_secs(20), Duration::from_millis(150));
         let reserve = call("a", UppVerb::Reserve, 60, None);
-        assert_eq!(link(8).exchange(reserve.clone(), long).await, Err(Lost::Unknown), "signed by somebody else");
+        assert_eq!(link(8).exchange(reserve.clone(), long).await, Err(Lost::Unknown), "signed with the wrong key");
         let link = link(7);
         let query = || UppRequest::Query("a".into());
         assert_eq!(link.exchange(query(), long).await, Ok(UppReply::Call(UppAnswer::NeverSeen)));
-        let account = link.exchange(UppRequest::Account(whom()), long).await;
+        let account = link.exchange(UppRequest::Account(subscriber()), long).await;
         assert_eq!(account, Ok(UppReply::Account(UppAccount::Open { balance_fen: 100 })));
-        // Done, and nobody hears of it; then it is asked about.
+        // The call is executed but its response is lost; a status query then finds it.
         upp.temper.behave(Manner { next: vec![Trouble::AnswerLost], ..Manner::default() });
         assert_eq!(link.exchange(reserve.clone(), short).await, Err(Lost::Unknown));
-        let known = link.exchange(query(), long).await.expect("an answer");
+        let known = link.exchange(query(), long).await.expect("a response");
         assert!(approved(&known));
         assert_eq!(link.exchange(reserve, long).await, Ok(known));
-        // Another subscriber's calls are answered, also the questions about them, while this one's are lost.
+        // This subscriber's calls and queries are lost, while others still get responses.
         let lost = tester.put(format!("{at}/manner")).json(&json!({"next": ["lost", "lost"]})).send().await;
-        assert!(lost.expect("an answer").status().is_success());
+        assert!(lost.expect("a response").status().is_success());
         let other = UppRequest::Account(Msisdn::new(18_900_000_002).expect("a number"));
         assert_eq!(link.exchange(other, long).await, Ok(UppReply::Account(UppAccount::None)));
         assert_eq!(link.exchange(UppRequest::Query("z".into()), long).await, Ok(UppReply::Call(UppAnswer::NeverSeen)));
         assert_eq!(link.exchange(query(), short).await, Err(Lost::Unknown));
         assert_eq!(link.exchange(call("b", UppVerb::Reserve, 1, None), short).await, Err(Lost::Unknown));
-        let shown: Purse = tester.get(&at).send().await.expect("an answer").json().await.expect("JSON");
+        let shown: Purse = tester.get(&at).send().await.expect("a response").json().await.expect("JSON");
         assert_eq!(shown, Purse { balance_fen: 40, reserved_fen: 60 });
         let _ = end.send(true);
         drop((link, tester));

@@ -125,7 +125,10 @@ impl Replica {
 type Connection = Box<dyn mpss_runtime::real::handshake::Stream>;
 
 /// Performs a handshake with `server` as replica 1. Returns both ends, or the reason for the rejection.
-async fn connect_pair(client: &Arc<Credentials>, server: &Arc<Credentials>) -> Result<(Connection, Connection), &'static str> {
+async fn connect_pair(
+    client: &Arc<Credentials>,
+    server: &Arc<Credentials>,
+) -> Result<(Connection, Connection), &'static str> {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let (client, server) = (raft_listener(client), raft_listener(server));
@@ -167,7 +170,10 @@ async fn replica_listener_closes_plaintext_connection() {
     let node = nation.node(&nation.province(44), 1);
     let (plaintext, server) = (Replica::start(Arc::new(Clear)).await, Replica::start(raft_listener(&node)).await);
     assert!(plaintext.send(&server, Bytes::new()).await.is_err());
-    assert_eq!(Replica::start(raft_listener(&node)).await.send(&server, Bytes::new()).await.unwrap(), "n1.44.mpss.internal");
+    assert_eq!(
+        Replica::start(raft_listener(&node)).await.send(&server, Bytes::new()).await.unwrap(),
+        "n1.44.mpss.internal"
+    );
 }
 
 #[tokio::test]

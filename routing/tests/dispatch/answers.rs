@@ -16,8 +16,8 @@ fn busy_response_is_retried_after_retry_after() {
     assert_eq!(scene.pay(1), Ok(Ok(1)));
     let world = scene.world.lock().unwrap();
     let pauses: Vec<Duration> = world.calls.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
-    assert_eq!(pauses[0], ms(1_000), "Retry-After is longer than the pause");
-    assert!(pauses[1] <= ms(100), "the second pause doubles as if nothing had been said: {pauses:?}");
+    assert_eq!(pauses[0], ms(1_000), "Retry-After is longer than the backoff");
+    assert!(pauses[1] <= ms(100), "Retry-After does not affect the next backoff: {pauses:?}");
 }
 
 #[test]
@@ -50,8 +50,9 @@ fn invalid_request_is_not_retried() {
 fn unparsable_response_is_treated_as_possible_debit() {
     let garbled = PeerReply { status: 200, headers: vec![], body: Bytes::from_static(b"{\"result\":") };
     let scene = scene(vec![LinkFault::Responds(garbled)], LinkFault::Healthy);
-    assert_eq!(scene.pay(1), Ok(Ok(1)), "asked again with the same id");
-    let scene = self::scene(vec![], LinkFault::Responds(PeerReply { status: 500, headers: vec![], body: Bytes::new() }));
+    assert_eq!(scene.pay(1), Ok(Ok(1)), "retried with the same id");
+    let scene =
+        self::scene(vec![], LinkFault::Responds(PeerReply { status: 500, headers: vec![], body: Bytes::new() }));
     assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
 }
 

@@ -7,7 +7,7 @@ use mpss_routing::{Paid, PeerError};
 use mpss_runtime::Clock;
 
 use super::link::{LinkFault, Rule, problem};
-use super::scene::{here, home, message, ms, scene, fixture_with};
+use super::scene::{fixture_with, here, home, message, ms, scene};
 use crate::virtual_time::run;
 
 #[test]

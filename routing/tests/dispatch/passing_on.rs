@@ -76,6 +76,10 @@ fn forwarding_uses_caller_timeout() {
         assert_eq!(scene.clock.monotonic(), ms(waited), "{headers:?}");
         let world = scene.world.lock().unwrap();
         let timeouts: Vec<_> = world.calls[0].2.headers.iter().filter(|(name, _)| name == "mpss-deadline-ms").collect();
-        assert_eq!(timeouts, [&("mpss-deadline-ms".to_owned(), waited.to_string())], "told once, as it is");
+        assert_eq!(
+            timeouts,
+            [&("mpss-deadline-ms".to_owned(), waited.to_string())],
+            "the header is sent once, with the effective timeout"
+        );
     }
 }

@@ -9,7 +9,7 @@ use mpss_routing::wire::{PaymentMessage, PeerResult, decode};
 use mpss_runtime::Clock;
 
 use super::link::{LinkFault, Rule, problem};
-use super::scene::{home, message, ms, scene, fixture_with};
+use super::scene::{fixture_with, home, message, ms, scene};
 
 #[test]
 fn healthy_link_needs_one_attempt() {
@@ -20,7 +20,7 @@ fn healthy_link_needs_one_attempt() {
     let (_, api, call, deadline) = &world.calls[0];
     assert_eq!((*api, call.method.as_str(), call.path.as_str()), (PeerDoor::Peer, "POST", "/peer/v1/payments"));
     assert_eq!(call.header("content-type"), Some("application/json"));
-    assert_eq!(call.header("mpss-deadline-ms"), Some("2000"), "the budget is told");
+    assert_eq!(call.header("mpss-deadline-ms"), Some("2000"), "the timeout is sent");
     assert_eq!(*deadline, ms(2_000));
     assert_eq!(decode::<PaymentMessage>(&call.body), Ok(message(1)));
 }
@@ -35,7 +35,7 @@ fn lost_request_is_retried() {
 #[test]
 fn lost_response_does_not_debit_twice() {
     let scene = scene(vec![LinkFault::ResponseLost], LinkFault::Healthy);
-    assert_eq!(scene.pay(1), Ok(Ok(1)), "the first answer again");
+    assert_eq!(scene.pay(1), Ok(Ok(1)), "the first response is replayed");
     assert_eq!((scene.attempts(), scene.captured()), (2, 1));
     let world = scene.world.lock().unwrap();
     assert_eq!(world.calls[0].2.body, world.calls[1].2.body, "the same message with the same id");

@@ -10,7 +10,7 @@ use mpss_routing::wire::{PaymentMessage, PeerResult};
 use mpss_routing::{Dispatch, DispatchOptions, PeerError};
 use mpss_runtime::Random;
 
-use super::link::{LinkFault, Link, Rule, World};
+use super::link::{Link, LinkFault, Rule, World};
 use crate::virtual_time::{Seeded, VirtualClock, run};
 
 pub(crate) fn home() -> ProvinceId {

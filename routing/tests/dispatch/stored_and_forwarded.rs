@@ -24,7 +24,11 @@ fn store_and_forward_calls_send_their_message_once() {
         assert_eq!(scene.dispatch.refund(home(), payment, refund, Money::fen(5)).await, Ok(Ok(77)));
         let credit = scene.dispatch.credit_transfer(home(), transfer, payer, payee, Money::fen(6), 3);
         assert_eq!(credit.await, Ok(Ok(77)));
-        assert_eq!(scene.dispatch.fate(home(), payment).await, Err(PeerError::Unknown(home())), "no fate in it");
+        assert_eq!(
+            scene.dispatch.fate(home(), payment).await,
+            Err(PeerError::Unknown(home())),
+            "the response has no payment status"
+        );
     });
     let world = scene.world.lock().unwrap();
     let calls: Vec<&PeerCall> = world.calls.iter().map(|(_, _, call, _)| call).collect();
@@ -57,6 +61,6 @@ fn status_query_returns_refusal_reason() {
         let scene = scene(vec![LinkFault::Responds(response)], LinkFault::RequestLost);
         assert_eq!(run(&scene.clock, scene.dispatch.fate(home(), payment)), Ok((fate, reason)));
         assert_eq!(run(&scene.clock, scene.dispatch.fate(home(), payment)), Err(PeerError::Unknown(home())));
-        assert_eq!(scene.attempts(), 2, "one try each");
+        assert_eq!(scene.attempts(), 2, "one attempt each");
     }
 }

@@ -9,7 +9,7 @@ use mpss_routing::wire::PeerResult;
 use mpss_runtime::Clock;
 
 use super::link::{LinkFault, Rule, problem};
-use super::scene::{message, ms, fixture_with};
+use super::scene::{fixture_with, message, ms};
 use crate::virtual_time::Seeded;
 
 /// No payment is captured twice, one reported as captured is captured, one reported as refused or not sent is never
@@ -77,6 +77,6 @@ fn reported_result_matches_effect_under_random_faults() {
         }
     }
     for outcome in ["captured", "refused", "unknown", "not done"] {
-        assert!(seen.get(outcome).copied().unwrap_or_default() > 300, "the search reaches everything: {seen:?}");
+        assert!(seen.get(outcome).copied().unwrap_or_default() > 300, "every outcome is covered: {seen:?}");
     }
 }

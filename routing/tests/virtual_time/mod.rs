@@ -81,7 +81,7 @@ pub(crate) fn run<T>(clock: &VirtualClock, future: impl Future<Output = T>) -> T
             return value;
         }
         while !flag.0.load(Ordering::Relaxed) {
-            assert!(clock.advance(), "it waits for ever");
+            assert!(clock.advance(), "the future is blocked and no timer is pending");
         }
     }
 }

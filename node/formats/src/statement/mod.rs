@@ -8,7 +8,7 @@ mod swift;
 mod written;
 mod xml_events;
 
-pub(crate) use account::{closes, movement_fen, fallback_id};
+pub(crate) use account::{closes, fallback_id, movement_fen};
 pub(crate) use camt::read as read_camt053;
 pub(crate) use swift::read as read_mt940;
 pub use written::{CamtVersion, Entry, Movement, Statement, camt053, canonical, mt940};

@@ -30,7 +30,8 @@ pub(super) fn walk(
     bounds: Bounds,
     each: &mut dyn FnMut(Element<'_>) -> Result<(), ReadError>,
 ) -> Result<u64, ReadError> {
-    let metered = MeteredReader { file: BufReader::new(file), line: 1, consumed: 0, consumed_max: bounds.line_bytes_max };
+    let metered =
+        MeteredReader { file: BufReader::new(file), line: 1, consumed: 0, consumed_max: bounds.line_bytes_max };
     let mut reader = quick_xml::Reader::from_reader(metered);
     reader.config_mut().expand_empty_elements = true;
     let (mut buffer, mut path, mut text, mut currency) = (Vec::new(), String::new(), String::new(), String::new());

@@ -14,7 +14,7 @@ pub(crate) use description::Table;
 
 use self::description::{Column, Sources};
 use self::pairs::Pairs;
-use self::rows::{ScannedLine, Row};
+use self::rows::{Row, ScannedLine};
 use self::totals::Tally;
 use crate::intake::Intake;
 use crate::{Fault, Line, ReadError, Status, time};

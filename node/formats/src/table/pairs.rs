@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::File;
 use super::description::{PairRule, Table};
-use super::rows::{self, ScannedLine, Row};
+use super::rows::{self, Row, ScannedLine};
 use crate::{Bounds, Fault, ReadError};
 
 /// Maximum bytes buffered for cancelling rows: about 200 000 UnionPay rows.

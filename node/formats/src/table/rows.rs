@@ -129,11 +129,11 @@ fn walk(table: &Table, file: &mut dyn Read, bounds: Bounds, mut part: Part, each
             }
             (Part::Figures, _) | (Part::Details | Part::Summary, Some(_)) => {
                 part = Part::End;
-                split_totals(table, at, &text, &mut fields).map(|()| ScannedLine::Totals(Row { at, table, fields: &fields }))
+                split_totals(table, at, &text, &mut fields)
+                    .map(|()| ScannedLine::Totals(Row { at, table, fields: &fields }))
             }
-            (Part::Details, None) => {
-                split(table, &line, &text, &mut fields).map(|()| ScannedLine::Detail(Row { at, table, fields: &fields }))
-            }
+            (Part::Details, None) => split(table, &line, &text, &mut fields)
+                .map(|()| ScannedLine::Detail(Row { at, table, fields: &fields })),
         };
         each(found.unwrap_or_else(ScannedLine::Fault))?;
     }

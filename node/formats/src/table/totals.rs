@@ -42,7 +42,8 @@ impl<'a> Tally<'a> {
     /// Compares stated and computed totals. `end` is the line number after the last line.
     pub(super) fn compare(&self, end: u64) -> Result<(), Fault> {
         let Some(checks) = self.checks else { return Ok(()) };
-        let (at, stated) = self.stated.as_ref().ok_or_else(|| Fault::new(end, "", "the file ends without its totals"))?;
+        let (at, stated) =
+            self.stated.as_ref().ok_or_else(|| Fault::new(end, "", "the file ends without its totals"))?;
         for ((check, stated), found) in checks.iter().zip(stated).zip(&self.found) {
             if i128::from(*stated) != *found {
                 let unit = if check.sum.is_some() { "fen" } else { "rows" };

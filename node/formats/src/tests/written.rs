@@ -103,7 +103,8 @@ fn receipt_round_trips_and_invalid_receipt_is_rejected() {
         code: code.into(),
         text: text.into(),
     });
-    let parsed = Receipt { province: 44, file_number: 57, sha256: [0xd1; 32], accepted: 1, rejected: rejected.to_vec() };
+    let parsed =
+        Receipt { province: 44, file_number: 57, sha256: [0xd1; 32], accepted: 1, rejected: rejected.to_vec() };
     assert_eq!(text(parsed.to_bytes()), receipt());
     assert_eq!(Receipt::parse(receipt().replace('\n', "\r\n").trim_end().as_bytes()), Ok(parsed));
     for (from, to, line, column) in [

@@ -1,10 +1,11 @@
-//! Simulated card issuer for binding requests (绑卡申请): it takes the notice and answers as its scenario says.
+//! Simulated card issuer for binding requests (绑卡申请). It receives the webhook and responds according to its
+//! scenario.
 //!
 //! ```text
-//!  node ─▶ POST /bank/v1/notices ─▶ remembered by the wish, however often it comes
+//!  node ─▶ POST /bank/v1/notices ─▶ recorded, deduplicated by request id
 //!                 └─ once ─▶ binds ─signed─▶ POST /v1/bank/bindings
 //!                            refuses ──────▶ POST /v1/bank/wishes/{id}/refusal
-//!                            silent: nothing; it lapses
+//!                            silent: no response; the request expires
 //! ```
 
 use std::collections::BTreeMap;
@@ -26,20 +27,20 @@ use serde_json::{Value, json};
 use crate::nodes::{Heard, Nodes};
 use crate::signed::Signed;
 
-/// Attempts to deliver an answer, and the pause between.
-const TRIES: u32 = 20;
-const PAUSE: Duration = Duration::from_millis(250);
+/// Maximum attempts to deliver a decision, and the interval between them.
+const ATTEMPTS_MAX: u32 = 20;
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The bank's answer to a binding request.
+/// The bank's decision on a binding request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BindingRequestAnswer {
-    /// The card is bound.
+    /// Binds the card.
     #[default]
     Binds,
-    /// It is not.
+    /// Refuses the request.
     Refuses,
-    /// Nobody says.
+    /// Never responds.
     Silent,
 }
 
@@ -47,15 +48,15 @@ pub enum BindingRequestAnswer {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct BindingRequestScenario {
-    /// The answer.
+    /// The decision.
     pub answer: BindingRequestAnswer,
-    /// Reason, when it refuses.
+    /// Reason given with a refusal.
     pub reason: String,
-    /// The mode of a card that is bound.
+    /// Payment mode of a bound card.
     pub mode: String,
-    /// So long after the notice, in ms.
+    /// Delay between the webhook and the decision, in ms.
     pub after_ms: u64,
-    /// Notices are not taken: 503.
+    /// If `true`, webhooks are rejected with 503.
     pub deaf: bool,
 }
 
@@ -66,16 +67,16 @@ impl Default for BindingRequestScenario {
     }
 }
 
-/// A wish as the bank remembers it.
+/// The bank's record of a binding request.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct HeardBindingRequest {
     /// The subscriber's number.
     pub msisdn: String,
-    /// The card, masked.
+    /// Masked card number.
     pub card: String,
-    /// Number of notices received.
+    /// Number of webhooks received.
     pub notices: u32,
-    /// The node's response to the bank's answer.
+    /// The node's response to the bank's decision.
     pub answered: Option<Heard>,
 }
 
@@ -88,7 +89,7 @@ pub(super) struct BindingRequestBook {
     bindings: BTreeMap<String, String>,
 }
 
-/// The bank's desk for wishes. Cheap to clone.
+/// The bank's handler for binding requests. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct BindingRequestDesk {
     book: Arc<Mutex<BindingRequestBook>>,
@@ -96,15 +97,15 @@ pub struct BindingRequestDesk {
 }
 
 impl BindingRequestDesk {
-    /// A desk that answers at the node at `url`, and signs with `key`.
+    /// Creates a handler that sends its decisions to the node at `url`, signed with `key`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
+    /// Fails if the HTTP client cannot be built.
     pub fn new(url: &str, key: Vec<u8>) -> Result<Self, reqwest::Error> {
         Ok(Self { book: Arc::default(), nodes: Arc::new(Nodes::new(&[url.to_owned()], key)?) })
     }
 
-    /// Dates and verifies signatures by `clock` instead of the machine's.
+    /// Uses `clock` instead of the system clock to create and verify signatures.
     #[must_use]
     pub fn following(self, clock: Arc<dyn mpss_runtime::Clock>) -> Self {
         self.nodes.key().follow(clock);
@@ -116,19 +117,19 @@ impl BindingRequestDesk {
         self.book.lock().scenario = scenario;
     }
 
-    /// A wish as it is remembered.
+    /// Returns the record of a binding request.
     #[must_use]
     pub fn binding_request(&self, id: &str) -> Option<HeardBindingRequest> {
         self.book.lock().binding_requests.get(id).cloned()
     }
 
-    /// Status of a binding, as the bank was last notified.
+    /// Returns the last status of a binding that the bank was notified of.
     #[must_use]
     pub fn binding(&self, id: &str) -> Option<String> {
         self.book.lock().bindings.get(id).cloned()
     }
 
-    /// Notices in; scenario and memory for testers.
+    /// Returns the webhook endpoint and the test control endpoints.
     pub fn router(&self) -> Router {
         Router::new()
             .route("/bank/v1/notices", post(notice))
@@ -137,8 +138,8 @@ impl BindingRequestDesk {
             .with_state(self.clone())
     }
 
-    /// Takes a wish; true when it is the first time.
-    fn take(&self, notice: &BindingRequestNotice, card: &Pan) -> bool {
+    /// Records a binding request. Returns `true` if it is new.
+    fn record(&self, notice: &BindingRequestNotice, card: &Pan) -> bool {
         let mut book = self.book.lock();
         let binding_request = book.binding_requests.entry(notice.wish_id.clone()).or_default();
         (binding_request.msisdn, binding_request.card) = (notice.msisdn.clone(), card.to_string());
@@ -146,7 +147,7 @@ impl BindingRequestDesk {
         binding_request.notices == 1
     }
 
-    async fn answer(self, notice: BindingRequestNotice, scenario: BindingRequestScenario) {
+    async fn send_decision(self, notice: BindingRequestNotice, scenario: BindingRequestScenario) {
         if scenario.after_ms > 0 {
             tokio::time::sleep(Duration::from_millis(scenario.after_ms)).await;
         }
@@ -166,21 +167,21 @@ impl BindingRequestDesk {
         };
         let body = serde_json::to_vec(&body).expect("a value is JSON");
         let key = format!("answer-{}", notice.wish_id);
-        for _ in 0..TRIES {
-            let heard = self.nodes.ask("POST", &target, &key, &body).await;
-            let open = heard.status == 0 || heard.status == 429 || heard.status >= 500;
+        for _ in 0..ATTEMPTS_MAX {
+            let response = self.nodes.request("POST", &target, &key, &body).await;
+            let retryable = response.status == 0 || response.status == 429 || response.status >= 500;
             if let Some(binding_request) = self.book.lock().binding_requests.get_mut(&notice.wish_id) {
-                binding_request.answered = Some(heard);
+                binding_request.answered = Some(response);
             }
-            if !open {
+            if !retryable {
                 return;
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 }
 
-/// Token of a card, which replaces its number between the bank and a province.
+/// Returns the token that replaces a card's number between the bank and a province.
 #[must_use]
 pub fn token_of(card_number: &str) -> String {
     let mixed = card_number
@@ -189,38 +190,39 @@ pub fn token_of(card_number: &str) -> String {
     format!("62{:017}", mixed % 100_000_000_000_000_000)
 }
 
-async fn notice(State(desk): State<BindingRequestDesk>, signed: Signed, body: Bytes) -> Response {
-    if !signed.is_with(desk.nodes.key(), &body) {
+async fn notice(State(handler): State<BindingRequestDesk>, signed: Signed, body: Bytes) -> Response {
+    if !signed.is_signed_by(handler.nodes.key(), &body) {
         return StatusCode::UNAUTHORIZED.into_response();
     }
-    let scenario = desk.book.lock().scenario.clone();
+    let scenario = handler.book.lock().scenario.clone();
     if scenario.deaf {
         return StatusCode::SERVICE_UNAVAILABLE.into_response();
     }
     if let Ok(notice) = serde_json::from_slice::<BindingRequestNotice>(&body) {
         let Some(card) = Pan::new(&notice.card_number) else { return StatusCode::BAD_REQUEST.into_response() };
-        if desk.take(&notice, &card) {
-            tokio::spawn(desk.clone().answer(notice, scenario));
+        if handler.record(&notice, &card) {
+            tokio::spawn(handler.clone().send_decision(notice, scenario));
         }
         return StatusCode::NO_CONTENT.into_response();
     }
-    let told: Option<Value> = serde_json::from_slice(&body).ok();
-    let told =
-        told.and_then(|told| Some((told["binding_id"].as_str()?.to_owned(), told["status"].as_str()?.to_owned())));
-    let Some((binding, status)) = told else { return StatusCode::BAD_REQUEST.into_response() };
-    desk.book.lock().bindings.insert(binding, status);
+    let update: Option<Value> = serde_json::from_slice(&body).ok();
+    let update = update
+        .and_then(|update| Some((update["binding_id"].as_str()?.to_owned(), update["status"].as_str()?.to_owned())));
+    let Some((binding, status)) = update else { return StatusCode::BAD_REQUEST.into_response() };
+    handler.book.lock().bindings.insert(binding, status);
     StatusCode::NO_CONTENT.into_response()
 }
 
 async fn play(
-    State(desk): State<BindingRequestDesk>,
+    State(handler): State<BindingRequestDesk>,
     Json(scenario): Json<BindingRequestScenario>,
 ) -> Json<BindingRequestScenario> {
-    desk.play(scenario.clone());
+    handler.play(scenario.clone());
     Json(scenario)
 }
 
-async fn show(State(desk): State<BindingRequestDesk>, Path(id): Path<String>) -> Response {
-    desk.binding_request(&id)
+async fn show(State(handler): State<BindingRequestDesk>, Path(id): Path<String>) -> Response {
+    handler
+        .binding_request(&id)
         .map_or_else(|| StatusCode::NOT_FOUND.into_response(), |binding_request| Json(binding_request).into_response())
 }

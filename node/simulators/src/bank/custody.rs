@@ -1,7 +1,7 @@
-//! The custody accounts (备付金) that a simulated bank keeps, one for each province (accounting 5.6, 5.7): it pays what a
-//! `pain.001` file instructs, returns what goes to a closed account, books money that comes in, and gives statements.
+//! Custody accounts (备付金) of the simulated bank, one per province (accounting 5.6, 5.7). The bank executes
+//! `pain.001` payouts, returns those to closed accounts, books incoming payments and issues statements.
 //!
-//! An account begins at zero and may be overdrawn, so that testers can make it short.
+//! An account starts at zero and may be overdrawn, so that tests can create a shortfall.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,16 +15,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::BankSimulator;
-use crate::books::{AskedDay, AskedProvince, Refused, invalid};
+use crate::books::{DayParam, ProvinceParam, Refused, invalid};
 
 mod instruction;
 mod statement;
 
 pub use instruction::{Instruction, Payout};
 
-/// Largest instruction, in bytes.
+/// Maximum size of an instruction, in bytes.
 const INSTRUCTION_BYTES_MAX: usize = 64 << 20;
-/// Largest entry, in fen: what the amount of an MT940 line can hold.
+/// Maximum amount of an entry, in fen: the limit of an MT940 amount.
 const AMOUNT_FEN_MAX: i64 = 99_999_999_999_999;
 
 /// The custody accounts of one bank.
@@ -32,7 +32,7 @@ const AMOUNT_FEN_MAX: i64 = 99_999_999_999_999;
 pub struct Custody {
     entries: BTreeMap<ProvinceId, Vec<CustodyEntry>>,
     closed: BTreeSet<String>,
-    /// What became of each payout, by its reference: an instruction that comes again pays nothing twice.
+    /// Result of each payout by reference, so that a repeated instruction does not pay twice.
     done: BTreeMap<(ProvinceId, String), PayoutResult>,
 }
 
@@ -41,13 +41,13 @@ pub struct Custody {
 pub struct CustodyEntry {
     /// The bank's own reference.
     pub bank_reference: String,
-    /// What moved.
+    /// Kind of movement.
     pub movement: Movement,
-    /// The amount, above zero.
+    /// The amount; always positive.
     pub amount: Money,
     /// Payee or payer.
     pub party: String,
-    /// When it was booked, and on which of the bank's days.
+    /// Booking time and the bank's business day.
     pub booked: (LogTime, BusinessDay),
 }
 
@@ -56,29 +56,29 @@ pub struct CustodyEntry {
 pub enum Movement {
     /// A debit: the payout with this reference.
     Paid(String),
-    /// A credit: the payout with this reference came back.
+    /// A credit: the payout with this reference was returned.
     Returned(String),
-    /// A credit: somebody paid in.
+    /// A credit: an incoming payment.
     PaidIn,
 }
 
-/// What became of a payout.
+/// Result of a payout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PayoutResult {
-    /// The payee has it.
+    /// The payee was credited.
     Paid,
-    /// The payee's account is closed: it was debited, and credited again.
+    /// The payee's account is closed: the custody account was debited and credited again.
     Returned,
 }
 
 impl Custody {
-    /// Payouts to these accounts, and to no others, are returned from now on.
+    /// Replaces the set of closed accounts. Payouts to them are returned from now on.
     pub fn close_accounts(&mut self, accounts: BTreeSet<String>) {
         self.closed = accounts;
     }
 
-    /// Carries out a payout, once for each reference.
+    /// Executes a payout, at most once per reference.
     pub fn pay(&mut self, province: ProvinceId, payout: &Payout, now: (LogTime, BusinessDay)) -> PayoutResult {
         let key = (province, payout.reference.clone());
         if let Some(known) = self.done.get(&key) {
@@ -95,7 +95,7 @@ impl Custody {
         result
     }
 
-    /// Books a movement; returns the bank's reference of it.
+    /// Books a movement and returns its bank reference.
     pub fn book(
         &mut self,
         province: ProvinceId,
@@ -111,13 +111,13 @@ impl Custody {
         bank_reference
     }
 
-    /// Every entry of a province's account, oldest first.
+    /// Returns all entries of a province's account, oldest first.
     #[must_use]
     pub fn entries(&self, province: ProvinceId) -> &[CustodyEntry] {
         self.entries.get(&province).map_or(&[], Vec::as_slice)
     }
 
-    /// The balance at the beginning of a day, which is the one at the end of the day before.
+    /// Returns the opening balance of `day`, which is the closing balance of the previous day.
     #[must_use]
     pub fn opening(&self, province: ProvinceId, day: BusinessDay) -> Money {
         let before = self.entries(province).iter().filter(|entry| entry.booked.1 < day);
@@ -128,7 +128,7 @@ impl Custody {
     }
 }
 
-/// The routes for testers.
+/// Returns the test control endpoints.
 pub(super) fn router() -> Router<BankSimulator> {
     Router::new()
         .route("/simulator/custody/payouts", post(pay).layer(DefaultBodyLimit::max(INSTRUCTION_BYTES_MAX)))
@@ -144,28 +144,28 @@ fn now(bank: &BankSimulator) -> (LogTime, BusinessDay) {
 
 async fn pay(
     State(bank): State<BankSimulator>,
-    AskedProvince(asked): AskedProvince,
+    ProvinceParam(default_province): ProvinceParam,
     file: String,
 ) -> Result<Json<Value>, Refused> {
     let instruction = Instruction::read(&file).map_err(invalid)?;
     let (now, mut custody) = (now(&bank), bank.custody.lock());
     let payouts = instruction.payouts.iter().map(|payout| {
-        let result = custody.pay(payout.province().unwrap_or(asked), payout, now);
+        let result = custody.pay(payout.province().unwrap_or(default_province), payout, now);
         json!({ "reference": payout.reference, "amount_fen": payout.amount.as_fen(), "result": result })
     });
     Ok(Json(json!({ "message_id": instruction.id, "day": now.1.to_string(), "payouts": payouts.collect::<Value>() })))
 }
 
-/// A list of account numbers, by itself or named.
+/// A list of account numbers, either bare or under the key `accounts`.
 #[derive(Debug, Deserialize)]
 #[serde(untagged)]
-enum Closed {
+enum ClosedAccounts {
     Plain(BTreeSet<String>),
     Named { accounts: BTreeSet<String> },
 }
 
-async fn close_accounts(State(bank): State<BankSimulator>, Json(closed): Json<Closed>) -> Json<Value> {
-    let (Closed::Plain(accounts) | Closed::Named { accounts }) = closed;
+async fn close_accounts(State(bank): State<BankSimulator>, Json(closed): Json<ClosedAccounts>) -> Json<Value> {
+    let (ClosedAccounts::Plain(accounts) | ClosedAccounts::Named { accounts }) = closed;
     let shown = json!({ "accounts": accounts });
     bank.custody.lock().close_accounts(accounts);
     Json(shown)
@@ -180,7 +180,7 @@ struct Credit {
 
 async fn pay_in(
     State(bank): State<BankSimulator>,
-    AskedProvince(province): AskedProvince,
+    ProvinceParam(province): ProvinceParam,
     Json(credit): Json<Credit>,
 ) -> Result<Json<Value>, Refused> {
     if !(1..=AMOUNT_FEN_MAX).contains(&credit.amount_fen) {
@@ -195,18 +195,18 @@ async fn pay_in(
 }
 
 #[derive(Debug, Deserialize)]
-struct Asked {
+struct StatementQuery {
     format: Option<String>,
 }
 
 async fn show_statement(
     State(bank): State<BankSimulator>,
-    AskedDay(day): AskedDay,
-    AskedProvince(province): AskedProvince,
-    Query(asked): Query<Asked>,
+    DayParam(day): DayParam,
+    ProvinceParam(province): ProvinceParam,
+    Query(query): Query<StatementQuery>,
 ) -> Result<Response, Refused> {
     let custody = bank.custody.lock();
-    let (media_type, written) = match asked.format.as_deref().unwrap_or("camt053") {
+    let (media_type, written) = match query.format.as_deref().unwrap_or("camt053") {
         "camt053" => ("application/xml", custody.camt053(province, day)),
         "mt940" => ("text/plain; charset=utf-8", custody.mt940(province, day)),
         _ => return Err(invalid("format: camt053 or mt940")),

@@ -1,6 +1,6 @@
-//! The bank's side of the UnionPay host profile. Every card has money on it until told otherwise. A
-//! message is known by type, sender, trace number and transmission time: it is done once and answered the same;
-//! one whose reversal came before it is refused.
+//! The bank's side of the UnionPay host profile. Every card has a default balance. A message is identified by type,
+//! sender, trace number and transmission time: it is executed once, and duplicates get the same response. A message
+//! that arrives after its own reversal is declined.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use mpss_gateways::bank::iso8583::{
     Transaction, number,
 };
 
-use crate::books::{Books, Deed};
+use crate::books::{Books, NewEntry};
 
 /// Default balance of a card: ten thousand yuan.
 const BALANCE: Money = Money::yuan(10_000);
@@ -22,7 +22,7 @@ pub struct CardState {
     pub balance: Money,
     /// Amount on hold.
     pub held: Money,
-    /// Nothing may be taken from it.
+    /// If `true`, debits are declined.
     pub blocked: bool,
 }
 
@@ -32,41 +32,41 @@ impl Default for CardState {
     }
 }
 
-/// By what a message is known; the institution that sent it counts its numbers for itself.
+/// Identity of a message. Trace numbers are unique only per sending institution.
 type Key = (MessageType, Stan, MonthDayTime, u64);
 
-/// Kind and amount of the line that a message makes; holds and their releases make none.
-type Moved = Option<(&'static str, Money)>;
+/// Kind and amount of the reconciliation entry for a message; `None` for holds and their releases.
+type LedgerEffect = Option<(&'static str, Money)>;
 
 /// The ledger entry of one transaction.
 #[derive(Debug, Clone)]
-struct Done {
+struct TransactionRecord {
     transaction: Transaction,
     card: String,
     amount: Money,
-    /// Given back by refunds.
+    /// Total refunded.
     refunded: Money,
-    /// Taken back, given up or reversed.
-    over: bool,
-    /// A hold that was completed.
+    /// `true` if voided, released or reversed.
+    cancelled: bool,
+    /// `true` for a hold that was completed.
     completed: bool,
-    /// The hold it completed.
+    /// The original transaction, such as the hold that this one completed.
     original: Option<Key>,
-    /// The bank's day.
+    /// The bank's business day.
     day: BusinessDay,
 }
 
-/// A bank's books.
+/// State of a simulated bank: cards and transactions.
 #[derive(Debug, Default)]
 pub struct BankHost {
-    /// What it did, day by day.
+    /// The reconciliation ledger.
     pub books: Books,
     cards: BTreeMap<String, CardState>,
-    done: BTreeMap<Key, Done>,
-    answers: BTreeMap<Key, Message>,
-    /// Originals that must never come.
-    forbidden: BTreeMap<Key, ()>,
-    /// Cards that were replaced, and by which.
+    done: BTreeMap<Key, TransactionRecord>,
+    responses: BTreeMap<Key, Message>,
+    /// Messages to decline if they still arrive, because they were already reversed or confirmed.
+    blocked_keys: BTreeMap<Key, ()>,
+    /// The replacement of each replaced card.
     replaced: BTreeMap<String, String>,
     approved: u32,
     requests: u64,
@@ -75,8 +75,8 @@ pub struct BankHost {
 }
 
 impl BankHost {
-    /// Answers a message; `None` for one that is an answer itself. `refused` makes it refuse, with this
-    /// code, what it would do.
+    /// Processes a message and returns the response, or `None` if the message is itself a response. If `refused` is
+    /// set, declines with that code instead of executing.
     pub fn answer(&mut self, request: &Message, refused: Option<ResponseCode>) -> Option<Message> {
         let mut answer = request.answer()?;
         self.requests += 1;
@@ -88,19 +88,19 @@ impl BankHost {
             answer.set_response_code(ResponseCode::APPROVED);
             return Some(answer);
         }
-        if let Some(known) = self.answers.get(&key) {
+        if let Some(known) = self.responses.get(&key) {
             self.repeated += 1;
             return Some(known.clone());
         }
         if request.transaction() == Some(Transaction::BalanceQuery) {
-            self.tell_balance(request, refused, &mut answer);
+            self.report_balance(request, refused, &mut answer);
             return Some(answer);
         }
         let is_advice = matches!(key.0, MessageType::ReversalAdvice | MessageType::FinancialAdvice);
         let result = match refused {
-            // What is told and not asked is not refused for policy.
+            // Injected refusals do not apply to advices, which only report.
             Some(refused) if !is_advice => Err(refused),
-            _ => self.act(key, request),
+            _ => self.execute(key, request),
         };
         match result {
             Ok(moved) => {
@@ -111,7 +111,7 @@ impl BankHost {
                 let day = match moved {
                     Some((kind, amount)) => {
                         let our_id = request.retrieval_reference().unwrap_or_default().to_owned();
-                        self.books.book(Deed {
+                        self.books.book(NewEntry {
                             customer: province_of(request),
                             kind,
                             our_id,
@@ -127,18 +127,18 @@ impl BankHost {
             }
             Err(code) => answer.set_response_code(code),
         }
-        self.answers.insert(key, answer.clone());
+        self.responses.insert(key, answer.clone());
         Some(answer)
     }
 
-    /// Field 15: the day of its books; of a bank without a clock, the day on which it was asked.
+    /// Returns field 15: the bank's business day or, without a clock, the date of the request.
     fn settlement_date(&self, day: BusinessDay, request: &Message) -> Option<MonthDay> {
         let [month, day, ..] = day.start().month_to_second_in_china();
         if self.books.has_clock() { MonthDay::new(month, day) } else { request.local_date().ok().flatten() }
     }
 
-    /// Answers a balance enquiry. It is read anew however often it is asked for.
-    fn tell_balance(&self, request: &Message, refused: Option<ResponseCode>, answer: &mut Message) {
+    /// Responds to a balance enquiry. The balance is read again for every duplicate.
+    fn report_balance(&self, request: &Message, refused: Option<ResponseCode>, answer: &mut Message) {
         let card = request.pan().ok().flatten();
         let state = card.as_ref().map(|pan| self.card(pan.digits()));
         let (code, state) = match (refused, state) {
@@ -151,12 +151,12 @@ impl BankHost {
         if let Some(state) = state {
             let amount =
                 |amount_type, amount| AdditionalAmount { account_type: *b"00", amount_type, currency: *b"156", amount };
-            let told = [amount(*b"01", state.balance + state.held), amount(*b"02", state.balance)];
-            answer.set_additional_amounts(&told).expect("no card has a million million on it");
+            let amounts = [amount(*b"01", state.balance + state.held), amount(*b"02", state.balance)];
+            answer.set_additional_amounts(&amounts).expect("a balance fits twelve digits");
         }
     }
 
-    fn act(&mut self, key: Key, request: &Message) -> Result<Moved, ResponseCode> {
+    fn execute(&mut self, key: Key, request: &Message) -> Result<LedgerEffect, ResponseCode> {
         let transaction = request.transaction().ok_or(code(b"40"))?;
         let card = request.pan().ok().flatten().ok_or(code(b"14"))?.digits().to_owned();
         let amount = request.amount().filter(|amount| amount.is_positive()).ok_or(code(b"13"))?;
@@ -164,15 +164,15 @@ impl BankHost {
         if key.0.is_reversal() {
             return self.reverse(original.ok_or(code(b"30"))?, &card);
         }
-        if self.forbidden.contains_key(&key) {
+        if self.blocked_keys.contains_key(&key) {
             return Err(code(b"12"));
         }
-        let mut done = Done {
+        let mut done = TransactionRecord {
             transaction,
             card: card.clone(),
             amount,
             refunded: Money::ZERO,
-            over: false,
+            cancelled: false,
             completed: false,
             original,
             day: self.books.day(),
@@ -205,7 +205,7 @@ impl BankHost {
                 }
                 hold.completed = true;
                 let held = hold.amount;
-                let state = self.behind(&card);
+                let state = self.card_mut(&card);
                 state.held -= held;
                 state.balance += held - amount;
             }
@@ -214,9 +214,9 @@ impl BankHost {
                 if hold.completed {
                     return Err(code(b"22"));
                 }
-                hold.over = true;
+                hold.cancelled = true;
                 let held = hold.amount;
-                let state = self.behind(&card);
+                let state = self.card_mut(&card);
                 state.held -= held;
                 state.balance += held;
             }
@@ -230,41 +230,41 @@ impl BankHost {
                     },
                 );
                 let taken = self.open(original, kind, &card)?;
-                // Its day is over: it can be refunded, and not voided.
+                // After its business day a transaction can be refunded but not voided.
                 if taken.day != day {
                     return Err(code(b"12"));
                 }
                 if taken.amount != amount || taken.refunded.is_positive() {
                     return Err(code(b"64"));
                 }
-                taken.over = true;
-                self.behind(&card).balance += amount;
+                taken.cancelled = true;
+                self.card_mut(&card).balance += amount;
             }
             Transaction::Refund => {
                 let taken = self.taken(original, &card)?;
-                if taken.over {
+                if taken.cancelled {
                     return Err(code(b"22"));
                 }
                 if taken.refunded + amount > taken.amount {
                     return Err(code(b"64"));
                 }
                 taken.refunded += amount;
-                self.behind(&card).balance += amount;
+                self.card_mut(&card).balance += amount;
             }
-            Transaction::Payout => self.behind(&card).balance += amount,
-            // It has the payout done, if that was not seen; one that comes after it is not done again.
+            Transaction::Payout => self.card_mut(&card).balance += amount,
+            // Executes the payout if it never arrived, and blocks it if it arrives later.
             Transaction::PayoutConfirmation => {
                 let payout = original.ok_or(code(b"30"))?;
                 let repeated = (MessageType::FinancialRequest, payout.1, payout.2, payout.3);
                 if !self.done.contains_key(&repeated) {
-                    self.forbidden.insert(repeated, ());
+                    self.blocked_keys.insert(repeated, ());
                     kind = Some("credit");
-                    self.behind(&card).balance += amount;
+                    self.card_mut(&card).balance += amount;
                 }
             }
             _ => return Err(code(b"40")),
         }
-        done.over = false;
+        done.cancelled = false;
         self.done.insert(key, done);
         Ok(kind.map(|kind| (kind, amount)))
     }
@@ -273,7 +273,7 @@ impl BankHost {
         if self.replaced.contains_key(card) {
             return Err(code(b"41"));
         }
-        let state = self.behind(card);
+        let state = self.card_mut(card);
         if state.blocked {
             return Err(code(b"62"));
         }
@@ -283,17 +283,22 @@ impl BankHost {
         Ok(state)
     }
 
-    /// A transaction of this kind that stands.
-    fn open(&mut self, key: Option<Key>, kind: Transaction, card: &str) -> Result<&mut Done, ResponseCode> {
+    /// Returns the transaction of `kind` on `card`, unless it was voided or reversed.
+    fn open(
+        &mut self,
+        key: Option<Key>,
+        kind: Transaction,
+        card: &str,
+    ) -> Result<&mut TransactionRecord, ResponseCode> {
         let done = key.and_then(|key| self.done.get_mut(&key)).ok_or(code(b"25"))?;
         if done.transaction != kind || done.card != card {
             return Err(code(b"25"));
         }
-        if done.over { Err(code(b"22")) } else { Ok(done) }
+        if done.cancelled { Err(code(b"22")) } else { Ok(done) }
     }
 
-    /// A transaction that has taken money, by this card or one that it replaced.
-    fn taken(&mut self, key: Option<Key>, card: &str) -> Result<&mut Done, ResponseCode> {
+    /// Returns a purchase or completion on this card or on one that it replaced.
+    fn taken(&mut self, key: Option<Key>, card: &str) -> Result<&mut TransactionRecord, ResponseCode> {
         let now = self.newest(card).to_owned();
         let key = key.filter(|key| self.done.get(key).is_some_and(|done| self.newest(&done.card) == now));
         let done = key.and_then(|key| self.done.get_mut(&key)).ok_or(code(b"25"))?;
@@ -303,32 +308,32 @@ impl BankHost {
         }
     }
 
-    /// As if the original had never been; one that never came can not come any more.
-    fn reverse(&mut self, original: Key, card: &str) -> Result<Moved, ResponseCode> {
+    /// Undoes the original transaction. An original that has not arrived is blocked.
+    fn reverse(&mut self, original: Key, card: &str) -> Result<LedgerEffect, ResponseCode> {
         if self.done.get(&original).is_some_and(|done| done.card != card) {
             return Err(code(b"25"));
         }
-        self.forbidden.insert(original, ());
+        self.blocked_keys.insert(original, ());
         let Some(done) = self.done.get_mut(&original) else { return Ok(None) };
-        if std::mem::replace(&mut done.over, true) {
+        if std::mem::replace(&mut done.cancelled, true) {
             return Ok(None);
         }
         self.reversed += 1;
         let (card, amount, transaction, hold) = (done.card.clone(), done.amount, done.transaction, done.original);
         match transaction {
-            Transaction::Purchase => self.behind(&card).balance += amount,
+            Transaction::Purchase => self.card_mut(&card).balance += amount,
             Transaction::PreAuthorization => {
-                let state = self.behind(&card);
+                let state = self.card_mut(&card);
                 state.held -= amount;
                 state.balance += amount;
             }
             Transaction::Completion => {
-                // The hold is what it was.
+                // Restore the hold.
                 let held = hold.and_then(|hold| self.done.get_mut(&hold)).map_or(amount, |hold| {
                     hold.completed = false;
                     hold.amount
                 });
-                let state = self.behind(&card);
+                let state = self.card_mut(&card);
                 state.balance += amount - held;
                 state.held += held;
             }
@@ -337,19 +342,19 @@ impl BankHost {
         Ok(matches!(transaction, Transaction::Purchase | Transaction::Completion).then_some(("void", amount)))
     }
 
-    /// A card as it is now; of one that was replaced, the one in its place.
+    /// Returns the current state of a card, following replacements.
     #[must_use]
     pub fn card(&self, token: &str) -> CardState {
         self.cards.get(self.newest(token)).copied().unwrap_or_default()
     }
 
-    /// Sets a card.
+    /// Sets the state of a card.
     pub fn set_card(&mut self, token: &str, state: CardState) {
-        *self.behind(token) = state;
+        *self.card_mut(token) = state;
     }
 
-    /// Puts another card in the place of one, with all that is on it. Nothing new is taken from the old one; what
-    /// has begun on it ends on it, and what it paid for may be refunded to the new one.
+    /// Replaces a card, moving its balance and holds. The old card declines new debits, but its open transactions can
+    /// complete and its purchases can be refunded to the new card.
     pub fn replace_card(&mut self, token: &str, by: &str) {
         let state = self.card(token);
         let old = self.newest(token).to_owned();
@@ -361,7 +366,7 @@ impl BankHost {
         self.cards.insert(by.to_owned(), state);
     }
 
-    /// The card that is in the place of one now.
+    /// Returns the token at the end of a card's chain of replacements.
     fn newest<'a>(&'a self, token: &'a str) -> &'a str {
         let mut token = token;
         while let Some(by) = self.replaced.get(token) {
@@ -370,18 +375,18 @@ impl BankHost {
         token
     }
 
-    /// The card behind a token.
-    fn behind(&mut self, token: &str) -> &mut CardState {
+    /// Returns the state of the card for `token`, following replacements.
+    fn card_mut(&mut self, token: &str) -> &mut CardState {
         let newest = self.newest(token).to_owned();
         self.cards.entry(newest).or_default()
     }
 
-    /// The bank's day is cut: what was taken before is not voided any more.
+    /// Performs the day cut, after which earlier transactions cannot be voided.
     pub fn cut_day(&mut self) {
         self.books.cut();
     }
 
-    /// Messages that came, those that came again, and transactions that were reversed.
+    /// Returns the numbers of messages, duplicate messages and reversed transactions.
     #[must_use]
     pub const fn counts(&self) -> (u64, u64, u64) {
         (self.requests, self.repeated, self.reversed)
@@ -392,14 +397,14 @@ fn code(code: &[u8; 2]) -> ResponseCode {
     ResponseCode::new(code).expect("two digits")
 }
 
-/// The province that sent a message, where its institution code is `4802`, the province, `00`, as in `mpss demo`.
+/// Returns the sending province, if the institution code is `4802`, a province code and `00`, as in `mpss demo`.
 fn province_of(message: &Message) -> Option<String> {
     let institution = message.acquirer()?;
     let province: ProvinceId = institution.digits().strip_prefix("4802")?.strip_suffix("00")?.parse().ok()?;
     (!province.is_national()).then(|| province.to_string())
 }
 
-/// A message's key; a repeated advice is the advice.
+/// Returns a message's key. A repeated advice has the key of the original advice.
 fn key_of(message: &Message) -> Option<Key> {
     let kind = match message.kind() {
         MessageType::ReversalAdviceRepeat => MessageType::ReversalAdvice,
@@ -409,8 +414,7 @@ fn key_of(message: &Message) -> Option<Key> {
     Some((kind, message.stan().ok()??, message.transmission_time().ok()??, value_of(message.acquirer())))
 }
 
-/// An institution without the zeros before it, which are lost where fields are filled up with such; 0
-/// for none.
+/// Returns an institution code as a number, because zero-padded fields lose its leading zeros; 0 if absent.
 fn value_of(institution: Option<Institution>) -> u64 {
     institution.and_then(|institution| institution.digits().parse().ok()).unwrap_or_default()
 }

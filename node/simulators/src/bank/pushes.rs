@@ -1,4 +1,5 @@
-//! Top-ups that the simulated bank pushes into a wallet (划账充值): it asks a node, signed, and books what was credited.
+//! Top-ups that the simulated bank pushes into a wallet (划账充值). It sends a signed request to a node and books the
+//! credit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,15 +13,15 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{BankHost, BankSimulator};
-use crate::books::{AskedProvince, Deed, Refused, invalid};
+use crate::books::{NewEntry, ProvinceParam, Refused, invalid};
 use crate::nodes::{Heard, Nodes};
 
-/// The desk of a bank at which testers have top-ups pushed. Cheap to clone.
+/// Test endpoint that makes the bank push top-ups. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct PushDesk {
     host: Arc<Mutex<BankHost>>,
-    doors: Arc<BTreeMap<ProvinceId, Nodes>>,
-    /// References that are booked: a push that is repeated is credited once.
+    provinces: Arc<BTreeMap<ProvinceId, Nodes>>,
+    /// References already booked, so that a repeated push is booked once.
     booked: Arc<Mutex<BTreeSet<(ProvinceId, String)>>>,
 }
 
@@ -29,44 +30,44 @@ pub struct PushDesk {
 struct Push {
     msisdn: String,
     amount_fen: i64,
-    /// The bank's own number of it, and the request id.
+    /// The bank's reference, from which the request id is derived.
     bank_reference: String,
 }
 
 impl PushDesk {
-    /// A desk of `bank` that asks each province at these URLs, and signs with `key`.
+    /// Creates the endpoint for `bank`, which reaches each province at the given URLs and signs with `key`.
     ///
     /// # Errors
-    /// When the machine can not make an HTTP client.
+    /// Fails if the HTTP client cannot be built.
     pub fn new(
         bank: &BankSimulator,
-        doors: impl IntoIterator<Item = (ProvinceId, Vec<String>)>,
+        provinces: impl IntoIterator<Item = (ProvinceId, Vec<String>)>,
         key: &[u8],
     ) -> Result<Self, reqwest::Error> {
-        let doors = doors.into_iter().map(|(province, urls)| Ok((province, Nodes::new(&urls, key.to_vec())?)));
-        let doors = Arc::new(doors.collect::<Result<_, reqwest::Error>>()?);
-        Ok(Self { host: bank.host.clone(), doors, booked: Arc::default() })
+        let provinces = provinces.into_iter().map(|(province, urls)| Ok((province, Nodes::new(&urls, key.to_vec())?)));
+        let provinces = Arc::new(provinces.collect::<Result<_, reqwest::Error>>()?);
+        Ok(Self { host: bank.host.clone(), provinces, booked: Arc::default() })
     }
 
-    /// `POST /simulator/bank/top-ups?province=`, the subscriber's home.
+    /// Returns the route `POST /simulator/bank/top-ups?province=`, where `province` is the subscriber's home.
     pub fn router(&self) -> Router {
         Router::new().route("/simulator/bank/top-ups", post(push)).with_state(self.clone())
     }
 }
 
 async fn push(
-    State(desk): State<PushDesk>,
-    AskedProvince(province): AskedProvince,
+    State(pusher): State<PushDesk>,
+    ProvinceParam(province): ProvinceParam,
     Json(push): Json<Push>,
 ) -> Result<Json<Heard>, Refused> {
-    let nodes = desk.doors.get(&province).ok_or_else(|| invalid("province: this bank is not connected to it"))?;
+    let nodes = pusher.provinces.get(&province).ok_or_else(|| invalid("province: this bank is not connected to it"))?;
     let amount = Money::fen(push.amount_fen);
     let body = json!({ "msisdn": push.msisdn, "amount": amount.to_string(), "bank_reference": push.bank_reference });
     let key = format!("push-{}", push.bank_reference);
-    let heard = nodes.ask("POST", "/v1/bank/top-ups", &key, body.to_string().as_bytes()).await;
-    if heard.status == 201 && desk.booked.lock().insert((province, push.bank_reference.clone())) {
+    let response = nodes.request("POST", "/v1/bank/top-ups", &key, body.to_string().as_bytes()).await;
+    if response.status == 201 && pusher.booked.lock().insert((province, push.bank_reference.clone())) {
         let (customer, their_id) = (Some(province.to_string()), push.bank_reference);
-        desk.host.lock().books.book(Deed { customer, kind: "push", our_id: String::new(), their_id, amount });
+        pusher.host.lock().books.book(NewEntry { customer, kind: "push", our_id: String::new(), their_id, amount });
     }
-    Ok(Json(heard))
+    Ok(Json(response))
 }

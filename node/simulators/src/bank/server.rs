@@ -1,4 +1,4 @@
-//! The socket of a simulated bank, and what testers set and see.
+//! The simulated bank's socket server and test control endpoints.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -23,26 +23,26 @@ use tokio::sync::{Notify, mpsc, watch};
 
 use super::custody::{self, Custody};
 use super::host::{BankHost, CardState};
-use crate::books::{self, AskedDay, AskedProvince};
+use crate::books::{self, DayParam, ProvinceParam};
 use crate::manner::{Fate, Temper};
 
 /// A simulated bank. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct BankSimulator {
-    /// Its books.
+    /// Its cards and transactions.
     pub host: Arc<Mutex<BankHost>>,
-    /// The custody accounts that it keeps.
+    /// Its custody accounts.
     pub custody: Arc<Mutex<Custody>>,
     /// Simulated faults and latency.
     pub temper: Arc<Temper>,
-    /// Rises with every crash: connections of before end.
+    /// Crash counter; a change closes all existing connections.
     crashes: Arc<watch::Sender<u64>>,
-    /// Answers that came too late for whoever asked without a socket.
+    /// Late and duplicate responses for in-process callers.
     late: Arc<(Mutex<VecDeque<Message>>, Notify)>,
 }
 
 impl BankSimulator {
-    /// A bank where every card has money.
+    /// Creates a bank in which every card has the default balance.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
@@ -54,19 +54,19 @@ impl BankSimulator {
         }
     }
 
-    /// The same, with books that are dated by this clock.
+    /// Uses `clock` to date ledger entries.
     #[must_use]
     pub fn following(self, clock: Arc<dyn Clock>) -> Self {
         self.host.lock().books.follow(clock);
         self
     }
 
-    /// Everybody is cut off; what was done stays done.
+    /// Simulates a crash: closes all connections but keeps completed transactions.
     pub fn crash(&self) {
         self.crashes.send_modify(|crashes| *crashes += 1);
     }
 
-    /// What becomes of a request: its answer, after how many ms, and how often. `None` is silence.
+    /// Processes a request and returns its response with the faults to apply, or `None` if there is no response.
     pub fn act(&self, request: &Message) -> Option<(Message, Fate)> {
         let is_network = request.network_code().ok().flatten().is_some();
         let fate = if is_network {
@@ -82,11 +82,11 @@ impl BankSimulator {
             .refused
             .as_deref()
             .map(|code| ResponseCode::new(code.as_bytes()).unwrap_or(ResponseCode::new(b"05").expect("two digits")));
-        let answer = self.host.lock().answer(request, refused)?;
-        Some((answer, fate))
+        let response = self.host.lock().answer(request, refused)?;
+        Some((response, fate))
     }
 
-    /// Behaviour and memory for testers.
+    /// Returns the test control endpoints.
     pub fn router(&self) -> Router {
         let routes = Router::new()
             .route(books::PATH, get(file))
@@ -104,16 +104,16 @@ impl BankSimulator {
     }
 }
 
-/// Without a socket: time does not pass, so an answer that takes longer than it is waited for comes late.
+/// In-process link. No time passes: a response whose delay exceeds the timeout is delivered as a late response.
 impl BankLink for BankSimulator {
-    fn exchange(&self, request: Message, patience: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
         let result = match self.act(&request) {
-            Some((answer, fate)) if !fate.answer_lost && !fate.crash => {
-                let late = fate.after_ms > patience.as_millis() as u64;
+            Some((response, fate)) if !fate.answer_lost && !fate.crash => {
+                let late = fate.after_ms > timeout.as_millis() as u64;
                 let again = if late { fate.times } else { fate.times.saturating_sub(1) };
-                self.late.0.lock().extend((0..again).map(|_| answer.clone()));
+                self.late.0.lock().extend((0..again).map(|_| response.clone()));
                 self.late.1.notify_one();
-                if late { Err(Lost::Unknown) } else { Ok(answer) }
+                if late { Err(Lost::Unknown) } else { Ok(response) }
             }
             _ => Err(Lost::Unknown),
         };
@@ -123,9 +123,9 @@ impl BankLink for BankSimulator {
     fn late(&self) -> BoxFuture<'_, Message> {
         Box::pin(async {
             loop {
-                let answer = self.late.0.lock().pop_front();
-                match answer {
-                    Some(answer) => return answer,
+                let response = self.late.0.lock().pop_front();
+                match response {
+                    Some(response) => return response,
                     None => self.late.1.notified().await,
                 }
             }
@@ -133,10 +133,10 @@ impl BankLink for BankSimulator {
     }
 }
 
-/// Serves a bank's socket until `shutdown` becomes true.
+/// Serves a bank's socket until `shutdown` becomes `true`.
 ///
 /// # Errors
-/// When the listener can not be used.
+/// An I/O error of the listener.
 pub async fn serve(
     listener: std::net::TcpListener,
     bank: BankSimulator,
@@ -151,21 +151,21 @@ pub async fn serve(
                 let (stream, _) = accepted?;
                 let (bank, wire, shutdown) = (bank.clone(), wire.clone(), shutdown.clone());
                 tokio::spawn(async move {
-                    // A connection that breaks is its peer's to make again.
-                    let _ = talk(stream, bank, wire, shutdown).await;
+                    // The client reconnects after a failure.
+                    let _ = serve_connection(stream, bank, wire, shutdown).await;
                 });
             }
-            () = ended(&mut shutdown) => return Ok(()),
+            () = wait_for_shutdown(&mut shutdown) => return Ok(()),
         }
     }
 }
 
-async fn ended(shutdown: &mut watch::Receiver<bool>) {
-    // An error means the sender is gone: whoever started the simulator has ended.
+async fn wait_for_shutdown(shutdown: &mut watch::Receiver<bool>) {
+    // An error means that the sender was dropped, which also signals shutdown.
     let _ = shutdown.wait_for(|end| *end).await;
 }
 
-async fn talk(
+async fn serve_connection(
     stream: TcpStream,
     bank: BankSimulator,
     wire: Arc<Wire>,
@@ -178,10 +178,10 @@ async fn talk(
     let (out, mut outgoing) = mpsc::unbounded_channel::<Vec<u8>>();
     let mut received = Vec::new();
     loop {
-        while let Some((came, bytes)) = wire.take(&received).map_err(std::io::Error::other)? {
+        while let Some((incoming, bytes)) = wire.take(&received).map_err(std::io::Error::other)? {
             received.drain(..bytes);
-            let Came::Message(request) = came else { continue };
-            let Some((answer, fate)) = bank.act(&request) else { continue };
+            let Came::Message(request) = incoming else { continue };
+            let Some((response, fate)) = bank.act(&request) else { continue };
             if fate.crash {
                 bank.crash();
                 return Ok(());
@@ -189,14 +189,14 @@ async fn talk(
             if fate.answer_lost {
                 continue;
             }
-            let frame = wire.seal(answer).map_err(std::io::Error::other)?;
+            let frame = wire.seal(response).map_err(std::io::Error::other)?;
             let out = out.clone();
             tokio::spawn(async move {
                 if fate.after_ms > 0 {
                     tokio::time::sleep(Duration::from_millis(fate.after_ms)).await;
                 }
                 for _ in 0..fate.times {
-                    // Whoever asked may have gone.
+                    // The client may have disconnected.
                     let _ = out.send(frame.clone());
                 }
             });
@@ -208,12 +208,12 @@ async fn talk(
             } => if read? == 0 { return Ok(()) },
             Some(frame) = outgoing.recv() => writer.write_all(&frame).await?,
             _ = crashes.changed() => return Ok(()),
-            () = ended(&mut shutdown) => return Ok(()),
+            () = wait_for_shutdown(&mut shutdown) => return Ok(()),
         }
     }
 }
 
-/// A card as testers see and set it.
+/// A card in the test control API.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CardBody {
@@ -232,8 +232,8 @@ impl From<CardState> for CardBody {
 
 async fn file(
     State(bank): State<BankSimulator>,
-    AskedDay(day): AskedDay,
-    AskedProvince(province): AskedProvince,
+    DayParam(day): DayParam,
+    ProvinceParam(province): ProvinceParam,
 ) -> Response {
     bank.host.lock().books.served("bank", &province.to_string(), day)
 }
@@ -267,7 +267,7 @@ async fn set_card(
     Json(state.into())
 }
 
-/// The card in the place of another one.
+/// Request body of a card replacement.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Replacement {

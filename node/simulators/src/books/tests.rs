@@ -1,4 +1,4 @@
-//! The parties' books through their routers, read back by the platform's readers.
+//! Fetches the simulators' ledgers through their routers and parses them with the platform's readers.
 
 use std::io::Cursor;
 use std::time::Duration;
@@ -32,23 +32,23 @@ fn first_day() -> BusinessDay {
     "2026-11-23".parse().expect("a date")
 }
 
-/// A clock that shows noon of the first day.
+/// Returns a clock set to noon of the first day.
 fn clock() -> Arc<MovableClock> {
     let machine = Arc::new(TokioClock::new());
     let ahead_ms = first_day().start().0.cast_signed() + DAY_MS / 2 - machine.wall_ms().cast_signed();
     MovableClock::new(machine, ahead_ms)
 }
 
-async fn ask(router: &Router, method: &str, path: &str, body: impl ToString) -> (StatusCode, Vec<u8>) {
+async fn send(router: &Router, method: &str, path: &str, body: impl ToString) -> (StatusCode, Vec<u8>) {
     let request = Request::builder().method(method).uri(path).header("content-type", "application/json");
     let answer = router.clone().oneshot(request.body(Body::from(body.to_string())).expect("a request")).await;
-    let (parts, body) = answer.expect("an answer").into_parts();
+    let (parts, body) = answer.expect("a response").into_parts();
     (parts.status, body.collect().await.expect("a body").to_bytes().to_vec())
 }
 
-/// A file as the platform reads it: `kind our_id amount status` of each line.
+/// Parses a file as the platform does, into `kind our_id amount status` per line.
 async fn read(router: &Router, path: &str, layout: &str, expected: Expected<'_>) -> (Vec<String>, Summary) {
-    let (status, file) = ask(router, "GET", path, "").await;
+    let (status, file) = send(router, "GET", path, "").await;
     assert_eq!(status, StatusCode::OK, "{}", String::from_utf8_lossy(&file));
     let (layout, mut lines) = (Layout::built_in(layout).expect("a layout"), Vec::new());
     let summary = mpss_formats::read(&layout, Cursor::new(file), &expected, Bounds::default(), |line| {
@@ -76,21 +76,21 @@ fn message(kind: MessageType, serial: u32, fen: i64) -> Message {
     message
 }
 
-/// The next request is done and not answered, and none after it arrives.
+/// Executes the next request without responding, and drops all later ones.
 fn done_then_silent() -> Manner {
     Manner { next: vec![Trouble::AnswerLost], lost: 1_000_000, ..Manner::default() }
 }
 
 #[tokio::test]
-async fn the_bank_books_what_it_did_on_the_day_that_it_names() {
+async fn bank_books_transactions_on_reported_settlement_day() {
     let clock = clock();
     let bank = BankSimulator::new(0).following(clock.clone());
     let (router, day) = (bank.router(), first_day());
     let settles = |serial, fen| {
-        let (answer, _) = bank.act(&message(MessageType::FinancialRequest, serial, fen)).expect("an answer");
+        let (answer, _) = bank.act(&message(MessageType::FinancialRequest, serial, fen)).expect("a response");
         answer.settlement_date().expect("field 15").map(MonthDay::day)
     };
-    assert_eq!([settles(1, 1_000), settles(1, 1_000)], [Some(23); 2], "a repetition is no second line");
+    assert_eq!([settles(1, 1_000), settles(1, 1_000)], [Some(23); 2], "a duplicate is not booked again");
 
     bank.temper.behave_to(CARD, done_then_silent());
     let purchase = message(MessageType::FinancialRequest, 2, 6_000);
@@ -104,13 +104,17 @@ async fn the_bank_books_what_it_did_on_the_day_that_it_names() {
 
     bank.temper.behave_to(CARD, Manner::default());
     clock.advance(clock.ahead_ms() + DAY_MS);
-    ask(&router, "POST", "/simulator/bank/day-cut", "").await;
-    bank.act(&reversal).expect("an answer");
-    assert_eq!(lines(&router, "bank", day.next(), "").await, ["void 000000000003 6000 done"], "one cut for one night");
-    ask(&router, "POST", "/simulator/bank/day-cut", "").await;
+    send(&router, "POST", "/simulator/bank/day-cut", "").await;
+    bank.act(&reversal).expect("a response");
+    assert_eq!(
+        lines(&router, "bank", day.next(), "").await,
+        ["void 000000000003 6000 done"],
+        "a cut after midnight skips no day"
+    );
+    send(&router, "POST", "/simulator/bank/day-cut", "").await;
     assert_eq!(settles(4, 500), Some(25), "a cut before midnight opens the next day");
     assert_eq!(lines(&router, "bank", day, "").await, taken);
-    assert_eq!(ask(&router, "GET", "/simulator/books/yesterday", "").await.0, StatusCode::BAD_REQUEST);
+    assert_eq!(send(&router, "GET", "/simulator/books/yesterday", "").await.0, StatusCode::BAD_REQUEST);
 }
 
 fn key(serial: u8) -> String {
@@ -118,14 +122,14 @@ fn key(serial: u8) -> String {
 }
 
 #[tokio::test]
-async fn a_hold_is_no_line_and_a_call_is_in_the_file_of_its_province() {
+async fn holds_are_not_booked_and_calls_are_filed_by_province() {
     let router = IsmpSimulator::new(0).following(clock()).router();
     for (serial, verb, of) in
         [(1, "reserve", None), (2, "confirm", Some(1)), (3, "credit", Some(2)), (4, "credit", None)]
     {
         let call =
             json!({ "key": key(serial), "verb": verb, "msisdn": "18912345678", "amount_fen": 600, "of": of.map(key) });
-        ask(&router, "POST", "/ismp/v1/calls", call).await;
+        send(&router, "POST", "/ismp/v1/calls", call).await;
     }
     let expected =
         [("capture", 2), ("refund", 3), ("credit", 4)].map(|(kind, n)| format!("{kind} {} 600 done", key(n)));
@@ -134,19 +138,19 @@ async fn a_hold_is_no_line_and_a_call_is_in_the_file_of_its_province() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_about_a_recharge_card_holds_for_questions_about_its_use() {
+async fn recharge_card_faults_apply_to_queries_about_its_use() {
     const PIN: &str = "730955118842907716";
     let platform = RechargeSimulator::new(0).following(clock());
     let router = platform.router();
-    ask(&router, "PUT", &format!("/simulator/recharge/cards/{PIN}"), json!({ "worth_fen": 5_000 })).await;
+    send(&router, "PUT", &format!("/simulator/recharge/cards/{PIN}"), json!({ "worth_fen": 5_000 })).await;
     let call = |body: Value| RechargeRequest::Call(serde_json::from_value(body).expect("a call"));
-    let heard = async |request| platform.exchange(request, Duration::from_secs(1)).await.map(drop);
+    let outcome = async |request| platform.exchange(request, Duration::from_secs(1)).await.map(drop);
     let set_aside = call(json!({ "key": key(1), "verb": "set_aside", "msisdn": "18912345678", "pin": PIN }));
-    assert_eq!(heard(set_aside).await, Ok(()));
+    assert_eq!(outcome(set_aside).await, Ok(()));
     platform.temper.behave_to(PIN, done_then_silent());
     let used = call(json!({ "key": key(2), "verb": "use", "msisdn": "18912345678", "of": key(1) }));
-    assert_eq!(heard(used).await, Err(Lost::Unknown));
-    assert_eq!(heard(RechargeRequest::Query(key(2))).await, Err(Lost::Unknown));
+    assert_eq!(outcome(used).await, Err(Lost::Unknown));
+    assert_eq!(outcome(RechargeRequest::Query(key(2))).await, Err(Lost::Unknown));
     assert_eq!(
         lines(&router, "recharge", first_day(), "?province=51").await,
         [format!("capture {} 5000 done", key(2))]
@@ -154,21 +158,21 @@ async fn silence_about_a_recharge_card_holds_for_questions_about_its_use() {
 }
 
 #[tokio::test]
-async fn the_custody_bank_pays_once_returns_what_is_closed_and_opens_as_it_closed() {
+async fn custody_pays_once_returns_closed_accounts_and_carries_balance() {
     let clock = clock();
     let (router, day) = (BankSimulator::new(0).following(clock.clone()).router(), first_day());
-    ask(&router, "POST", "/simulator/custody/credits", json!({ "payer": "bank", "amount_fen": 50_000 })).await;
-    ask(&router, "PUT", "/simulator/custody/closed-accounts", json!(["222"])).await;
+    send(&router, "POST", "/simulator/custody/credits", json!({ "payer": "bank", "amount_fen": 50_000 })).await;
+    send(&router, "PUT", "/simulator/custody/closed-accounts", json!(["222"])).await;
     clock.advance(clock.ahead_ms() + DAY_MS);
     let account = |number| Account { name: "珠江商户", bank: "01020000", number };
     let payouts = [("111", 13_243, "4426112400000001"), ("222", 5_666, "4426112400000002")]
         .map(|(to, amount_fen, reference)| payout::Payout { to: account(to), amount_fen, reference, note: "" });
     let batch = Batch { id: "I1", made_at: day.start(), pay_on: day.next(), from: account("999"), payouts: &payouts };
     let file = String::from_utf8(payout::pain001(&batch).expect("a file")).expect("text");
-    let (status, why) = ask(&router, "POST", "/simulator/custody/payouts", file.replace("132.43", "132.44")).await;
+    let (status, why) = send(&router, "POST", "/simulator/custody/payouts", file.replace("132.43", "132.44")).await;
     assert!(status == StatusCode::BAD_REQUEST && why.starts_with(b"GrpHdr/CtrlSum"));
     for _ in 0..2 {
-        assert_eq!(ask(&router, "POST", "/simulator/custody/payouts", &file).await.0, StatusCode::OK);
+        assert_eq!(send(&router, "POST", "/simulator/custody/payouts", &file).await.0, StatusCode::OK);
     }
     for format in ["camt053", "mt940"] {
         let expected = Expected { counterparty: "custody", day: day.next(), last_closing_fen: Some(50_000) };

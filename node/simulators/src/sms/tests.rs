@@ -6,14 +6,14 @@ use tower::ServiceExt;
 
 use super::*;
 
-async fn ask(simulator: &SmsSimulator, method: &str, path: &str, body: &Value) -> (StatusCode, Value) {
+async fn request_json(simulator: &SmsSimulator, method: &str, path: &str, body: &Value) -> (StatusCode, Value) {
     let request = Request::builder()
         .method(method)
         .uri(path)
         .header("content-type", "application/json")
         .body(Body::from(body.to_string()))
         .expect("a request");
-    let response = simulator.router().oneshot(request).await.expect("the router answers");
+    let response = simulator.router().oneshot(request).await.expect("a response");
     let status = response.status();
     let body = response.into_body().collect().await.expect("a body").to_bytes();
     (status, serde_json::from_slice(&body).unwrap_or(Value::Null))
@@ -21,78 +21,78 @@ async fn ask(simulator: &SmsSimulator, method: &str, path: &str, body: &Value) -
 
 async fn send(simulator: &SmsSimulator, id: &str, to: &str) -> (StatusCode, Value) {
     let message = json!({ "message_id": id, "to": to, "text": "您的账户已开通", "language": "zh" });
-    ask(simulator, "POST", "/messages", &json!({ "messages": [message] })).await
+    request_json(simulator, "POST", "/messages", &json!({ "messages": [message] })).await
 }
 
 async fn received(simulator: &SmsSimulator, msisdn: &str) -> (Value, usize) {
-    let (_, shown) = ask(simulator, "GET", &format!("/simulator/sms/{msisdn}"), &Value::Null).await;
+    let (_, shown) = request_json(simulator, "GET", &format!("/simulator/sms/{msisdn}"), &Value::Null).await;
     (shown["received"].clone(), shown["texts"].as_array().map_or(0, Vec::len))
 }
 
 #[tokio::test]
-async fn keeps_texts_by_number_and_drops_repetitions() {
-    let centre = SmsSimulator::new();
+async fn sms_are_stored_by_number_and_deduplicated() {
+    let smsc = SmsSimulator::new();
     for (id, to) in [("44-1", "18912345678"), ("44-2", "18912345678"), ("44-1", "18912345678"), ("44-3", "18900000000")]
     {
-        let (status, answer) = send(&centre, id, to).await;
-        assert_eq!((status, answer), (StatusCode::OK, json!({ "accepted": [id] })));
+        let (status, response) = send(&smsc, id, to).await;
+        assert_eq!((status, response), (StatusCode::OK, json!({ "accepted": [id] })));
     }
-    assert_eq!(received(&centre, "18912345678").await, (json!(2), 2));
-    assert_eq!(received(&centre, "18900000000").await, (json!(1), 1));
-    assert_eq!(received(&centre, "18999999999").await, (json!(0), 0), "a number nobody wrote to");
-    assert_eq!(centre.totals(), Totals { requests: 4, texts: 3, repetitions: 1, refused: 0, words: 0 });
+    assert_eq!(received(&smsc, "18912345678").await, (json!(2), 2));
+    assert_eq!(received(&smsc, "18900000000").await, (json!(1), 1));
+    assert_eq!(received(&smsc, "18999999999").await, (json!(0), 0), "a number without SMS");
+    assert_eq!(smsc.totals(), Totals { requests: 4, texts: 3, repetitions: 1, refused: 0, words: 0 });
 }
 
 #[tokio::test]
-async fn refuses_and_keeps_nothing() {
-    let centre = SmsSimulator::new();
-    ask(&centre, "PUT", "/simulator/sms", &json!({ "mode": "refuses" })).await;
-    assert_eq!(send(&centre, "44-1", "18912345678").await.0, StatusCode::SERVICE_UNAVAILABLE);
-    assert_eq!(received(&centre, "18912345678").await, (json!(0), 0));
-    ask(&centre, "PUT", "/simulator/sms", &json!({ "mode": "accepts" })).await;
-    assert_eq!(send(&centre, "44-1", "18912345678").await.0, StatusCode::OK, "the same id is welcome now");
-    assert_eq!(received(&centre, "18912345678").await, (json!(1), 1));
+async fn refusing_mode_stores_nothing() {
+    let smsc = SmsSimulator::new();
+    request_json(&smsc, "PUT", "/simulator/sms", &json!({ "mode": "refuses" })).await;
+    assert_eq!(send(&smsc, "44-1", "18912345678").await.0, StatusCode::SERVICE_UNAVAILABLE);
+    assert_eq!(received(&smsc, "18912345678").await, (json!(0), 0));
+    request_json(&smsc, "PUT", "/simulator/sms", &json!({ "mode": "accepts" })).await;
+    assert_eq!(send(&smsc, "44-1", "18912345678").await.0, StatusCode::OK, "the same id is accepted now");
+    assert_eq!(received(&smsc, "18912345678").await, (json!(1), 1));
 }
 
 #[tokio::test]
-async fn a_lost_answer_is_no_second_text() {
-    let centre = SmsSimulator::new();
-    centre.behave(Behaviour { mode: Mode::LosesAnswers, delay_ms: 0 });
-    assert_eq!(send(&centre, "44-1", "18912345678").await.0, StatusCode::INTERNAL_SERVER_ERROR);
-    centre.behave(Behaviour::default());
-    assert_eq!(send(&centre, "44-1", "18912345678").await.0, StatusCode::OK);
-    assert_eq!(received(&centre, "18912345678").await, (json!(1), 1));
+async fn retry_after_lost_response_is_deduplicated() {
+    let smsc = SmsSimulator::new();
+    smsc.behave(Behaviour { mode: Mode::LosesAnswers, delay_ms: 0 });
+    assert_eq!(send(&smsc, "44-1", "18912345678").await.0, StatusCode::INTERNAL_SERVER_ERROR);
+    smsc.behave(Behaviour::default());
+    assert_eq!(send(&smsc, "44-1", "18912345678").await.0, StatusCode::OK);
+    assert_eq!(received(&smsc, "18912345678").await, (json!(1), 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn slow_answers_after_its_delay() {
-    let centre = SmsSimulator::new();
-    centre.behave(Behaviour { mode: Mode::Slow, delay_ms: 250 });
+async fn slow_mode_responds_after_delay() {
+    let smsc = SmsSimulator::new();
+    smsc.behave(Behaviour { mode: Mode::Slow, delay_ms: 250 });
     let before = tokio::time::Instant::now();
-    assert_eq!(send(&centre, "44-1", "18912345678").await.0, StatusCode::OK);
+    assert_eq!(send(&smsc, "44-1", "18912345678").await.0, StatusCode::OK);
     assert_eq!(before.elapsed().as_millis(), 250);
 }
 
 #[tokio::test]
-async fn a_number_keeps_its_newest_texts_and_an_exact_count() {
-    let centre = SmsSimulator::new();
+async fn inbox_keeps_newest_sms_and_exact_count() {
+    let smsc = SmsSimulator::new();
     for n in 0..TEXTS_PER_NUMBER_MAX + 5 {
-        send(&centre, &format!("44-{n}"), "18912345678").await;
+        send(&smsc, &format!("44-{n}"), "18912345678").await;
     }
-    assert_eq!(received(&centre, "18912345678").await, (json!(TEXTS_PER_NUMBER_MAX + 5), TEXTS_PER_NUMBER_MAX));
+    assert_eq!(received(&smsc, "18912345678").await, (json!(TEXTS_PER_NUMBER_MAX + 5), TEXTS_PER_NUMBER_MAX));
 }
 
 #[tokio::test]
-async fn the_handset_shows_the_newest_text_first_and_nothing_of_others() {
-    let centre = SmsSimulator::new();
+async fn handset_shows_only_own_sms_newest_first() {
+    let smsc = SmsSimulator::new();
     for (id, to, text) in
         [("44-1", "18912345678", "first <b>"), ("44-2", "18900000000", "not yours"), ("44-3", "18912345678", "second")]
     {
         let message = json!({ "message_id": id, "to": to, "text": text, "language": "en" });
-        ask(&centre, "POST", "/messages", &json!({ "messages": [message] })).await;
+        request_json(&smsc, "POST", "/messages", &json!({ "messages": [message] })).await;
     }
     let request = Request::get("/simulator/sms/18912345678/handset").body(Body::empty()).expect("a request");
-    let response = centre.router().oneshot(request).await.expect("the router answers");
+    let response = smsc.router().oneshot(request).await.expect("a response");
     let page = response.into_body().collect().await.expect("a body").to_bytes();
     let page = String::from_utf8(page.to_vec()).expect("text");
     let (second, first) = (page.find("second"), page.find("first &#60;b&#62;"));
@@ -100,7 +100,7 @@ async fn the_handset_shows_the_newest_text_first_and_nothing_of_others() {
 }
 
 #[test]
-fn the_code_is_found_in_texts_that_ask_and_in_no_others() {
+fn code_is_found_only_in_confirmation_requests() {
     assert_eq!(code_in("同意请回复Y012345，不同意请回复N012345"), Some("012345"));
     assert_eq!(code_in("Reply Y987654 to agree, N987654 to refuse"), Some("987654"));
     for text in ["", "请回复Y", "请回复Y12345", "请回复Y12345六", "您的验证码是123456", "请回复N123456"]

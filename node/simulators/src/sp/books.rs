@@ -1,4 +1,4 @@
-//! The books of simulated SPs. Sales and reversals are booked as notices come; refunds and prizes are in no notice, so an
+//! Ledger of the simulated SPs. Sales and reversals are booked from webhooks. Refunds and prizes have no webhook, so an
 //! SP reads them from its event feed before it writes a file.
 
 use std::collections::BTreeMap;
@@ -12,78 +12,78 @@ use mpss_runtime::BoxFuture;
 use serde::Deserialize;
 
 use super::{Notice, SpSimulator};
-use crate::books::{AskedDay, Books, Deed, Refused, invalid};
+use crate::books::{Books, DayParam, NewEntry, Refused, invalid};
 
-/// The way of SPs to their numbered events.
+/// Source of the SPs' numbered events.
 pub trait EventFeed: Send + Sync + 'static {
-    /// Some of the events of `sp` behind number `after`; an error is a sentence for the tester.
+    /// Reads a page of the events of `sp` after number `after`. An error is a message for the tester.
     fn read(&self, sp: SpId, after: u64) -> BoxFuture<'_, Result<EventPage, String>>;
 }
 
-/// What one read of the feed brought.
+/// One page of the event feed.
 #[derive(Debug, Clone)]
 pub struct EventPage {
-    /// Those of its events that moved money.
+    /// The events of the page that moved money.
     pub events: Vec<MoneyEvent>,
-    /// The number of its last event; `after` when there was none.
+    /// Number of the page's last event; `after` if the page is empty.
     pub read_to: u64,
 }
 
 /// An event that moved an SP's money.
 #[derive(Debug, Clone)]
 pub struct MoneyEvent {
-    /// What happened.
+    /// Kind of event.
     pub kind: MoneyEventKind,
     /// The id of the refund or the award.
     pub id: String,
-    /// The order that it is about.
+    /// Id of the related order.
     pub order: String,
-    /// What was given back, or the prize before tax.
+    /// The refunded amount, or the prize before tax.
     pub amount: Money,
-    /// When it happened.
+    /// Time of the event.
     pub at: LogTime,
 }
 
-/// What an SP learns from its feed alone.
+/// Kinds of event that an SP learns only from its feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MoneyEventKind {
     /// An order was refunded, wholly or in part.
     Refund,
-    /// The winner's home has taken a prize.
+    /// A prize was credited in the winner's home province.
     Prize,
 }
 
-/// The books of all SPs of one simulator, each line under its SP's id.
+/// The ledger of all SPs of one simulator, with entries keyed by SP id.
 #[derive(Debug, Default)]
 pub struct SpBooks {
-    /// Their lines.
+    /// The entries.
     pub books: Books,
-    /// By the id that notices gave.
-    known: BTreeMap<String, Known>,
+    /// SPs by the id given in their webhooks.
+    known: BTreeMap<String, KnownSp>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
-    /// Its name at this simulator.
+struct KnownSp {
+    /// The SP's name in this simulator.
     name: String,
-    /// The last event that is booked.
+    /// Number of the last event booked.
     read_to: u64,
 }
 
 impl SpBooks {
-    /// The SP called `name` was sent a notice: now it knows its id.
+    /// Learns the id of the SP called `name` from a webhook.
     pub(super) fn meet(&mut self, name: &str, notice: &Notice) {
         if !notice.sp_id.is_empty() && !self.known.contains_key(&notice.sp_id) {
-            self.known.insert(notice.sp_id.clone(), Known { name: name.to_owned(), read_to: 0 });
+            self.known.insert(notice.sp_id.clone(), KnownSp { name: name.to_owned(), read_to: 0 });
         }
     }
 
-    /// It has delivered the order of a notice, or taken it back.
+    /// Books the delivery or reversal of a webhook's order.
     pub(super) fn book(&mut self, name: &str, kind: &'static str, notice: &Notice) {
         let fen = parse_yuan(&notice.amount).and_then(|fen| i64::try_from(fen).ok());
-        // A notice through the ISAG does not name the SP.
+        // A webhook through the ISAG has no SP id.
         let customer = if notice.sp_id.is_empty() { name } else { &notice.sp_id };
-        self.books.book(Deed {
+        self.books.book(NewEntry {
             customer: Some(customer.to_owned()),
             kind,
             our_id: notice.order_id.clone(),
@@ -92,12 +92,12 @@ impl SpBooks {
         });
     }
 
-    /// The id of the SP that a tester means: by id, by name, or the only one.
-    fn meant(&self, asked: Option<&str>) -> Result<SpId, Refused> {
-        if let Some(id) = asked.and_then(|asked| asked.parse().ok()) {
+    /// Resolves an SP given by id or name, or the only SP if none is given.
+    fn resolve(&self, selector: Option<&str>) -> Result<SpId, Refused> {
+        if let Some(id) = selector.and_then(|selector| selector.parse().ok()) {
             return Ok(id);
         }
-        let fitting = self.known.iter().filter(|(_, known)| asked.is_none_or(|name| name == known.name));
+        let fitting = self.known.iter().filter(|(_, known)| selector.is_none_or(|name| name == known.name));
         let ids: Vec<_> = fitting.map(|(id, _)| id.as_str()).collect();
         let only = ids.first().filter(|_| ids.len() == 1).and_then(|id| id.parse().ok());
         only.ok_or_else(|| invalid(format!("sp: name one by its id; notices came for [{}]", ids.join(", "))))
@@ -105,10 +105,10 @@ impl SpBooks {
 }
 
 impl SpSimulator {
-    /// Books the refunds and prizes that the feed of `sp` has told since it was last read.
+    /// Books the refunds and prizes that appeared in the feed of `sp` since the last read.
     ///
     /// # Errors
-    /// What the feed said.
+    /// The feed's error.
     pub async fn read_events(&self, sp: SpId) -> Result<(), String> {
         let Some(feed) = &self.feed else { return Ok(()) };
         let id = sp.to_string();
@@ -121,40 +121,43 @@ impl SpSimulator {
             let sps = self.sps.lock();
             let SpBooks { books, known } = &mut *self.book.lock();
             let known = known.entry(id.clone()).or_default();
-            // Another request has booked this page meanwhile.
+            // A concurrent request has already booked this page.
             if known.read_to != after {
                 continue;
             }
             known.read_to = page.read_to;
             for event in page.events {
-                let seen = sps.get(&known.name).and_then(|sp| sp.orders.get(&event.order));
+                let record = sps.get(&known.name).and_then(|sp| sp.orders.get(&event.order));
                 let kind = match event.kind {
-                    MoneyEventKind::Refund if seen.is_some_and(|seen| seen.delivered == 0) => continue,
+                    MoneyEventKind::Refund if record.is_some_and(|record| record.delivered == 0) => continue,
                     MoneyEventKind::Refund => "refund",
                     MoneyEventKind::Prize => "prize",
                 };
                 let (customer, their_id) = (Some(id.clone()), String::new());
-                books.book_as_of(Deed { customer, kind, our_id: event.id, their_id, amount: event.amount }, event.at);
+                books.book_as_of(
+                    NewEntry { customer, kind, our_id: event.id, their_id, amount: event.amount },
+                    event.at,
+                );
             }
         }
     }
 }
 
 #[derive(Debug, Deserialize)]
-pub(super) struct Asked {
+pub(super) struct FileQuery {
     sp: Option<String>,
-    /// Its name here, when notices came through the ISAG and so did not give its id.
+    /// The SP's name in this simulator, for webhooks that came through the ISAG without an id.
     name: Option<String>,
 }
 
-/// An SP's own file of a day.
+/// Serves an SP's daily reconciliation file.
 pub(super) async fn file(
     State(simulator): State<SpSimulator>,
-    AskedDay(day): AskedDay,
-    Query(asked): Query<Asked>,
+    DayParam(day): DayParam,
+    Query(query): Query<FileQuery>,
 ) -> Result<Response, Refused> {
-    let sp = simulator.book.lock().meant(asked.sp.as_deref())?;
-    if let Some(name) = asked.name {
+    let sp = simulator.book.lock().resolve(query.sp.as_deref())?;
+    if let Some(name) = query.name {
         simulator.book.lock().books.rename(&name, &sp.to_string());
     }
     simulator.read_events(sp).await.map_err(|why| (StatusCode::SERVICE_UNAVAILABLE, why))?;

@@ -1,4 +1,4 @@
-//! An SP that is connected through the ISAG: the same notices in SOAP, answered by the same behaviour.
+//! SP endpoint for the ISAG: the same webhooks and behaviour, in SOAP.
 
 use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
@@ -9,15 +9,15 @@ use mpss_gateways::soap::{Element, Envelope, fault_of, in_envelope};
 
 use super::{Notice, NoticeKind, Plan, SpSimulator, answered};
 
-/// Takes a message with notices.
+/// Handles a SOAP message with webhooks.
 pub(super) async fn take(State(simulator): State<SpSimulator>, Path(name): Path<String>, message: Bytes) -> Response {
     let Some(notices) = notices_in(&message) else {
         let fault = fault_of("soapenv:Client", "no notices that are understood here", |_| {});
         return xml(StatusCode::INTERNAL_SERVER_ERROR, fault);
     };
     let plan = simulator.take(&name, &notices);
-    let (asked, written) = (notices.len(), if plan.garbage { garbage() } else { answer(&plan) });
-    answered(&plan, asked, || xml(StatusCode::OK, written)).await
+    let (count, written) = (notices.len(), if plan.garbage { garbage() } else { answer(&plan) });
+    answered(&plan, count, || xml(StatusCode::OK, written)).await
 }
 
 fn xml(status: StatusCode, text: String) -> Response {
@@ -28,7 +28,7 @@ fn garbage() -> String {
     "<soapenv:Envelope>\u{0}garbage".into()
 }
 
-/// The notices of a message; `None` when one of them can not be understood.
+/// Parses the webhooks of a message. Returns `None` if any is invalid.
 fn notices_in(message: &[u8]) -> Option<Vec<Notice>> {
     let body = Envelope::read(message).ok()?.body;
     if body.name != NOTIFY || body.namespace != NOTICES {

@@ -13,37 +13,37 @@ fn notice(id: &str, kind: &str, order: &str, product: &str) -> Value {
     json!({ "notice_id": id, "kind": kind, "order_id": order, "product_id": product, "title": "彩票", "amount": "2.00" })
 }
 
-async fn ask(simulator: &SpSimulator, method: &str, path: &str, body: &Value) -> (StatusCode, Vec<u8>) {
+async fn call(simulator: &SpSimulator, method: &str, path: &str, body: &Value) -> (StatusCode, Vec<u8>) {
     let request = Request::builder()
         .method(method)
         .uri(path)
         .header("content-type", "application/json")
         .body(Body::from(body.to_string()))
         .expect("a request");
-    let response = simulator.router().oneshot(request).await.expect("the router answers");
+    let response = simulator.router().oneshot(request).await.expect("a response");
     let status = response.status();
     (status, response.into_body().collect().await.expect("a body").to_bytes().to_vec())
 }
 
-async fn tell(simulator: &SpSimulator, notices: &[Value]) -> (StatusCode, Value) {
-    let (status, body) = ask(simulator, "POST", "/sps/lotto/notices", &json!({ "notices": notices })).await;
+async fn notify(simulator: &SpSimulator, notices: &[Value]) -> (StatusCode, Value) {
+    let (status, body) = call(simulator, "POST", "/sps/lotto/notices", &json!({ "notices": notices })).await;
     (status, serde_json::from_slice(&body).unwrap_or(Value::Null))
 }
 
 async fn set(simulator: &SpSimulator, behaviour: Value) {
-    let (status, _) = ask(simulator, "PUT", "/simulator/sps/lotto", &behaviour).await;
+    let (status, _) = call(simulator, "PUT", "/simulator/sps/lotto", &behaviour).await;
     assert_eq!(status, StatusCode::OK);
 }
 
 #[tokio::test]
-async fn accepts_and_delivers_once_however_often_it_is_told() {
+async fn duplicate_webhooks_deliver_once() {
     let simulator = SpSimulator::new();
     for _ in 0..3 {
-        let (status, answer) = tell(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
+        let (status, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
         assert_eq!(status, StatusCode::OK);
-        assert_eq!(answer, json!({ "answers": [{ "order_id": ORDER, "result": "accepted" }] }));
+        assert_eq!(response, json!({ "answers": [{ "order_id": ORDER, "result": "accepted" }] }));
     }
-    let (_, body) = ask(&simulator, "GET", "/simulator/sps/lotto", &Value::Null).await;
+    let (_, body) = call(&simulator, "GET", "/simulator/sps/lotto", &Value::Null).await;
     let shown: Value = serde_json::from_slice(&body).expect("JSON");
     assert_eq!((&shown["notices"], &shown["repetitions"], &shown["delivered"]), (&json!(3), &json!(2), &json!(1)));
     assert_eq!(
@@ -53,14 +53,14 @@ async fn accepts_and_delivers_once_however_often_it_is_told() {
 }
 
 #[tokio::test]
-async fn a_second_notice_for_the_same_order_is_not_a_second_delivery() {
+async fn second_webhook_for_same_order_does_not_deliver_again() {
     let simulator = SpSimulator::new();
-    tell(&simulator, &[notice("44-7", "deliver", ORDER, "G1"), notice("44-8", "deliver", ORDER, "G1")]).await;
+    notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1"), notice("44-8", "deliver", ORDER, "G1")]).await;
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| (seen.deliver_notices, seen.delivered)), Some((2, 1)));
 }
 
 #[tokio::test]
-async fn the_same_notices_are_taken_in_soap() {
+async fn soap_webhooks_behave_like_json() {
     let simulator = SpSimulator::new();
     let notice = |id: &str, kind: &str| {
         format!(
@@ -68,55 +68,55 @@ async fn the_same_notices_are_taken_in_soap() {
              </n:orderIdentifier><n:productIdentifier>G1</n:productIdentifier></n:notice>"
         )
     };
-    let tell = async |notices: String| {
+    let notify = async |notices: String| {
         let message = format!(
             "<e:Envelope xmlns:e='http://schemas.xmlsoap.org/soap/envelope/'><e:Body><n:notifyDelivery \
              xmlns:n='urn:mpss:isag:delivery_notification:v1'>{notices}</n:notifyDelivery></e:Body></e:Envelope>"
         );
         let request = Request::post("/sps/lotto/isag").body(Body::from(message)).expect("a request");
-        let response = simulator.router().oneshot(request).await.expect("the router answers");
+        let response = simulator.router().oneshot(request).await.expect("a response");
         let status = response.status();
         let bytes = response.into_body().collect().await.expect("a body").to_bytes();
         (status, String::from_utf8(bytes.to_vec()).expect("text"))
     };
-    let (status, answer) = tell(notice("44-7", "deliver")).await;
+    let (status, response) = notify(notice("44-7", "deliver")).await;
     assert_eq!(status, StatusCode::OK);
-    assert!(answer.contains(&format!("<n:orderIdentifier>{ORDER}</n:orderIdentifier><n:result>accepted</n:result>")));
+    assert!(response.contains(&format!("<n:orderIdentifier>{ORDER}</n:orderIdentifier><n:result>accepted</n:result>")));
     set(&simulator, json!({ "mode": "refuses" })).await;
-    let (_, answer) = tell(notice("44-8", "deliver") + &notice("44-9", "cancel")).await;
-    assert!(answer.contains("refused") && answer.contains("accepted"), "{answer}");
+    let (_, response) = notify(notice("44-8", "deliver") + &notice("44-9", "cancel")).await;
+    assert!(response.contains("refused") && response.contains("accepted"), "{response}");
     set(&simulator, json!({ "mode": "garbage" })).await;
-    assert!(tell(notice("44-10", "deliver")).await.1.contains("garbage"));
+    assert!(notify(notice("44-10", "deliver")).await.1.contains("garbage"));
     let seen = simulator.order("lotto", ORDER).expect("the order");
     assert_eq!((seen.deliver_notices, seen.delivered, seen.cancelled), (3, 1, true));
     for wrong in [notice("44-11", "perhaps"), notice("", "deliver"), "<n:notice/>".to_owned()] {
-        assert_eq!(tell(wrong).await.0, StatusCode::INTERNAL_SERVER_ERROR);
+        assert_eq!(notify(wrong).await.0, StatusCode::INTERNAL_SERVER_ERROR);
     }
 }
 
 #[tokio::test]
-async fn refuses() {
+async fn refusing_mode_refuses_delivery_but_accepts_cancellation() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "refuses" })).await;
-    let (_, answer) = tell(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
-    assert_eq!(answer["answers"][0]["result"], "refused");
+    let (_, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
+    assert_eq!(response["answers"][0]["result"], "refused");
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| seen.delivered), Some(0));
-    // Calling an order off is something even this SP takes note of.
-    let (_, answer) = tell(&simulator, &[notice("44-8", "cancel", ORDER, "G1")]).await;
-    assert_eq!(answer["answers"][0]["result"], "accepted");
+    // Even a refusing SP accepts a cancellation.
+    let (_, response) = notify(&simulator, &[notice("44-8", "cancel", ORDER, "G1")]).await;
+    assert_eq!(response["answers"][0]["result"], "accepted");
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| seen.cancelled), Some(true));
 }
 
 #[tokio::test]
-async fn a_product_can_be_answered_in_another_way() {
+async fn product_mode_overrides_default() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "accepts", "products": { "G2": "refuses", "G3": "silent" } })).await;
-    let (_, answer) = tell(
+    let (_, response) = notify(
         &simulator,
         &[notice("1", "deliver", "O1", "G1"), notice("2", "deliver", "O2", "G2"), notice("3", "deliver", "O3", "G3")],
     )
     .await;
-    let results: Vec<_> = answer["answers"]
+    let results: Vec<_> = response["answers"]
         .as_array()
         .expect("answers")
         .iter()
@@ -126,46 +126,46 @@ async fn a_product_can_be_answered_in_another_way() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silent_holds_the_request_and_delivers_nothing() {
+async fn silent_mode_holds_request_and_delivers_nothing() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "silent" })).await;
     let notices = [notice("44-7", "deliver", ORDER, "G1")];
-    let early = tokio::time::timeout(Duration::from_millis(SILENCE_MS - 1), tell(&simulator, &notices)).await;
-    assert!(early.is_err(), "no answer while the bound lasts");
+    let early = tokio::time::timeout(Duration::from_millis(SILENCE_MS - 1), notify(&simulator, &notices)).await;
+    assert!(early.is_err(), "no response before the hold time ends");
     assert_eq!(simulator.order("lotto", ORDER).map(|s| (s.deliver_notices, s.delivered)), Some((1, 0)));
-    // Found again later, it does what it was asked.
+    // After recovering, the SP executes the retried webhook.
     set(&simulator, json!({ "mode": "accepts" })).await;
-    tell(&simulator, &notices).await;
+    notify(&simulator, &notices).await;
     assert_eq!(simulator.order("lotto", ORDER).map(|s| (s.deliver_notices, s.delivered)), Some((2, 1)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn slow_answers_after_its_delay() {
+async fn slow_mode_responds_after_delay() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "slow", "delay_ms": 300 })).await;
     let before = tokio::time::Instant::now();
-    let (_, answer) = tell(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
+    let (_, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
     assert_eq!(before.elapsed().as_millis(), 300);
-    assert_eq!(answer["answers"][0]["result"], "accepted");
+    assert_eq!(response["answers"][0]["result"], "accepted");
 }
 
 #[tokio::test]
-async fn duplicates_says_everything_twice_and_names_an_order_nobody_placed() {
+async fn duplicates_mode_repeats_results_and_adds_unknown_order() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "duplicates" })).await;
-    let (_, answer) = tell(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
-    let answers = answer["answers"].as_array().expect("answers");
+    let (_, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
+    let answers = response["answers"].as_array().expect("answers");
     assert_eq!(answers.iter().filter(|a| a["order_id"] == ORDER).count(), 2);
     assert_eq!(answers.len(), 3);
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| seen.delivered), Some(1));
 }
 
 #[tokio::test]
-async fn garbage_is_two_hundred_and_no_json() {
+async fn garbage_mode_returns_200_with_invalid_json() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "garbage" })).await;
     let (status, body) =
-        ask(&simulator, "POST", "/sps/lotto/notices", &json!({ "notices": [notice("1", "deliver", ORDER, "G1")] }))
+        call(&simulator, "POST", "/sps/lotto/notices", &json!({ "notices": [notice("1", "deliver", ORDER, "G1")] }))
             .await;
     assert_eq!(status, StatusCode::OK);
     assert!(serde_json::from_slice::<Value>(&body).is_err());
@@ -173,26 +173,26 @@ async fn garbage_is_two_hundred_and_no_json() {
 }
 
 #[tokio::test]
-async fn an_order_called_off_is_not_delivered_by_a_late_notice() {
+async fn late_webhook_does_not_deliver_cancelled_order() {
     let simulator = SpSimulator::new();
-    tell(&simulator, &[notice("2", "cancel", ORDER, "G1")]).await;
-    tell(&simulator, &[notice("1", "deliver", ORDER, "G1")]).await;
+    notify(&simulator, &[notice("2", "cancel", ORDER, "G1")]).await;
+    notify(&simulator, &[notice("1", "deliver", ORDER, "G1")]).await;
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| (seen.delivered, seen.cancelled)), Some((0, true)));
 }
 
 #[tokio::test]
-async fn a_mode_that_does_not_exist_is_refused() {
-    let (status, body) = ask(&SpSimulator::new(), "PUT", "/simulator/sps/lotto", &json!({ "mode": "sulks" })).await;
+async fn unknown_mode_is_rejected() {
+    let (status, body) = call(&SpSimulator::new(), "PUT", "/simulator/sps/lotto", &json!({ "mode": "sulks" })).await;
     assert_eq!(status, StatusCode::UNPROCESSABLE_ENTITY);
     assert!(String::from_utf8_lossy(&body).contains("sulks"));
 }
 
 #[tokio::test]
-async fn a_bill_is_due_until_an_order_has_paid_it() {
+async fn bill_is_due_until_paid_by_order() {
     let simulator = SpSimulator::new();
     let bill = async |number: &str| {
         let query = json!({ "bill_query": { "sp_id": "S1", "product_id": "G1", "bill_number": number } });
-        let (_, body) = ask(&simulator, "POST", "/sps/lotto/notices", &query).await;
+        let (_, body) = call(&simulator, "POST", "/sps/lotto/notices", &query).await;
         serde_json::from_slice::<Value>(&body).expect("JSON")["bill"].clone()
     };
     let for_bill = |id: &str, kind: &str, order: &str| {
@@ -206,22 +206,23 @@ async fn a_bill_is_due_until_an_order_has_paid_it() {
     for nothing in ["", "E-", "E-000000", "账单"] {
         assert_eq!(bill(nothing).await, json!({ "status": "unknown" }), "{nothing}");
     }
-    let (_, answer) = tell(&simulator, &[for_bill("44-1", "deliver", ORDER)]).await;
-    assert_eq!(answer["answers"][0]["result"], "accepted");
+    let (_, response) = notify(&simulator, &[for_bill("44-1", "deliver", ORDER)]).await;
+    assert_eq!(response["answers"][0]["result"], "accepted");
     assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid" }));
     let other = "O20261123123456789-44-00018";
-    let (_, answer) = tell(&simulator, &[for_bill("44-2", "deliver", other), for_bill("44-1", "deliver", ORDER)]).await;
-    assert_eq!(answer["answers"][0], json!({ "order_id": other, "result": "refused", "reason": "paid already" }));
-    assert_eq!(answer["answers"][1]["result"], "accepted", "the same notice again");
-    // Calling off what has not paid it changes nothing; calling off what has, does.
-    tell(&simulator, &[for_bill("44-3", "cancel", other)]).await;
+    let (_, response) =
+        notify(&simulator, &[for_bill("44-2", "deliver", other), for_bill("44-1", "deliver", ORDER)]).await;
+    assert_eq!(response["answers"][0], json!({ "order_id": other, "result": "refused", "reason": "paid already" }));
+    assert_eq!(response["answers"][1]["result"], "accepted", "duplicate webhook");
+    // Only cancelling the order that paid the bill makes it due again.
+    notify(&simulator, &[for_bill("44-3", "cancel", other)]).await;
     assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid" }));
-    tell(&simulator, &[for_bill("44-4", "cancel", ORDER)]).await;
+    notify(&simulator, &[for_bill("44-4", "cancel", ORDER)]).await;
     assert_eq!(bill("E-2026-10-008650").await, due);
 }
 
 #[tokio::test]
-async fn once_it_knows_the_platforms_keys_it_takes_only_what_is_signed() {
+async fn webhooks_need_valid_signature_once_keys_are_set() {
     use mpss_domain::sps::keys::SpKeyAlgorithm;
     use mpss_gateways::notice_signing::NoticeSigning;
     use mpss_gateways::sp::{HttpSpGateway, Notice, NoticeKind, SpGateway};
@@ -232,10 +233,10 @@ async fn once_it_knows_the_platforms_keys_it_takes_only_what_is_signed() {
     let url = format!("http://{}/sps/lotto/notices", listener.local_addr().expect("bound"));
     let (_end, ended) = tokio::sync::watch::channel(false);
     let served = tokio::spawn(crate::serve(listener, simulator.router(), ended));
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let transport = std::sync::Arc::new(mpss_runtime::real::TcpTransport::bind("127.0.0.1:0").await.expect("a port"));
     let spawner = std::sync::Arc::new(mpss_runtime::real::TokioSpawner::new());
-    let seams = mpss_runtime::real::seams_over(folder.path(), transport, spawner).expect("seams");
+    let seams = mpss_runtime::real::seams_over(dir.path(), transport, spawner).expect("seams");
     let notice = || Notice {
         notice_id: "44-7".into(),
         event_number: Some(1),
@@ -262,10 +263,10 @@ async fn once_it_knows_the_platforms_keys_it_takes_only_what_is_signed() {
     for algorithm in [SpKeyAlgorithm::Ed25519, SpKeyAlgorithm::Sm2Sm3] {
         let public = hex::encode(key(algorithm, 1).check_key().public_bytes().expect("public"));
         let keys = json!({"keys": [{"key_id": "mpss-1", "algorithm": algorithm.name(), "public_key": public, "status": "signs"}]});
-        let (status, _) = ask(&simulator, "PUT", "/simulator/platform-keys", &keys).await;
+        let (status, _) = call(&simulator, "PUT", "/simulator/platform-keys", &keys).await;
         assert_eq!(status, StatusCode::NO_CONTENT);
         let right = gateway(Some(key(algorithm, 1)));
-        // Each retry is signed anew.
+        // Each retry gets a new signature.
         for _ in 0..2 {
             assert_eq!(right.notify(&url, vec![notice()]).await.expect("taken").len(), 1);
         }
@@ -274,7 +275,7 @@ async fn once_it_knows_the_platforms_keys_it_takes_only_what_is_signed() {
             assert!(matches!(refused, Err(mpss_gateways::NoAnswer::Status(401))), "{refused:?}");
         }
     }
-    let (_, body) = ask(&simulator, "GET", "/simulator/sps/lotto", &Value::Null).await;
+    let (_, body) = call(&simulator, "GET", "/simulator/sps/lotto", &Value::Null).await;
     let shown: Value = serde_json::from_slice(&body).expect("JSON");
     assert_eq!((&shown["not_signed"], &shown["notices"]), (&json!(6), &json!(4)));
     served.abort();

@@ -7,18 +7,18 @@ use mpss_formats::statement::{self, CamtVersion, Entry, Statement};
 use super::{Custody, Movement};
 
 impl Custody {
-    /// The statement of a day as `camt.053.001.02`.
+    /// Returns the statement of a day as `camt.053.001.02`.
     ///
     /// # Errors
-    /// When something of it does not fit into its field.
+    /// Fails if a value does not fit its field.
     pub fn camt053(&self, province: ProvinceId, day: BusinessDay) -> Result<Vec<u8>, Unwritable> {
         self.with_statement(province, day, |statement| statement::camt053(statement, CamtVersion::V02))
     }
 
-    /// The statement of a day as MT940.
+    /// Returns the statement of a day as MT940.
     ///
     /// # Errors
-    /// When something of it does not fit into its field.
+    /// Fails if a value does not fit its field.
     pub fn mt940(&self, province: ProvinceId, day: BusinessDay) -> Result<Vec<u8>, Unwritable> {
         self.with_statement(province, day, statement::mt940)
     }
@@ -33,7 +33,7 @@ impl Custody {
             Entry {
                 movement,
                 amount_fen: entry.amount.as_fen().unsigned_abs(),
-                // After an early cut the bank's day is ahead of the calendar, and an entry is dated by the bank's.
+                // After an early day cut the bank's day is ahead of the calendar; entries are dated by the bank's day.
                 time: entry.booked.0.max(day.start()),
                 reference,
                 bank_reference: &entry.bank_reference,
