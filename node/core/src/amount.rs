@@ -1,4 +1,4 @@
-//! Amounts: decimal text in yuan on the wire, whole fen inside. Never a float.
+//! Parsing and formatting of amounts: decimal strings in yuan on the wire, integer fen internally, never floats.
 
 use std::fmt;
 
@@ -6,26 +6,26 @@ use mpss_domain::Money;
 pub use mpss_formats::amount::{parse_yuan, yuan};
 use serde::{Serialize, Serializer};
 
-/// Why a text is no amount, in a sentence for whoever wrote it.
+/// An error parsing an amount, with a message for the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct NoAmount(pub &'static str);
 
-/// Reads an amount such as `12.30`, `12.3` or `12`. Signs, exponents, separators, a third place and
-/// anything above [`Money::REQUEST_MAX`] are refused; whether nothing (`0.00`) makes sense is for the
-/// domain to say.
+/// Parses an amount in yuan such as `12.30`, `12.3` or `12`. Rejects signs, exponents, separators, a third decimal
+/// place and values above [`Money::REQUEST_MAX`]. Zero is accepted; the domain decides whether it is valid.
 ///
 /// # Errors
-/// [`NoAmount`] says which rule the text breaks.
+/// [`NoAmount`] names the rule that `text` violates.
 pub fn parse_amount(text: &str) -> Result<Money, NoAmount> {
-    let (yuan, places) = text.split_once('.').map_or((text, None), |(yuan, places)| (yuan, Some(places)));
+    let (yuan, decimals) = text.split_once('.').map_or((text, None), |(yuan, decimals)| (yuan, Some(decimals)));
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-    if !digits(yuan) || places.is_some_and(|places| !digits(places)) || (yuan.len() > 1 && yuan.starts_with('0')) {
+    if !digits(yuan) || decimals.is_some_and(|decimals| !digits(decimals)) || (yuan.len() > 1 && yuan.starts_with('0'))
+    {
         return Err(NoAmount(
             "an amount is a decimal text in yuan such as \"12.30\", without sign, exponent or separators",
         ));
     }
-    if places.is_some_and(|places| places.len() > 2) {
+    if decimals.is_some_and(|decimals| decimals.len() > 2) {
         return Err(NoAmount("an amount has at most two places: the fen is the smallest unit"));
     }
     let money = parse_yuan(text).and_then(|fen| i64::try_from(fen).ok()).map(Money::fen);
@@ -34,7 +34,7 @@ pub fn parse_amount(text: &str) -> Result<Money, NoAmount> {
         .ok_or(NoAmount("the amount is larger than any single request may name"))
 }
 
-/// An amount as it is written on the wire: yuan with two places.
+/// An amount in wire format: yuan with two decimal places.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Yuan(pub Money);
 
@@ -50,7 +50,7 @@ impl fmt::Display for Yuan {
     }
 }
 
-/// A sum of the books as it is written on the wire: may pass 64 bits.
+/// A ledger total in wire format. May exceed 64 bits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct YuanSum(pub i128);
 
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sums_past_64_bits_are_written_out() {
+    fn sums_beyond_64_bits_are_formatted_exactly() {
         assert_eq!(YuanSum(i128::from(i64::MAX) * 100 + 7).to_string(), "9223372036854775807.07");
         assert_eq!(YuanSum(-5).to_string(), "-0.05");
         assert_eq!(serde_json::to_string(&Yuan(Money::fen(1_230))).expect("a string"), "\"12.30\"");

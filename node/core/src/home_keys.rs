@@ -1,12 +1,12 @@
-//! Cache of other provinces' public keys, to which payment passwords are sealed.
+//! Cache of other provinces' public keys for encrypting payment passwords.
 //!
 //! ```text
-//!  known and fresh ─▶ used
-//!  else            ─▶ home is asked, once however many buyers wait ─┬─ answers     ─▶ kept
-//!                                                                   └─ does not    ─▶ the old one, when there is one
+//!  cached and fresh ─▶ used
+//!  otherwise        ─▶ one request for all waiting callers ─┬─ success ─▶ cached
+//!                                                           └─ failure ─▶ the stale key, if any
 //! ```
 //!
-//! A key that is known outlives its home province's silence: old versions are opened there for as long as they are
+//! A stale key stays usable, because the home province decrypts with old key versions for as long as they are
 //! configured.
 
 use std::collections::BTreeMap;
@@ -19,26 +19,26 @@ use mpss_runtime::Clock;
 use mpss_secrets::seal::HomeKey;
 use parking_lot::Mutex;
 
-/// How long a key is used without asking again: the longest until a new one is taken up.
-const FRESH_FOR: Duration = Duration::from_secs(600);
+/// Lifetime of a cached key, and therefore the longest delay before a rotated key is picked up.
+const KEY_TTL: Duration = Duration::from_secs(600);
 
-/// Keys of other provinces. Cheap to clone.
+/// Cached keys of other provinces. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct HomeKeys {
-    places: Arc<Mutex<BTreeMap<ProvinceId, Arc<Place>>>>,
+    slots: Arc<Mutex<BTreeMap<ProvinceId, Arc<Slot>>>>,
 }
 
-/// Cached seal keys of one province.
+/// The cache entry of one province.
 #[derive(Default)]
-struct Place {
-    /// Whoever holds it asks; the others wait for what comes of it.
-    asking: tokio::sync::Mutex<()>,
-    known: Mutex<Known>,
+struct Slot {
+    /// Held during a fetch, so that concurrent callers share its result.
+    fetch_lock: tokio::sync::Mutex<()>,
+    cached: Mutex<CachedKey>,
 }
 
 /// The cached key and the time until which it is used without a new request.
 #[derive(Default)]
-struct Known {
+struct CachedKey {
     key: Option<HomeKey>,
     fresh_until: Duration,
     /// Time and error of the last failed request.
@@ -46,55 +46,55 @@ struct Known {
 }
 
 impl HomeKeys {
-    /// The key of `home`, asked for when it is not known.
+    /// Returns the key of `home`, fetching it unless a fresh one is cached.
     ///
     /// # Errors
-    /// When it is not known and can not be had.
+    /// Fails if the fetch fails and no key is cached.
     pub async fn key_of(&self, home: ProvinceId, dispatch: &Dispatch, clock: &dyn Clock) -> Result<HomeKey, PeerError> {
-        let place = Arc::clone(self.places.lock().entry(home).or_default());
-        let began = clock.monotonic();
-        if let Some(key) = place.fresh(began) {
+        let slot = Arc::clone(self.slots.lock().entry(home).or_default());
+        let started = clock.monotonic();
+        if let Some(key) = slot.fresh(started) {
             return Ok(key);
         }
-        let _turn = place.asking.lock().await;
-        if let Some(key) = place.fresh(clock.monotonic()) {
+        let _guard = slot.fetch_lock.lock().await;
+        if let Some(key) = slot.fresh(clock.monotonic()) {
             return Ok(key);
         }
-        // Whoever waited while another asked in vain does not ask once more.
-        if let Some(error) = place.failed_since(began) {
-            return place.known.lock().key.clone().ok_or(error);
+        // A caller that waited for a failed fetch shares that failure instead of fetching again.
+        if let Some(error) = slot.failed_since(started) {
+            return slot.cached.lock().key.clone().ok_or(error);
         }
-        let answer = dispatch.seal_key(home).await;
-        place.learn(home, answer, clock.monotonic())
+        let response = dispatch.seal_key(home).await;
+        slot.update(home, response, clock.monotonic())
     }
 
-    /// Asks again before the key of `home` is used the next time: home did not take what was sealed to it.
+    /// Marks the key of `home` as stale, after that province failed to decrypt a password encrypted with it.
     pub fn doubt(&self, home: ProvinceId) {
-        if let Some(place) = self.places.lock().get(&home) {
-            place.known.lock().fresh_until = Duration::ZERO;
+        if let Some(slot) = self.slots.lock().get(&home) {
+            slot.cached.lock().fresh_until = Duration::ZERO;
         }
     }
 }
 
-impl Place {
+impl Slot {
     fn fresh(&self, now: Duration) -> Option<HomeKey> {
-        let known = self.known.lock();
-        known.key.clone().filter(|_| now < known.fresh_until)
+        let cached = self.cached.lock();
+        cached.key.clone().filter(|_| now < cached.fresh_until)
     }
 
-    fn failed_since(&self, began: Duration) -> Option<PeerError> {
-        let known = self.known.lock();
-        known.failed.clone().filter(|(at, _)| *at > began).map(|(_, error)| error)
+    fn failed_since(&self, started: Duration) -> Option<PeerError> {
+        let cached = self.cached.lock();
+        cached.failed.clone().filter(|(at, _)| *at > started).map(|(_, error)| error)
     }
 
-    fn learn(
+    fn update(
         &self,
         home: ProvinceId,
-        answer: Result<mpss_routing::wire::SealKeyMessage, PeerError>,
+        response: Result<mpss_routing::wire::SealKeyMessage, PeerError>,
         now: Duration,
     ) -> Result<HomeKey, PeerError> {
-        let mut known = self.known.lock();
-        let read = answer.and_then(|message| {
+        let mut cached = self.cached.lock();
+        let read = response.and_then(|message| {
             HomeKey::read(&message).ok_or_else(|| {
                 tracing::error!(%home, version = message.version, "what the province gave is no key");
                 PeerError::Unknown(home)
@@ -102,13 +102,13 @@ impl Place {
         });
         match read {
             Ok(key) => {
-                known.fresh_until = now + FRESH_FOR;
-                known.key = Some(key.clone());
+                cached.fresh_until = now + KEY_TTL;
+                cached.key = Some(key.clone());
                 Ok(key)
             }
             Err(error) => {
-                known.failed = Some((now, error.clone()));
-                known.key.clone().ok_or(error)
+                cached.failed = Some((now, error.clone()));
+                cached.key.clone().ok_or(error)
             }
         }
     }

@@ -1,8 +1,8 @@
-//! Service providers that are connected through the ISAG: the number that each has there, what it proves itself with,
-//! and where its notices go. Both doors to them ask here: what comes from an SP, and what an SP is told.
+//! Registry of the SPs connected through the ISAG: each one's ISAG number, secrets and notification URL. Used for both
+//! inbound requests and outbound notifications.
 //!
-//! Numbers and addresses are in the settings; secrets are keys of the SP in the replicated state (`isag-md5`), set, replaced
-//! and ended as any other key of an SP.
+//! Numbers and URLs come from the settings. Secrets are SP keys (`isag-md5`) in the replicated state, and are created,
+//! rotated and revoked like any other SP key.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,21 +16,21 @@ use mpss_runtime::Clock;
 use mpss_secrets::card_cipher::CardCipher;
 use zeroize::Zeroizing;
 
-/// Those that the settings name, with their keys in the state.
+/// The ISAG SPs in the settings, combined with their keys from the state.
 pub struct KeyedSps {
-    /// By number: which SP, and where its notices go.
+    /// SP id and notification URL by ISAG number.
     by_number: BTreeMap<String, (SpId, String)>,
     replica: Replica,
-    /// Opens secrets; without it no SP can prove anything.
+    /// Decrypts the secrets. Without it no SP can authenticate.
     pins: Option<CardCipher>,
     clock: Arc<dyn Clock>,
 }
 
 impl KeyedSps {
-    /// The SPs of these settings.
+    /// Creates the registry from `settings`.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no SP; loaded ones are checked.
+    /// Panics if an SP id is invalid. This cannot happen with loaded settings, which are validated.
     #[must_use]
     pub fn new(settings: &Settings, replica: Replica, pins: Option<CardCipher>, clock: Arc<dyn Clock>) -> Self {
         let by_number = settings.isag_sps.iter().map(|(number, sp)| {
@@ -44,18 +44,18 @@ impl KeyedSps {
         let wall = LogTime(self.clock.wall_ms());
         let mut keys = self.replica.read(|state: &State| {
             let at = state.now().max(wall);
-            let good =
+            let valid =
                 state.sp_keys(sp).filter(|(_, key)| key.algorithm == SpKeyAlgorithm::IsagMd5 && key.is_good_at(at));
-            good.map(|(id, key)| (key.good_from, id, key.material.clone())).collect::<Vec<_>>()
+            valid.map(|(id, key)| (key.good_from, id, key.material.clone())).collect::<Vec<_>>()
         });
         keys.sort_by_key(|(good_from, ..)| std::cmp::Reverse(*good_from));
         let secrets = keys.into_iter().filter_map(|(_, id, material)| {
             let (SpKeyMaterial::Secret(sealed), Some(pins)) = (material, &self.pins) else { return None };
-            let opened = pins.open_sp_secret(sp, id, &sealed);
-            if let Err(error) = &opened {
+            let decrypted = pins.open_sp_secret(sp, id, &sealed);
+            if let Err(error) = &decrypted {
                 tracing::error!(%error, %sp, key = %id, "a secret was sealed with another vault.key");
             }
-            let text = std::str::from_utf8(&opened.ok()?).ok()?.to_owned();
+            let text = std::str::from_utf8(&decrypted.ok()?).ok()?.to_owned();
             Some(Zeroizing::new(text))
         });
         IsagSp { number: number.to_owned(), sp, secrets: secrets.collect(), notice_url: notice_url.to_owned() }

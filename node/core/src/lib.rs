@@ -1,11 +1,11 @@
-//! The core of a node: what a subscriber's own province does, what the serving province does, and the actors that carry
-//! committed effects to whoever they are for.
+//! The core of a node: the logic of the home province and the serving province, and the actors that deliver committed
+//! effects.
 //!
 //! ```text
 //!  channels ─▶ serving ─▶ home ─▶ Replica::propose ─▶ State::apply ─▶ effects ─▶ effect_worker, outbox ─▶ gateways
 //! ```
 //!
-//! Nothing here listens on a socket: channels bring requests, and a node's program puts the parts together.
+//! This crate serves no requests itself: the channels deliver them, and the node binary wires the parts together.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
@@ -36,8 +36,8 @@ pub mod wait_for_state;
 
 #[cfg(test)]
 extern crate self as mpss_core;
-/// The province that tests of the crates above start too: compiled in, because a crate's tests can not use what depends
-/// on the crate.
+/// The test fixture shared with dependent crates. Included by path, because unit tests cannot use a crate that depends
+/// on this one.
 #[cfg(test)]
 #[path = "../../test-province/src/lib.rs"]
 #[allow(unreachable_pub, dead_code, reason = "other crates use the rest")]

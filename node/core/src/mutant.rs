@@ -1,23 +1,22 @@
-//! Deliberate faults of a node, compiled in only with the feature `mutants`: what a simulation must
-//! find.
+//! Deliberate bugs (mutants) that the simulation must detect. Compiled only with the `mutants` feature.
 
 use std::sync::OnceLock;
 
-/// One deliberate fault.
+/// A deliberate bug in a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
-    /// Texts are taken for sent before the SMS centre has them.
+    /// An SMS is marked as sent before the SMSC has accepted it.
     SmsDroppedOnCrash,
-    /// A new leader does not look for reversals that its predecessor had begun to forward.
+    /// A new leader ignores reversals that its predecessor had started to forward.
     ReversalLostOnLeaderChange,
-    /// The province that a message names is not compared with the certificate.
+    /// The province named in a message is not checked against the certificate.
     ClaimedProvinceBelieved,
-    /// The first CDR file that a replica writes after a change of leader lacks a record.
+    /// The first CDR file that a replica writes after a leader change lacks a record.
     CdrLostAtLeaderChange,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Self; 4] = [
         Self::SmsDroppedOnCrash,
         Self::ReversalLostOnLeaderChange,
@@ -25,7 +24,7 @@ impl Mutant {
         Self::CdrLostAtLeaderChange,
     ];
 
-    /// The word for it on a command line.
+    /// Returns the name used on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -36,7 +35,7 @@ impl Mutant {
         }
     }
 
-    /// True when this fault is planted.
+    /// Returns `true` if this mutant is enabled.
     #[must_use]
     pub fn is_planted(self) -> bool {
         PLANTED.get() == Some(&self)
@@ -45,7 +44,7 @@ impl Mutant {
 
 static PLANTED: OnceLock<Mutant> = OnceLock::new();
 
-/// Plants a fault in every node of this process. The first call decides.
+/// Enables a mutant in every node of this process. Only the first call has an effect.
 pub fn plant(mutant: Mutant) {
     let _ = PLANTED.set(mutant);
 }

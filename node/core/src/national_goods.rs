@@ -1,4 +1,4 @@
-//! Changes to national products as the national platform tells them and the provinces take them (product §3).
+//! Wire format of the national product changes that the national platform serves to the provinces (product §3).
 
 use mpss_domain::products::national_goods::{GoodsChange, NationalProduct, NationalSp};
 use mpss_domain::products::{Application, Terms};
@@ -59,7 +59,7 @@ pub enum ChangeBody {
 }
 
 impl ChangesBody {
-    /// Changes numbered above `after`, at most `limit`.
+    /// Returns at most `limit` changes with numbers above `after`.
     pub fn of(state: &State, after: u64, limit: usize) -> Self {
         let (changes, upto) = state.goods_changes_after(after, limit);
         Self { changes: changes.iter().map(ChangeBody::of).collect(), upto, newest: state.goods_changed() }
@@ -85,7 +85,7 @@ impl ChangeBody {
         }
     }
 
-    /// What it says, or nothing when it says nothing that is known here: a newer national platform.
+    /// Converts to a domain change. Returns `None` if a field cannot be parsed, as may happen with a newer platform.
     pub fn understand(self) -> Option<GoodsChange> {
         Some(match self {
             Self::Sp { sp_id, name, suspended } => {
@@ -95,7 +95,7 @@ impl ChangeBody {
                 let price: Money = parse_amount(&price).ok()?;
                 let (id, sp) = (product_id.parse().ok()?, sp_id.parse().ok()?);
                 let Some(application) = Application::ALL.into_iter().find(|known| known.name() == application) else {
-                    // A kind of goods that a newer program sells: better not shown than as what it was before.
+                    // An application type from a newer release. Hide the product rather than show its outdated terms.
                     return Some(GoodsChange::Gone(id));
                 };
                 let terms = Terms { sp, title, application, scope: Scope::National, price, delivery_deadline_ms };

@@ -1,15 +1,14 @@
-//! Pull replication of national products: the leader asks the national platform what has changed since the number it
-//! knows, and writes it to the log (product §3).
+//! Pull replication of national products: the leader polls the national platform for changes after the last known
+//! change number and writes them to the log (product §3).
 //!
 //! ```text
-//!  known up to n ─▶ ask after n ─┬─ nothing new ───────────────▶ a pause
-//!        ▲                       ├─ changes ──▶ taken ──▶ known up to m, asked again at once when there is more
-//!        │                       ├─ it knows of fewer than n ──▶ from 0 on, anew: its books were restored
-//!        └───────────────────────┴─ no answer ─────────────────▶ a pause
+//!  known up to n ─▶ request after n ─┬─ no changes ───────────▶ wait
+//!        ▲                           ├─ changes ──▶ applied ──▶ known up to m; repeat at once if there are more
+//!        │                           ├─ its newest is below n ─▶ restart from 0: the platform was restored
+//!        └───────────────────────────┴─ no response ──────────▶ wait
 //! ```
 //!
-//! How far it has come is a row of the state, so a leader that dies, or a province that was cut off, loses nothing: the
-//! next one asks after the same number.
+//! The position is part of the replicated state, so replication resumes correctly after a leader crash or a partition.
 
 use std::time::Duration;
 
@@ -23,15 +22,15 @@ use crate::actors::tasks::{Report, Task};
 use crate::context::Context;
 use crate::national_goods::ChangesBody;
 
-/// The puller.
+/// The actor that pulls national products.
 pub(crate) struct GoodsPuller;
 
-/// Its work has ended, which it never does by itself.
+/// Reports that the pull loop has ended, which never happens normally.
 pub(crate) struct Ended;
 
-/// Why changes were not applied.
+/// An error pulling changes.
 #[derive(Debug, thiserror::Error)]
-enum NotPulled {
+enum PullError {
     #[error("the national platform cannot be reached")]
     Peer(#[from] PeerError),
     #[error("the national platform answered {0}")]
@@ -56,7 +55,7 @@ impl Actor for GoodsPuller {
         let seams = context.seams.clone();
         let work = async move {
             let _report = report;
-            pull_on(&context, &leadership).await;
+            pull_loop(&context, &leadership).await;
         };
         Ok(Task::start(&seams, "goods puller", Box::pin(work)))
     }
@@ -66,8 +65,8 @@ impl Actor for GoodsPuller {
     }
 }
 
-async fn pull_on(context: &Context, leadership: &LeadershipTerm) {
-    let pause = Duration::from_millis(context.settings.dispatch.national_goods_ms);
+async fn pull_loop(context: &Context, leadership: &LeadershipTerm) {
+    let interval = Duration::from_millis(context.settings.dispatch.national_goods_ms);
     let mut failing = false;
     loop {
         let known = context.replica.read(mpss_domain::State::national_goods_upto);
@@ -78,32 +77,32 @@ async fn pull_on(context: &Context, leadership: &LeadershipTerm) {
         failing = pulled.is_err();
         let more = pulled.unwrap_or(false);
         if !more {
-            context.seams.clock.sleep(pause).await;
+            context.seams.clock.sleep(interval).await;
         }
     }
 }
 
-/// Asks once; true when there is more.
-async fn pull(context: &Context, leadership: &LeadershipTerm, known: u64) -> Result<bool, NotPulled> {
-    let mut told = ask(context, known).await?;
-    let anew = told.newest < known;
+/// Pulls one batch. Returns `true` if there are more changes.
+async fn pull(context: &Context, leadership: &LeadershipTerm, known: u64) -> Result<bool, PullError> {
+    let mut response = fetch(context, known).await?;
+    let anew = response.newest < known;
     if anew {
-        tracing::warn!(known, newest = told.newest, "the national platform counts its goods anew");
-        told = ask(context, 0).await?;
+        tracing::warn!(known, newest = response.newest, "the national platform counts its goods anew");
+        response = fetch(context, 0).await?;
     }
     let after = if anew { 0 } else { known };
-    if !anew && told.upto <= known {
+    if !anew && response.upto <= known {
         return Ok(false);
     }
-    let (upto, more) = (told.upto, told.upto < told.newest);
-    // One change that is not understood must not hold up the others for ever: it is not shown.
-    let changes = told.changes.into_iter().filter_map(|change| change.understand()).collect();
-    let take = TakeGoods { after, upto, anew, changes };
-    leadership.record(Verb::TakeNationalGoods(Box::new(take))).await?;
+    let (upto, more) = (response.upto, response.upto < response.newest);
+    // Skip a change that cannot be parsed, so that it does not block the others forever.
+    let changes = response.changes.into_iter().filter_map(|change| change.understand()).collect();
+    let command = TakeGoods { after, upto, anew, changes };
+    leadership.record(Verb::TakeNationalGoods(Box::new(command))).await?;
     Ok(more)
 }
 
-async fn ask(context: &Context, after: u64) -> Result<ChangesBody, NotPulled> {
+async fn fetch(context: &Context, after: u64) -> Result<ChangesBody, PullError> {
     let deadline_ms = context.settings.dispatch.try_deadline_ms;
     let call = PeerCall {
         method: "GET".to_owned(),
@@ -113,9 +112,9 @@ async fn ask(context: &Context, after: u64) -> Result<ChangesBody, NotPulled> {
     };
     let reply = context.dispatch.forward(ProvinceId::NATIONAL, call).await?;
     if reply.status != 200 {
-        return Err(NotPulled::Answered(reply.status));
+        return Err(PullError::Answered(reply.status));
     }
-    serde_json::from_slice(&reply.body).map_err(|_| NotPulled::NotUnderstood)
+    serde_json::from_slice(&reply.body).map_err(|_| PullError::NotUnderstood)
 }
 
 #[cfg(test)]

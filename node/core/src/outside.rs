@@ -1,4 +1,4 @@
-//! Clients of what stands outside a node: real in production, simulated in tests.
+//! Clients of systems external to a node: real in production, simulated in tests.
 
 use std::sync::Arc;
 
@@ -20,26 +20,26 @@ use mpss_routing::http::NodeLink;
 /// Clients of the external systems that hold subscribers' money.
 #[derive(Clone, Default)]
 pub struct Rails {
-    /// The ISMP; without it no account of that kind can be opened.
+    /// The ISMP client. Without it no communication account can be opened.
     pub ismp: Option<Arc<IsmpRail>>,
-    /// The bank.
+    /// The bank client.
     pub bank: Option<Arc<BankRail>>,
-    /// The recharge platform; without it nothing is topped up by card.
+    /// The recharge platform client. Without it recharge cards cannot be used.
     pub recharge: Option<Arc<RechargeRail>>,
     /// HMAC key of the bank's requests; without one they are rejected.
     pub bank_door_key: Option<Arc<[u8]>>,
-    /// Tells the bank how bindings stand; without one it has to ask.
+    /// Webhook for binding status changes. Without it the bank must poll.
     pub bank_notices: Option<Arc<dyn BankNotices>>,
     /// HMAC key of the UPP's requests; without one they are rejected.
     pub upp_door_key: Option<Arc<[u8]>>,
-    /// Virtual accounts that the UPP keeps; without it none can be opened there.
+    /// Client for virtual accounts kept by the UPP. Without it none can be opened there.
     pub upp: Option<Arc<UppRail>>,
-    /// Tells the UPP how pending payments have ended; without one it has to ask.
+    /// Webhook for the outcomes of pending payments. Without it the UPP must poll.
     pub upp_notices: Option<Arc<dyn UppNotices>>,
 }
 
 impl Rails {
-    /// The way by which a rail's calls go.
+    /// Returns the gateway for a rail's calls, if one is configured.
     #[must_use]
     pub fn of(&self, rail: RailName) -> Option<Arc<dyn RailGateway>> {
         match rail {
@@ -49,7 +49,7 @@ impl Rails {
             }
             RailName::Upp => self.upp.clone().map(|upp| upp as Arc<dyn RailGateway>),
             RailName::Recharge => self.recharge.clone().map(|recharge| recharge as Arc<dyn RailGateway>),
-            // Payouts go by file.
+            // Payouts are made by file.
             RailName::Custody => None,
         }
     }
@@ -58,42 +58,42 @@ impl Rails {
 /// Clients of other provinces and external systems. Real in production, simulated in tests.
 #[derive(Clone)]
 pub struct Outside {
-    /// Other provinces.
+    /// Transport to other provinces.
     pub peers: Arc<dyn PeerTransport>,
-    /// This province's other nodes.
+    /// Link to the other nodes of this province.
     pub nodes: Arc<dyn NodeLink>,
-    /// The SMS centre; without one texts stay in the outbox.
+    /// The SMS gateway. Without one, messages stay in the outbox.
     pub sms: Option<Arc<dyn SmsGateway>>,
-    /// An SMS centre that tells what becomes of each text, instead of the other.
+    /// An SMSC that sends delivery reports. Used instead of `sms`.
     pub centre: Option<OpenCentre>,
-    /// Service providers.
+    /// Gateway to service providers.
     pub sps: Arc<dyn SpGateway>,
     /// External systems that hold subscribers' money.
     pub rails: Rails,
-    /// Looks on while the log is applied; nobody in production.
+    /// Observer of applied log entries. `None` in production.
     pub observer: Option<Arc<dyn ApplyObserver>>,
-    /// `None` without `tls.dir`.
+    /// The node's certificates. `None` unless `tls.dir` is set.
     pub certificates: Option<Arc<dyn Certificates>>,
 }
 
-/// The node's certificates, as its doors need them. Texts are PEM.
+/// Access to the node's certificates for its listeners. All strings are PEM.
 pub trait Certificates: Send + Sync + 'static {
-    /// The payment key in the header `mpss-certificates`, if the root vouches for it as that of `province`.
+    /// Returns the payment key in an `mpss-certificates` header, if the root CA has certified it for `province`.
     fn payment_key_of(&self, province: ProvinceId, header: &str) -> Option<[u8; 32]>;
 
-    /// The node's certificate, followed by the root's answer.
+    /// Returns the node's active certificate, followed by the chain issued by the root CA.
     fn in_force(&self) -> String;
 
-    /// Puts the root's answer in force, with the new key that it is for. Blocks on the disk.
+    /// Activates a chain issued by the root CA, with its new private key if there is one. Blocks on disk I/O.
     ///
     /// # Errors
-    /// One sentence for an operator.
-    fn install(&self, answer: &str, new_key: Option<&str>) -> Result<(), String>;
+    /// Returns a one-sentence message for the operator.
+    fn install(&self, chain: &str, new_key: Option<&str>) -> Result<(), String>;
 
-    /// Puts the root's revocation list in force, if it is newer. Blocks on the disk.
+    /// Activates the root CA's revocation list if it is newer than the current one. Blocks on disk I/O.
     ///
     /// # Errors
-    /// One sentence for an operator.
+    /// Returns a one-sentence message for the operator.
     fn import_list(&self, list: &str) -> Result<(), String>;
 }
 

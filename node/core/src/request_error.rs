@@ -1,4 +1,4 @@
-//! Request errors: why something asked of a node failed, and whether it may have taken effect.
+//! Request errors, which state why a request failed and whether it may have taken effect.
 
 use std::time::Duration;
 
@@ -7,83 +7,83 @@ use mpss_domain::{ActId, OrderId, Outcome, ProvinceId, Refusal, Reply};
 use mpss_routing::PeerError;
 use mpss_secrets::password::PepperMissing;
 
-/// Back-off suggested when another province is overloaded.
-const PEER_BUSY_PAUSE: Duration = Duration::from_secs(1);
+/// Backoff suggested when another province is overloaded.
+const PEER_BUSY_BACKOFF: Duration = Duration::from_secs(1);
 
-/// Why a request failed. Each variant says whether it may have taken effect.
+/// The error of a request to a node. Each variant states whether the request may have taken effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
-    /// Refused by a rule; nothing moved. Names the order when one was recorded.
+    /// Refused by a business rule. No money moved.
     #[error("refused: {}", refusal.code())]
     Refused {
-        /// The refusal of the domain.
+        /// The domain's refusal.
         refusal: Refusal,
-        /// The order that was recorded and declined.
+        /// The order, if one was recorded and declined.
         order: Option<OrderId>,
-        /// True when this is the first answer to the same request again.
+        /// `true` if this is a replay of the original reply to the same request.
         replayed: bool,
     },
-    /// The request itself can not be taken, whatever the state is; nothing happened.
+    /// The request is invalid regardless of the state. It had no effect.
     #[error("{field}: {what}")]
     Malformed {
-        /// The stable name, such as `weak_password`.
+        /// Stable error code, such as `weak_password`.
         code: &'static str,
-        /// The field to blame.
+        /// The invalid field.
         field: &'static str,
         /// Description of the error.
         what: String,
     },
-    /// The command waits for a second person; nothing has moved.
+    /// The command awaits a second user's approval (maker-checker). It has had no effect yet.
     #[error("act {act} waits for a second person")]
     Waiting {
-        /// The row that holds it.
+        /// The pending approval request.
         act: ActId,
-        /// Log index of that row.
+        /// Log index at which the approval request was recorded.
         index: u64,
-        /// True when this is the first answer to the same request again.
+        /// `true` if this is a replay of the original reply to the same request.
         replayed: bool,
     },
-    /// Too much to do; nothing happened.
+    /// The node is overloaded. The request had no effect.
     #[error("too busy")]
     Busy {
-        /// Back-off before the next attempt.
+        /// Backoff before the next attempt.
         retry_after: Duration,
     },
-    /// Whoever decides this can not be reached; nothing happened.
+    /// The leader, another province or an external system is unavailable. The request had no effect.
     #[error("not available now: {0}")]
     Unavailable(String),
-    /// The key that a payment password is sealed to can not be had or is not known here; nothing happened.
+    /// The key for encrypting or decrypting the payment password is unavailable. The request had no effect.
     #[error("the payment password cannot be sealed or opened now: {0}")]
     SealKey(String),
-    /// It may have happened or not. Ask again with the same request id.
+    /// The request may have taken effect. Retry with the same request id.
     #[error("the outcome is unknown; ask again with the same request id")]
     Unknown,
 }
 
 impl RequestError {
-    /// A refusal that names no order and is told for the first time.
+    /// Creates a refusal that has no order and is not a replay.
     #[must_use]
     pub const fn refused(refusal: Refusal) -> Self {
         Self::Refused { refusal, order: None, replayed: false }
     }
 
-    /// The settings of this node do not say where a province is.
+    /// Creates the error for a province whose address this node does not know.
     #[must_use]
     pub fn not_connected(province: ProvinceId) -> Self {
         Self::Unavailable(PeerError::NotConnected(province).to_string())
     }
 
-    /// A new payment password that is tried first by whoever guesses.
+    /// Creates the error for a new payment password that is too easy to guess.
     #[must_use]
     pub fn weak_password(field: &'static str) -> Self {
         Self::Malformed { code: "weak_password", field, what: "this payment password is too easily guessed".into() }
     }
 }
 
-/// What a reply came to, with refusals told from the rest.
+/// Converts a reply that reports a refusal or a pending approval into an error.
 ///
 /// # Errors
-/// [`RequestError::Refused`] for a refusal and for an order that was declined; [`RequestError::Waiting`].
+/// [`RequestError::Refused`] for a refusal or a declined order; [`RequestError::Waiting`] for a pending approval.
 pub fn accepted(reply: Reply) -> Result<Reply, RequestError> {
     match reply.outcome {
         Outcome::Refused(refusal) => Err(RequestError::Refused { refusal, order: None, replayed: reply.replayed }),
@@ -122,7 +122,7 @@ impl From<PeerError> for RequestError {
     fn from(error: PeerError) -> Self {
         match error {
             error if error.is_unknown() => Self::Unknown,
-            PeerError::Busy(_) => Self::Busy { retry_after: PEER_BUSY_PAUSE },
+            PeerError::Busy(_) => Self::Busy { retry_after: PEER_BUSY_BACKOFF },
             error => Self::Unavailable(error.to_string()),
         }
     }

@@ -1,4 +1,4 @@
-//! The seams as they are in production.
+//! The production implementations of clock, randomness, tasks, disk and transport.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,10 +10,10 @@ use mpss_runtime::{Seams, Spawner, Transport};
 
 use crate::context::StartupError;
 
-/// Clock, entropy, tasks, the node's folder and its replication door, as the settings name them.
+/// Creates the production environment from `settings`: opens the data directory and binds the Raft listener.
 ///
 /// # Errors
-/// [`StartupError::Io`] when the folder is in use or the address can not be listened on.
+/// [`StartupError::Io`] if the data directory is in use or the address cannot be bound.
 pub async fn real_seams(settings: &Settings, handshake: Arc<dyn Handshake>) -> Result<Seams, StartupError> {
     let address = settings.listen.raft.to_string();
     let transport = TcpTransport::bind_with(&address, handshake).await.map_err(|source| StartupError::Io {
@@ -23,11 +23,11 @@ pub async fn real_seams(settings: &Settings, handshake: Arc<dyn Handshake>) -> R
     real_seams_over(&settings.node.data_dir, Arc::new(transport), Arc::new(TokioSpawner::new()))
 }
 
-/// The same with a transport and a spawner made by the caller: who holds the spawner can end the
-/// node's tasks at once.
+/// Like [`real_seams`], with the caller's transport and spawner. The spawner lets the caller abort all of the node's
+/// tasks.
 ///
 /// # Errors
-/// [`StartupError::Io`] when the folder is in use.
+/// [`StartupError::Io`] if the data directory is in use.
 pub fn real_seams_over(
     data_dir: &Path,
     transport: Arc<dyn Transport>,

@@ -1,6 +1,6 @@
-//! An SP's orders of a span of time, newest first, whether they are in memory or not. Those that have left are found by the SP's
-//! own events, so the search costs what that SP has sold, not what the province has. An order that was declined before its SP
-//! heard of it has no event, and is found by its id alone once it has left.
+//! Lists an SP's orders in a time range, newest first, including cold orders. Cold orders are found through the SP's
+//! event stream, so the cost depends on that SP's volume, not the province's. An order that was declined before the SP
+//! was notified has no event, and once cold can only be found by id.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,79 +15,81 @@ use crate::accounting::journal::{self, JournalError};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-/// Orders that are read from disk for one answer, about.
+/// Approximate maximum of cold orders read for one response.
 const COLD_ORDERS: usize = 2_000;
-/// Events that are read at once.
-const PART: u64 = 1_024;
-/// An SP hears of an order this soon after it was taken, in ms: a confirmation and a payment have ended by then.
-const TOLD_WITHIN_MS: u64 = 600_000;
+/// Number of events read at a time.
+const CHUNK_EVENTS: u64 = 1_024;
+/// Maximum time from placing an order to its first SP event, in ms. Confirmation and payment have ended by then.
+const FIRST_EVENT_WITHIN_MS: u64 = 600_000;
 
-/// The newest part of an SP's orders.
+/// One page of an SP's orders.
 #[derive(Debug)]
 pub struct SpOrders {
     state: Box<State>,
     sp: SpId,
-    taken: Range<LogTime>,
-    /// There may be more, taken before this log time.
+    range: Range<LogTime>,
+    /// If set, there may be more orders placed before this log time.
     pub more_before: Option<LogTime>,
 }
 
 impl SpOrders {
-    /// Finds those that were `taken` in a span of log time.
+    /// Finds the newest orders placed within `range`.
     ///
     /// # Errors
     /// [`RequestError::Unavailable`] without a leader, or while this node's journal is being refilled.
-    pub async fn find(context: &Context, sp: SpId, taken: Range<LogTime>) -> Result<Self, RequestError> {
+    pub async fn find(context: &Context, sp: SpId, range: Range<LogTime>) -> Result<Self, RequestError> {
         let state = context.replica.read_linearizable(|state| Box::new(state.clone())).await?;
-        let Some(cold_until) = state.cold_until().filter(|until| *until >= taken.start) else {
-            return Ok(Self { state, sp, taken, more_before: None });
+        let Some(cold_until) = state.cold_until().filter(|until| *until >= range.start) else {
+            return Ok(Self { state, sp, range, more_before: None });
         };
-        let (cold, last) = (taken.start..taken.end.min(cold_until.plus_ms(1)), state.last_sp_event(sp));
-        let (ids, more_before) = journal::read(context, move |history| newest_told(history, sp, last, &cold)).await?;
+        let (cold, last) = (range.start..range.end.min(cold_until.plus_ms(1)), state.last_sp_event(sp));
+        let (ids, more_before) =
+            journal::read(context, move |history| newest_order_ids(history, sp, last, &cold)).await?;
         let state = context.replica.with_cold_rows(&state, ids.into_iter().map(Into::into).collect()).await?;
-        Ok(Self { state, sp, taken: more_before.unwrap_or(taken.start)..taken.end, more_before })
+        Ok(Self { state, sp, range: more_before.unwrap_or(range.start)..range.end, more_before })
     }
 
-    /// The state that has them.
+    /// Returns a state that contains the orders.
     #[must_use]
     pub fn state(&self) -> &State {
         &self.state
     }
 
-    /// The orders, newest first.
+    /// Returns the orders, newest first.
     pub fn orders(&self) -> impl Iterator<Item = &Order> {
         let within =
-            self.state.orders_since(self.taken.start).take_while(|order| order.id.issued_at() < self.taken.end);
+            self.state.orders_since(self.range.start).take_while(|order| order.id.issued_at() < self.range.end);
         within.filter(|order| order.sp == self.sp).collect::<Vec<_>>().into_iter().rev()
     }
 }
 
-/// Ids of the newest orders `taken` that events up to number `last` name; with a time when they are all from then on, and not all.
-fn newest_told(
+/// Returns the ids of the newest orders in `range` that have an event numbered up to `last`. If the result is
+/// truncated, also returns the time from which it is complete.
+fn newest_order_ids(
     history: &History,
     sp: SpId,
     last: u64,
-    taken: &Range<LogTime>,
+    range: &Range<LogTime>,
 ) -> Result<(BTreeSet<OrderId>, Option<LogTime>), JournalError> {
-    let first = journal::first_number_from(history, sp.bits(), last, taken.start)?;
-    let mut end = journal::first_number_from(history, sp.bits(), last, taken.end.plus_ms(TOLD_WITHIN_MS))?;
+    let first = journal::first_number_from(history, sp.bits(), last, range.start)?;
+    let mut end = journal::first_number_from(history, sp.bits(), last, range.end.plus_ms(FIRST_EVENT_WITHIN_MS))?;
     let mut ids = BTreeSet::new();
     while end > first {
-        let (begin, mut earliest) = (end.saturating_sub(PART).max(first), LogTime(u64::MAX));
+        let (begin, mut earliest) = (end.saturating_sub(CHUNK_EVENTS).max(first), LogTime(u64::MAX));
         journal::each_record(history, sp.bits(), begin..=end - 1, |record| {
             earliest = earliest.min(record.at);
             if let JournalBody::SpTold { event: SpEvent::Order { order, .. }, .. } = record.body
-                && taken.contains(&order.issued_at())
+                && range.contains(&order.issued_at())
             {
                 ids.insert(order);
             }
         })?;
         end = begin;
-        // No order has an event before it was taken.
-        let whole_from = earliest.plus_ms(1);
-        if end > first && ids.iter().rev().nth(COLD_ORDERS).is_some_and(|id| id.issued_at() >= whole_from) {
-            ids.retain(|id| id.issued_at() >= whole_from);
-            return Ok((ids, Some(whole_from)));
+        // No order has an event before it was placed.
+        let complete_from = earliest.plus_ms(1);
+        if end > first && ids.iter().rev().nth(COLD_ORDERS).is_some_and(|id| id.issued_at() >= complete_from) {
+            ids.retain(|id| id.issued_at() >= complete_from);
+            return Ok((ids, Some(complete_from)));
         }
     }
     Ok((ids, None))

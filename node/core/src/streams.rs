@@ -1,4 +1,4 @@
-//! Reading the journal's numbered streams: events of an SP, lines and checkpoints of the audit log.
+//! Reads the journal's numbered streams: an SP's events, and the audit log's records and checkpoints.
 
 use std::time::Duration;
 
@@ -8,14 +8,14 @@ use mpss_domain::JournalRecord;
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-/// Time to wait for events that are decided but not in this node's history yet.
-const HISTORY_WAIT: Duration = Duration::from_secs(3);
+/// Timeout for events that are committed but not yet in this node's journal.
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Records behind `after`, up to `last` or `limit` of them. They reach this node's history a moment after they are decided:
-/// that moment is waited for. Once it has become long, those that are there are the answer.
+/// Returns at most `limit` records after number `after`. Waits briefly for the records up to `last` to reach this
+/// node's journal, and on timeout returns those that have.
 ///
 /// # Errors
-/// [`RequestError::Unavailable`] while the history has none of them.
+/// [`RequestError::Unavailable`] if the journal has none of them or cannot be read.
 pub async fn read(
     context: &Context,
     stream: u64,
@@ -24,11 +24,11 @@ pub async fn read(
     last: u64,
 ) -> Result<Vec<JournalRecord>, RequestError> {
     let history = context.replica.history();
-    let mut fed = history.watch();
-    let mut over = context.seams.clock.sleep(HISTORY_WAIT);
+    let mut growth = history.watch();
+    let mut timeout = context.seams.clock.sleep(JOURNAL_TIMEOUT);
     let expected = usize::try_from(last.saturating_sub(after)).map_or(limit, |behind| behind.min(limit));
     loop {
-        fed.borrow_and_update();
+        growth.borrow_and_update();
         let found = match history.stream(stream, after, limit) {
             Ok(records) if records.len() >= expected => return Ok(records),
             Ok(records) => records,
@@ -38,11 +38,11 @@ pub async fn read(
                 return Err(RequestError::Unavailable("the history cannot be read here".to_owned()));
             }
         };
-        let later = || RequestError::Unavailable("this node's history is being rebuilt".to_owned());
+        let unavailable = || RequestError::Unavailable("this node's history is being rebuilt".to_owned());
         tokio::select! {
             biased;
-            changed = fed.changed() => changed.map_err(|_| later())?,
-            () = &mut over => return if found.is_empty() { Err(later()) } else { Ok(found) },
+            changed = growth.changed() => changed.map_err(|_| unavailable())?,
+            () = &mut timeout => return if found.is_empty() { Err(unavailable()) } else { Ok(found) },
         }
     }
 }

@@ -6,25 +6,24 @@ use mpss_domain::State;
 
 use crate::context::Context;
 
-/// Looks at this replica's state again and again, each time something was applied, until `look` finds
-/// something or `wait` is over.
+/// Runs `query` on this replica's state, and again after every change, until it returns `Some` or `timeout` elapses.
 pub async fn wait_for_state<R>(
     context: &Context,
-    wait: Duration,
-    look: impl Fn(&State) -> Option<R> + Send,
+    timeout: Duration,
+    query: impl Fn(&State) -> Option<R> + Send,
 ) -> Option<R> {
     let mut changes = context.replica.watch();
-    let over = context.seams.clock.sleep(wait);
-    tokio::pin!(over);
+    let expired = context.seams.clock.sleep(timeout);
+    tokio::pin!(expired);
     loop {
         changes.borrow_and_update();
-        if let Some(found) = context.replica.read(&look) {
+        if let Some(found) = context.replica.read(&query) {
             return Some(found);
         }
         tokio::select! {
             biased;
             changed = changes.changed() => changed.ok()?,
-            () = &mut over => return None,
+            () = &mut expired => return None,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Alarms (accounting 8.2): those that follow from the state, and this node's own.
+//! Accounting alarms (accounting 8.2): those derived from the replicated state, and those local to this node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,15 +8,15 @@ use mpss_domain::{LogTime, State};
 
 use crate::context::Context;
 
-/// Pause between two looks,
+/// Minimum interval between two polls.
 const PAUSE: Duration = Duration::from_secs(1);
-/// or this many times what a look took.
+/// The interval is also at least this multiple of the time that the last poll took.
 pub(super) const PAUSE_TIMES: u32 = 50;
 
-/// The alarms that hold now at this node, by cause. It walks the open rows.
+/// Returns the alarms that are active on this node, sorted by code. Scans all open rows.
 #[must_use]
 pub fn holding(context: &Context) -> Vec<Alarm> {
-    // A copy, so that `apply` does not wait for the walk.
+    // Scan a clone, so that `apply` is not blocked.
     let state = context.replica.read(State::clone);
     let mut all = context.desk.alarms();
     all.extend(state.alarms(state.now().max(wall(context)), context.settings.accounting.receipt_due_ms));
@@ -28,36 +28,37 @@ fn wall(context: &Context) -> LogTime {
     LogTime(context.seams.clock.wall_ms())
 }
 
-/// Says what this node's own alarms of `code` by `source` are about; with nothing, they are over.
+/// Replaces this node's alarms for `code` and `source` with one for each item of `about`. An empty `about` clears them.
 pub(super) fn hold(context: &Context, code: AlarmCode, source: &'static str, about: impl IntoIterator<Item = String>) {
     let about = about.into_iter().map(|about| format!("node {}, {source}: {about}", context.number));
     context.desk.hold(code, source, about, wall(context));
 }
 
-/// This node's share of the gauge of one cause. Added and taken back, never set: nodes may share a process.
-struct Share(metrics::Gauge, u32);
+/// This node's contribution to the gauge of one alarm code. Uses increments only, because nodes may share a process.
+struct GaugeShare(metrics::Gauge, u32);
 
-impl Share {
+impl GaugeShare {
     fn set(&mut self, count: u32) {
         self.0.increment(count);
         self.0.decrement(std::mem::replace(&mut self.1, count));
     }
 }
 
-impl Drop for Share {
+impl Drop for GaugeShare {
     fn drop(&mut self) {
         self.set(0);
     }
 }
 
-/// Keeps the metric, and writes a line to the log when an alarm begins.
+/// Updates the alarm metric and logs each new alarm.
 pub(super) async fn watch(context: Context) {
-    let share = |code: &AlarmCode| (*code, Share(metrics::gauge!("mpss_accounting_alarm", "code" => code.name()), 0));
+    let share =
+        |code: &AlarmCode| (*code, GaugeShare(metrics::gauge!("mpss_accounting_alarm", "code" => code.name()), 0));
     let mut shares: Vec<_> = AlarmCode::ALL.iter().map(share).collect();
     let (clock, mut known) = (&context.seams.clock, BTreeSet::new());
     loop {
-        let begun = clock.monotonic();
-        // The figure of a province's debt moves with every purchase; it is one alarm.
+        let started = clock.monotonic();
+        // A province's debt changes with every purchase, so the amount must not be part of the key.
         let key = |alarm: &Alarm| (alarm.code, (alarm.code != AlarmCode::ProvinceExposed).then(|| alarm.about.clone()));
         let alarms = holding(&context);
         for alarm in alarms.iter().filter(|alarm| !known.contains(&key(alarm))) {
@@ -70,6 +71,6 @@ pub(super) async fn watch(context: Context) {
                 share.set(count);
             }
         }
-        clock.sleep(PAUSE.max(clock.monotonic().saturating_sub(begun) * PAUSE_TIMES)).await;
+        clock.sleep(PAUSE.max(clock.monotonic().saturating_sub(started) * PAUSE_TIMES)).await;
     }
 }

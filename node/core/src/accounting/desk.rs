@@ -1,4 +1,4 @@
-//! What a node knows of accounting's work besides the state: how far its matching is, and its own alarms.
+//! Node-local accounting state that is not replicated: matching progress, local alarms and the last rendered CDR file.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,19 +10,19 @@ use parking_lot::Mutex;
 
 use super::cdr_files::RenderedFile;
 
-/// A step of matching.
+/// A phase of matching.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Phase {
-    /// Our lines are read from the journal.
+    /// Reading our clearing entries from the journal.
     Reading,
-    /// Their lines are held against ours.
+    /// Matching the counterparty's lines against our entries.
     Matching,
-    /// The result goes into the log, part by part.
+    /// Proposing the result to the log, in parts.
     Recording,
 }
 
 impl Phase {
-    /// Its word.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -33,47 +33,48 @@ impl Phase {
     }
 }
 
-/// How far a run is (accounting 3.4).
+/// Progress of a reconciliation run (accounting 3.4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// The step.
+    /// The current phase.
     pub phase: Phase,
-    /// Lines or parts that are done in this step.
+    /// Lines or parts completed in this phase.
     pub done: u64,
-    /// How many there are.
+    /// Total lines or parts in this phase.
     pub of: u64,
 }
 
-/// Shared by a node's workers and doors. Cheap to clone.
+/// Node-local accounting state, shared by workers and request handlers. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct Desk(Arc<Parts>);
+pub struct Desk(Arc<Inner>);
 
 #[derive(Debug, Default)]
-struct Parts {
-    /// Gone with the matching that holds it.
+struct Inner {
+    /// Expires when the matcher drops its handle.
     matching: Mutex<std::sync::Weak<Mutex<(RunId, Progress)>>>,
-    /// By who has raised them.
+    /// Keyed by code and by the source that raised them.
     alarms: Mutex<BTreeMap<(AlarmCode, &'static str), Vec<Alarm>>>,
-    /// The file rendered last: writer, leader and doors all want a new file at the same moment.
+    /// Cache of the last rendered file. The writer, the leader and request handlers all need a new file at the same
+    /// time.
     rendered: tokio::sync::Mutex<Option<RenderedFile>>,
 }
 
 impl Desk {
-    /// How far `run` is, while this node matches it.
+    /// Returns the progress of `run` if this node is matching it.
     #[must_use]
     pub fn progress_of(&self, run: RunId) -> Option<Progress> {
         let (matched, progress) = *self.0.matching.lock().upgrade()?.lock();
         (matched == run).then_some(progress)
     }
 
-    /// Shows the progress of `run` for as long as the result is held.
+    /// Publishes the progress of `run` until the returned handle is dropped.
     pub(super) fn begin(&self, run: RunId) -> Arc<Mutex<(RunId, Progress)>> {
         let meter = Arc::new(Mutex::new((run, Progress { phase: Phase::Reading, done: 0, of: 0 })));
         *self.0.matching.lock() = Arc::downgrade(&meter);
         meter
     }
 
-    /// Says what the alarms of `code` by `source` are about now; those that held before keep their time.
+    /// Replaces the alarms for `code` and `source`. Alarms that were already active keep their start time.
     pub(super) fn hold(
         &self,
         code: AlarmCode,

@@ -1,4 +1,4 @@
-//! Differences as the finance desk works on them: chosen, aged, and as a file to fill in (accounting 4.3).
+//! Reconciliation differences for finance staff: filtering, ageing and CSV export (accounting 4.3).
 
 use std::collections::BTreeMap;
 
@@ -10,34 +10,34 @@ use mpss_domain::{BusinessDay, Money, Msisdn, RunId, State};
 
 use super::sheet::{Download, EMPTY, Field, Sheet, fen, maybe, named, own, time};
 
-/// Names of the bands of ages, in days; by [`Difference::age_band`].
+/// Names of the age bands, in days, indexed by [`Difference::age_band`].
 pub const BANDS: [&str; 5] = ["0_to_1", "2_to_3", "4_to_7", "8_to_30", "over_30"];
 
-/// Rows that are written before other tasks have their turn.
-const PART: usize = 256;
+/// Number of rows written before yielding to other tasks.
+const CHUNK_ROWS: usize = 256;
 
 const COLUMNS: &str = "difference_id counterparty day run_id class status fen item_fen age_days order_id subscriber \
     ours_line ours_kind ours_our_id ours_their_id ours_time ours_amount_fen ours_fee_fen ours_status \
     theirs_line theirs_kind theirs_our_id theirs_their_id theirs_time theirs_amount_fen theirs_fee_fen theirs_status \
     possible_ways way note";
 
-/// Which differences are wanted; all that are kept when nothing is said.
+/// A filter on differences. The default matches all retained differences.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
-    /// Those that this run has spoken of.
+    /// Matches differences that this run reported.
     pub run: Option<RunId>,
-    /// Those of this class.
+    /// Matches differences of this class.
     pub class: Option<Class>,
-    /// Those in this status.
+    /// Matches differences with this status.
     pub status: Option<DifferenceStatus>,
-    /// Those with this counterparty.
+    /// Matches differences with this counterparty.
     pub counterparty: Option<Counterparty>,
-    /// Those of this day.
+    /// Matches differences of this day.
     pub day: Option<BusinessDay>,
 }
 
 impl Filter {
-    /// The differences, the oldest first.
+    /// Returns the matching differences, oldest first.
     #[must_use]
     pub fn select<'a>(&self, state: &'a State) -> Vec<&'a Difference> {
         let is_wanted = |row: &&Difference| {
@@ -58,13 +58,13 @@ impl Filter {
         }
     }
 
-    /// All of them as CSV, with the empty columns `way` and `note`.
+    /// Exports the matching differences as CSV, with empty `way` and `note` columns for staff to fill in.
     #[must_use]
     pub fn csv(&self, state: State) -> Download {
         let mut ids = self.select(&state).iter().map(|row| row.id).collect::<Vec<_>>().into_iter();
         let mut sheet = Sheet::new(COLUMNS);
         let parts = std::iter::from_fn(move || {
-            for row in ids.by_ref().take(PART).filter_map(|id| state.difference(id)) {
+            for row in ids.by_ref().take(CHUNK_ROWS).filter_map(|id| state.difference(id)) {
                 sheet.row(&fields(&state, row));
             }
             Some(sheet.take()).filter(|part| !part.is_empty())
@@ -73,7 +73,8 @@ impl Filter {
     }
 }
 
-/// The ways in which a difference can be decided now. `sp_bears` is also possible for any item when an SP is named.
+/// Returns the resolutions currently possible for a difference. `sp_bears` is also possible for any item if an SP is
+/// named.
 #[must_use]
 pub fn ways_of(state: &State, row: &Difference) -> Vec<Way> {
     let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::ToLookAt);
@@ -95,7 +96,7 @@ fn fields(state: &State, row: &Difference) -> Vec<Field> {
             ]
         })
     };
-    let ways: Vec<_> = ways_of(state, row).into_iter().map(Way::name).collect();
+    let resolutions: Vec<_> = ways_of(state, row).into_iter().map(Way::name).collect();
     let mut fields = vec![
         own(row.id),
         own(&row.counterparty),
@@ -111,22 +112,22 @@ fn fields(state: &State, row: &Difference) -> Vec<Field> {
     ];
     fields.extend(side(row.ours.as_deref()));
     fields.extend(side(row.theirs.as_deref()));
-    fields.extend([own(ways.join(" ")), EMPTY, EMPTY]);
+    fields.extend([own(resolutions.join(" ")), EMPTY, EMPTY]);
     fields
 }
 
-/// The items of one counterparty in one band of ages.
+/// The suspense items of one counterparty in one age band.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Aged {
-    /// Their number.
+    /// Number of items.
     pub items: u64,
-    /// Sum of those in debit, in fen; not negative.
+    /// Sum of the debit items, in fen; never negative.
     pub debit: Money,
-    /// Sum of those in credit, in fen.
+    /// Sum of the credit items, in fen.
     pub credit: Money,
 }
 
-/// The items of `suspense` by counterparty and place in [`BANDS`] (账龄).
+/// Returns the ageing (账龄) of `suspense` items, by counterparty and index into [`BANDS`].
 #[must_use]
 pub fn ageing(state: &State) -> BTreeMap<(Counterparty, usize), Aged> {
     let mut all = BTreeMap::<_, Aged>::new();

@@ -1,12 +1,12 @@
-//! The inbox (accounting 1.6, 3.4): counterparties' files and billing's receipts that are renamed into a folder.
+//! The inbox (accounting 1.6, 3.4): imports counterparty files and billing receipts that are moved into a directory.
 //!
 //! ```text
-//!  NAME ─▶ .taking.NAME ─┬─ taken ─────▶ removed
-//!                        ├─ refused ───▶ NAME.refused, and NAME.refused.why
-//!                        └─ not now ───▶ stays, and is tried again before anything newer
+//!  NAME ─▶ .taking.NAME ─┬─ imported ────────▶ removed
+//!                        ├─ refused ─────────▶ NAME.refused, and NAME.refused.why
+//!                        └─ transient error ─▶ kept, and retried before any newer file
 //! ```
 //!
-//! The first rename makes sure that what is removed is what was read. Taking is harmless when repeated.
+//! The first rename ensures that the file removed is the file that was read. Importing is idempotent.
 
 use std::io;
 use std::path::Path;
@@ -25,15 +25,15 @@ use crate::caller::{Caller, CallerRequest};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-const PAUSE: Duration = Duration::from_secs(1);
-/// Pause after a file could not be taken for now.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Delay after a transient failure.
 const RETRY: Duration = Duration::from_secs(3);
-const TAKING: &str = ".taking.";
-/// Endings of names that are left alone: ours, and those of files that are still being copied.
-const LEFT_ALONE: [&str; 5] = [".refused", ".why", ".tmp", ".part", ".filepart"];
+const CLAIMED_PREFIX: &str = ".taking.";
+/// Ignored suffixes: our own, and those of files that are still being copied.
+const IGNORED_SUFFIXES: [&str; 5] = [".refused", ".why", ".tmp", ".part", ".filepart"];
 const RECEIPT_MARK: &str = "H|MPSS-CDR-RECEIPT|";
 
-/// Counterparty, day and serial number in a name of the form `RECON-{counterparty}-{day}-{n}.csv`, where `_` stands for `:`.
+/// Parses counterparty, day and serial number from `RECON-{counterparty}-{day}-{n}.csv`, where `_` stands for `:`.
 #[must_use]
 pub fn parse_name(name: &str) -> Option<(Counterparty, BusinessDay, u64)> {
     let (rest, serial) = name.strip_prefix("RECON-")?.strip_suffix(".csv")?.rsplit_once('-')?;
@@ -47,27 +47,27 @@ pub(super) async fn take_on(context: Context) {
     loop {
         let round = round(&context).await;
         alarms::hold(&context, AlarmCode::DiskFailed, "inbox", round.as_ref().err().map(ToString::to_string));
-        context.seams.clock.sleep(if matches!(round, Ok(true)) { PAUSE } else { RETRY }).await;
+        context.seams.clock.sleep(if matches!(round, Ok(true)) { POLL_INTERVAL } else { RETRY }).await;
     }
 }
 
-/// Takes what is there; false when something has to wait.
+/// Imports all pending files. Returns `false` if one must be retried.
 async fn round(context: &Context) -> io::Result<bool> {
     let (disk, path) = (context.seams.disk.clone(), context.settings.accounting.inbox.clone());
-    let (folder, found) = on_disk(context, async move {
-        let folder = disk.folder_at(Path::new(&path)).await?;
-        waiting(&*folder).await.map(|found| (folder, found))
+    let (dir, found) = on_disk(context, async move {
+        let dir = disk.folder_at(Path::new(&path)).await?;
+        pending_files(&*dir).await.map(|found| (dir, found))
     })
     .await?;
     for (name, is_claimed) in found {
-        let claimed = format!("{TAKING}{name}");
+        let claimed = format!("{CLAIMED_PREFIX}{name}");
         if !is_claimed {
-            let (folder, from, to) = (folder.clone(), name.clone(), claimed.clone());
-            on_disk(context, async move { folder.rename(&from, &to).await }).await?;
+            let (dir, from, to) = (dir.clone(), name.clone(), claimed.clone());
+            on_disk(context, async move { dir.rename(&from, &to).await }).await?;
         }
-        let why = match Box::pin(take(context, &folder, &name, &claimed)).await {
+        let why = match Box::pin(import(context, &dir, &name, &claimed)).await {
             Ok(()) => None,
-            Err(error) if is_for_now(&error) => {
+            Err(error) if is_transient(&error) => {
                 tracing::info!(name, %error, "a file of the inbox waits");
                 return Ok(false);
             }
@@ -77,28 +77,28 @@ async fn round(context: &Context) -> io::Result<bool> {
             Some(why) => tracing::warn!(name, why = why.trim_end(), "a file of the inbox was refused"),
             None => tracing::info!(name, "a file of the inbox was taken"),
         }
-        let folder = folder.clone();
+        let dir = dir.clone();
         on_disk(context, async move {
-            let Some(why) = why else { return folder.remove(&claimed).await };
-            shelf::put(&*folder, &format!("{name}.refused.why"), why.as_bytes()).await?;
-            folder.rename(&claimed, &format!("{name}.refused")).await
+            let Some(why) = why else { return dir.remove(&claimed).await };
+            shelf::put(&*dir, &format!("{name}.refused.why"), why.as_bytes()).await?;
+            dir.rename(&claimed, &format!("{name}.refused")).await
         })
         .await?;
     }
     Ok(true)
 }
 
-/// Names to take, each with whether it is claimed already: those first, and then by day and serial number, so that a correction
-/// follows what it corrects.
-async fn waiting(folder: &dyn Disk) -> io::Result<Vec<(String, bool)>> {
+/// Lists the files to import, each with whether it is already claimed. Claimed files come first; then the order is by
+/// day and serial number, so that a correction follows the file that it corrects.
+async fn pending_files(dir: &dyn Disk) -> io::Result<Vec<(String, bool)>> {
     let mut found = Vec::new();
-    for name in folder.list().await? {
-        if let Some(claimed) = name.strip_prefix(TAKING) {
+    for name in dir.list().await? {
+        if let Some(claimed) = name.strip_prefix(CLAIMED_PREFIX) {
             found.push((claimed.to_owned(), true));
         } else if !name.starts_with('.')
-            && !LEFT_ALONE.iter().any(|ending| name.ends_with(ending))
-            && (name.starts_with("RECON-") && Path::new(&name).extension().is_some_and(|ending| ending == "csv")
-                || is_receipt(folder, &name).await)
+            && !IGNORED_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+            && (name.starts_with("RECON-") && Path::new(&name).extension().is_some_and(|suffix| suffix == "csv")
+                || is_receipt(dir, &name).await)
         {
             found.push((name, false));
         }
@@ -109,21 +109,20 @@ async fn waiting(folder: &dyn Disk) -> io::Result<Vec<(String, bool)>> {
     Ok(found)
 }
 
-/// A receipt is known by its first bytes, whatever billing calls it.
-async fn is_receipt(folder: &dyn Disk, name: &str) -> bool {
-    let Ok(file) = folder.open_existing(name).await else { return false };
+/// Recognizes a receipt by its first bytes, regardless of its file name.
+async fn is_receipt(dir: &dyn Disk, name: &str) -> bool {
+    let Ok(file) = dir.open_existing(name).await else { return false };
     let mut start = [0; RECEIPT_MARK.len() + "\u{feff}".len()];
     file.read_at(0, &mut start).await.is_ok()
         && start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start).starts_with(RECEIPT_MARK.as_bytes())
 }
 
-async fn take(context: &Context, folder: &Arc<dyn Disk>, name: &str, claimed: &str) -> Result<(), TakeError> {
+async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &str) -> Result<(), TakeError> {
     let request = CallerRequest::without_id(Caller::ANYBODY);
     let malformed = |code, what: &str| RequestError::Malformed { code, field: "file", what: what.to_owned() };
     if !name.starts_with("RECON-") {
-        let (folder, claimed) = (folder.clone(), claimed.to_owned());
-        let read =
-            on_disk(context, async move { shelf::read(&*folder, &claimed, RECEIPT_BYTES_MAX as u64).await }).await;
+        let (dir, claimed) = (dir.clone(), claimed.to_owned());
+        let read = on_disk(context, async move { shelf::read(&*dir, &claimed, RECEIPT_BYTES_MAX as u64).await }).await;
         let bytes = read.map_err(|error| RequestError::Unavailable(error.to_string()))?.unwrap_or_default();
         if bytes.len() > RECEIPT_BYTES_MAX {
             return Err(malformed("too_large", "it is too large for a receipt").into());
@@ -134,11 +133,11 @@ async fn take(context: &Context, folder: &Arc<dyn Disk>, name: &str, claimed: &s
         .ok_or_else(|| malformed("invalid_value", "its name is not RECON-COUNTERPARTY-YYYY-MM-DD-N.csv"))?;
     let awaited = Awaited::of(context, Offer { counterparty, day, layout: None, by: "inbox".to_owned() }).await?;
     let bytes_max = context.settings.accounting.file_bytes_max;
-    let paper = context.replica.papers().take_from(folder.clone(), claimed, bytes_max).await;
-    awaited.take(context, &request, paper.map_err(|error| not_stored(context, &error))?).await.map(drop)
+    let blob = context.replica.papers().take_from(dir.clone(), claimed, bytes_max).await;
+    awaited.take(context, &request, blob.map_err(|error| not_stored(context, &error))?).await.map(drop)
 }
 
-const fn is_for_now(error: &TakeError) -> bool {
+const fn is_transient(error: &TakeError) -> bool {
     match error {
         TakeError::Request(RequestError::Refused { refusal, .. }) => matches!(refusal, Refusal::NotYet),
         TakeError::At(..) | TakeError::Request(RequestError::Malformed { .. }) => false,
@@ -151,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_says_whose_file_it_is() {
+    fn file_name_yields_counterparty_day_and_serial() {
         let party = |name| parse_name(name).map(|(party, day, serial)| format!("{party} {day} {serial}"));
         assert_eq!(party("RECON-upp_accounts-2026-11-23-10.csv").as_deref(), Some("upp_accounts 2026-11-23 10"));
         assert_eq!(party("RECON-agent_a_b-c-2026-11-23-1.csv").as_deref(), Some("agent:a_b-c 2026-11-23 1"));

@@ -1,7 +1,7 @@
-//! Reads lines, charging records and the headers of CDR files from this replica's journal, in constant memory.
+//! Reads clearing entries, CDRs and CDR file headers from this replica's journal, in constant memory.
 //!
-//! The state says which numbers there are. A read gives all of them or fails: it is never short. The functions that take a
-//! [`History`] block, and are for long work; [`read`] runs them from async code and waits for what has not arrived yet.
+//! The state determines which record numbers exist. A read returns all requested records or fails. Functions that take
+//! a [`History`] block; [`read`] runs them from async code and waits for records that have not arrived yet.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -16,18 +16,18 @@ use mpss_domain::{BusinessDay, JournalRecord, LogTime, State};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-/// Records that are held at once.
-const PART: u64 = 1_024;
-/// Time to wait for records that are decided, and not in this replica's journal yet.
-const WAIT: Duration = Duration::from_secs(5);
+/// Number of records read at a time.
+const CHUNK_RECORDS: u64 = 1_024;
+/// Timeout for records that are committed but not yet in this replica's journal.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why records can not be read.
+/// An error reading journal records.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JournalError {
-    /// The record of this number has not arrived yet, or is in a gap that is being refilled.
+    /// The record with this number has not arrived yet, or is in a gap that is being refilled.
     #[error("this node's journal does not have record {0} yet")]
     NotYet(u64),
-    /// The store has failed.
+    /// The journal store failed.
     #[error("the journal cannot be read here: {0}")]
     Unreadable(String),
 }
@@ -38,43 +38,43 @@ impl From<JournalError> for RequestError {
     }
 }
 
-/// Runs `work` on a thread of its own, and again whenever the journal has grown while it lacks a record.
+/// Runs `work` on a separate thread. If a record is missing, runs it again each time the journal grows.
 ///
 /// # Errors
-/// [`RequestError::Unavailable`] when the record does not come within seconds, or the journal can not be read.
+/// [`RequestError::Unavailable`] if the record does not arrive within 5 s or the journal cannot be read.
 pub async fn read<R: Send + 'static>(
     context: &Context,
     work: impl Fn(&History) -> Result<R, JournalError> + Clone + Send + 'static,
 ) -> Result<R, RequestError> {
-    let mut fed = context.replica.history().watch();
-    let mut over = context.seams.clock.sleep(WAIT);
+    let mut growth = context.replica.history().watch();
+    let mut timeout = context.seams.clock.sleep(WAIT_TIMEOUT);
     loop {
-        fed.borrow_and_update();
+        growth.borrow_and_update();
         let (history, work) = (context.replica.history().clone(), work.clone());
-        let lacking = match context.on_thread("journal", move || work(&history)).await? {
-            Err(lacking @ JournalError::NotYet(_)) => lacking,
+        let missing = match context.on_thread("journal", move || work(&history)).await? {
+            Err(missing @ JournalError::NotYet(_)) => missing,
             found => return Ok(found?),
         };
         tokio::select! {
             biased;
-            () = &mut over => return Err(lacking.into()),
-            changed = fed.changed() => changed.map_err(|_| lacking)?,
+            () = &mut timeout => return Err(missing.into()),
+            changed = growth.changed() => changed.map_err(|_| missing)?,
         }
     }
 }
 
-/// Waits until this replica's journal has record `number` of `stream`, so that long work finds it; 0 is always there.
+/// Waits until this replica's journal has record `number` of `stream`. Does not wait if `number` is 0.
 ///
 /// # Errors
-/// As [`read`].
+/// Same as [`read`].
 pub async fn wait_for(context: &Context, stream: u64, number: u64) -> Result<(), RequestError> {
     read(context, move |history| each_record(history, stream, number.max(1)..=number, drop)).await
 }
 
-/// Hands over the records of `stream` with these numbers, ascending. Blocks.
+/// Calls `each` for the records of `stream` in `numbers`, in ascending order. Blocks.
 ///
 /// # Errors
-/// See [`JournalError`]; some may have been handed over by then.
+/// [`JournalError`] if a record is missing or unreadable. `each` may already have been called for earlier records.
 pub fn each_record(
     history: &History,
     stream: u64,
@@ -83,7 +83,7 @@ pub fn each_record(
 ) -> Result<(), JournalError> {
     let (mut next, last) = numbers.into_inner();
     while next <= last {
-        let wanted = PART.min(last - next + 1);
+        let wanted = CHUNK_RECORDS.min(last - next + 1);
         let part = history.stream_part(stream, next, wanted as usize);
         let records = part.map_err(|error| JournalError::Unreadable(error.to_string()))?.records;
         if (records.len() as u64) < wanted {
@@ -95,10 +95,10 @@ pub fn each_record(
     Ok(())
 }
 
-/// Hands over a counterparty's lines with these numbers, each with its log time. Blocks.
+/// Calls `each` with the log time and contents of a counterparty's clearing entries in `numbers`. Blocks.
 ///
 /// # Errors
-/// As [`each_record`].
+/// Same as [`each_record`].
 pub fn each_line(
     history: &History,
     counterparty: &Counterparty,
@@ -112,10 +112,10 @@ pub fn each_line(
     })
 }
 
-/// Hands over the charging records with these numbers, each with its log time. Blocks.
+/// Calls `each` with the log time and contents of the CDRs in `numbers`. Blocks.
 ///
 /// # Errors
-/// As [`each_record`].
+/// Same as [`each_record`].
 pub fn each_cdr(
     history: &History,
     numbers: RangeInclusive<u64>,
@@ -128,10 +128,10 @@ pub fn each_cdr(
     })
 }
 
-/// The header of a closed CDR file, however old. Blocks.
+/// Returns the header of a closed CDR file, regardless of its age. Blocks.
 ///
 /// # Errors
-/// As [`each_record`].
+/// Same as [`each_record`].
 pub fn cdr_file(history: &History, number: u64) -> Result<CdrFile, JournalError> {
     let mut found = None;
     each_record(history, CDR_FILES, number..=number, |record| {
@@ -142,11 +142,11 @@ pub fn cdr_file(history: &History, number: u64) -> Result<CdrFile, JournalError>
     found.ok_or(JournalError::NotYet(number))
 }
 
-/// The numbers, of 1 to `last`, of the records of `stream` that were written on `days`; empty without any. A stream is in
-/// the order of log time, so this takes a few dozen reads. Blocks.
+/// Returns the range, within `1..=last`, of the records of `stream` written on `days`. The range may be empty. Uses
+/// binary search, because a stream is ordered by log time. Blocks.
 ///
 /// # Errors
-/// As [`each_record`].
+/// Same as [`each_record`].
 pub fn numbers_of_days(
     history: &History,
     stream: u64,
@@ -157,10 +157,10 @@ pub fn numbers_of_days(
     Ok(first_from(days.start().start())?..=first_from(days.end().next().start())? - 1)
 }
 
-/// The number of the first record of `stream` from `time` on; `last + 1` when none up to `last` is. Blocks.
+/// Returns the number of the first record of `stream` at or after `time`, or `last + 1` if there is none. Blocks.
 ///
 /// # Errors
-/// As [`each_record`].
+/// Same as [`each_record`].
 pub fn first_number_from(history: &History, stream: u64, last: u64, time: LogTime) -> Result<u64, JournalError> {
     let (mut low, mut high) = (1, last + 1);
     while low < high {
@@ -172,13 +172,13 @@ pub fn first_number_from(history: &History, stream: u64, last: u64, time: LogTim
     Ok(low)
 }
 
-/// Number of a counterparty's last line; 0 without any.
+/// Returns the number of a counterparty's last clearing entry, or 0 if it has none.
 #[must_use]
 pub fn last_line(state: &State, counterparty: &Counterparty) -> u64 {
     state.party(counterparty).map_or(0, |party| party.last_line)
 }
 
-/// A counterparty's lines, read part by part from async code.
+/// An async reader that returns a counterparty's clearing entries in chunks.
 pub struct Lines {
     pub(super) context: Context,
     counterparty: Counterparty,
@@ -187,16 +187,16 @@ pub struct Lines {
 }
 
 impl Lines {
-    /// The lines with these numbers.
+    /// Creates a reader for the entries in `numbers`.
     #[must_use]
     pub fn numbered(context: &Context, counterparty: &Counterparty, numbers: RangeInclusive<u64>) -> Self {
         Self { context: context.clone(), counterparty: counterparty.clone(), numbers, days: None }
     }
 
-    /// The lines whose `day` is one of `days`, as far as this replica's state knows them now.
+    /// Creates a reader for the entries whose `day` is in `days`, as of this replica's current state.
     ///
     /// # Errors
-    /// As [`read`].
+    /// Same as [`read`].
     pub async fn of_days(
         context: &Context,
         counterparty: &Counterparty,
@@ -206,7 +206,8 @@ impl Lines {
         let mut written_on = days.clone();
         let mut earliest = u64::MAX;
         if let Counterparty::Province(peer) = *counterparty {
-            // The asked province names the day: its clock may be ahead, and its answer may come any time later.
+            // The responding province assigns the day. Its clock may be ahead, and its response may arrive arbitrarily
+            // late.
             context.replica.read(|state| {
                 written_on = BusinessDay(days.start().0.saturating_sub(1))..=state.open_day();
                 let known =
@@ -221,16 +222,16 @@ impl Lines {
         })
     }
 
-    /// The next thousand, ascending, each with its log time; `None` behind the last. A part may be empty.
+    /// Returns the next chunk of up to 1,024 entries with their log times, or `None` at the end. A chunk may be empty.
     ///
     /// # Errors
-    /// As [`read`].
+    /// Same as [`read`].
     pub async fn next_part(&mut self) -> Result<Option<Vec<(LogTime, ClearingLine)>>, RequestError> {
         if self.numbers.is_empty() {
             return Ok(None);
         }
         let (first, end) = (*self.numbers.start(), *self.numbers.end());
-        let (last, counterparty) = (end.min(first + PART - 1), self.counterparty.clone());
+        let (last, counterparty) = (end.min(first + CHUNK_RECORDS - 1), self.counterparty.clone());
         let mut lines = read(&self.context, move |history| {
             let mut lines = Vec::new();
             each_line(history, &counterparty, first..=last, |at, line| lines.push((at, line))).map(|()| lines)

@@ -1,7 +1,7 @@
-//! The leader's matcher (accounting 3.5): one run at a time, as long work.
+//! The leader's reconciliation matcher (accounting 3.5). Matches one run at a time on a low-priority thread.
 //!
-//! It keeps nothing: a run stays to be matched until the last part of its result is in the log, so the next leader begins it
-//! again and gets the same result.
+//! The matcher is stateless. A run remains pending until the last part of its result is in the log, so a new leader
+//! repeats it and gets the same result.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -29,27 +29,27 @@ use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
 use crate::request_error::accepted;
 
-/// Pauses of a run that fails; others are matched meanwhile.
+/// Backoff for a run that fails. Other runs are matched in the meantime.
 const BACKOFF: Backoff = Backoff { min: RETRY, max: Duration::from_secs(60) };
 
-/// Lines between two steps of the progress.
-const SHOWN_EVERY: u64 = 64;
+/// Number of lines between two progress updates.
+const PROGRESS_INTERVAL: u64 = 64;
 
-/// A pass of a run that has failed.
-struct Failed {
+/// Retry state of a failed pass of a run.
+struct Failure {
     pass: u32,
     times: u32,
-    again_at: Duration,
+    retry_at: Duration,
 }
 
 pub(super) async fn match_on(context: Context, term: LeadershipTerm) {
     let (clock, mut changes) = (&context.seams.clock, Changes::of(&context));
-    let (random, mut failed) = (context.seams.random.fork("matcher"), BTreeMap::<RunId, Failed>::new());
+    let (random, mut failed) = (context.seams.random.fork("matcher"), BTreeMap::<RunId, Failure>::new());
     let mut last = None;
     loop {
         let now = clock.monotonic();
         let is_due =
-            |run: &&Run| failed.get(&run.id).is_none_or(|known| known.pass != run.pass || known.again_at <= now);
+            |run: &&Run| failed.get(&run.id).is_none_or(|known| known.pass != run.pass || known.retry_at <= now);
         let next = context.replica.read(|state| {
             let others = || state.runs().filter(|run| state.is_to_match(run)).filter(is_due).min_by_key(|run| run.day);
             state.next_to_match().map(|first| Some(first).filter(is_due).or_else(others).map(|run| (run.id, run.pass)))
@@ -61,7 +61,7 @@ pub(super) async fn match_on(context: Context, term: LeadershipTerm) {
             }
             Some(None) => clock.sleep(RETRY).await,
             Some(Some((run, pass))) => {
-                // A call that ends has the same pass matched again: that must never become a busy loop.
+                // A call that completes causes the same pass to be matched again. This must not become a busy loop.
                 if last.replace((run, pass)) == last {
                     changes.next_within(RETRY).await;
                 }
@@ -72,26 +72,26 @@ pub(super) async fn match_on(context: Context, term: LeadershipTerm) {
                 let times = failed.get(&run).map_or(1, |known| known.times + 1);
                 tracing::warn!(%run, %error, times, "a run was not matched, and is tried again");
                 failed
-                    .insert(run, Failed { pass, times, again_at: clock.monotonic() + BACKOFF.pause(times, &*random) });
+                    .insert(run, Failure { pass, times, retry_at: clock.monotonic() + BACKOFF.pause(times, &*random) });
             }
         }
     }
 }
 
 async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Result<(), ActorProcessingErr> {
-    // With everything that an earlier leader has recorded of it.
+    // Linearizable, to include everything that an earlier leader recorded for the run.
     let state = context.replica.read_linearizable(State::clone).await?;
     let Some(run) = state.run(id).filter(|run| state.is_to_match(run)).cloned() else { return Ok(()) };
     let meter = context.desk.begin(id);
-    let paper = context.replica.papers().open(run.file().ok_or("it has no file")?.sha256).await?;
+    let blob = context.replica.papers().open(run.file().ok_or("it has no file")?.sha256).await?;
     journal::wait_for(context, run.counterparty.key().0, journal::last_line(&state, &run.counterparty)).await?;
 
     let index = state.index();
-    // Cold rows that their lines name are looked for in it.
+    // Cold rows that the counterparty's lines refer to are looked up in the journal, so it must be up to date.
     journal::read(context, move |history| (history.cursor() >= index).then_some(()).ok_or(JournalError::NotYet(index)))
         .await?;
-    let (history, shown) = (context.replica.history().clone(), Meter(Arc::downgrade(&meter)));
-    let work = context.seams.spawner.long_work("matching", move || result_of(&state, &run, &history, paper, &shown));
+    let (history, reporter) = (context.replica.history().clone(), Meter(Arc::downgrade(&meter)));
+    let work = context.seams.spawner.long_work("matching", move || result_of(&state, &run, &history, blob, &reporter));
     let parts = work.await.ok_or("matching has ended early")??;
     let of = parts.len() as u64;
     for (done, part) in (0..).zip(parts) {
@@ -102,16 +102,16 @@ async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Resul
     Ok(())
 }
 
-/// Where long work shows its progress, for as long as somebody waits for it.
+/// A handle through which the matching thread reports progress and detects cancellation.
 struct Meter(Weak<Mutex<(RunId, Progress)>>);
 
 impl Meter {
-    fn check_wanted(&self) -> io::Result<()> {
+    fn check_not_cancelled(&self) -> io::Result<()> {
         if self.0.strong_count() == 0 { Err(io::Error::other("nobody waits for it")) } else { Ok(()) }
     }
 
-    fn show(&self, phase: Phase, done: u64, of: u64) {
-        if done.is_multiple_of(SHOWN_EVERY)
+    fn report(&self, phase: Phase, done: u64, of: u64) {
+        if done.is_multiple_of(PROGRESS_INTERVAL)
             && let Some(meter) = self.0.upgrade()
         {
             meter.lock().1 = Progress { phase, done, of };
@@ -119,28 +119,28 @@ impl Meter {
     }
 }
 
-/// A paper that can not be read on once the leader's term is over.
-struct WhileWanted<'a>(PaperReader, &'a Meter);
+/// A blob reader that fails once the leader's term has ended.
+struct CancellableReader<'a>(PaperReader, &'a Meter);
 
-impl Read for WhileWanted<'_> {
+impl Read for CancellableReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.1.check_wanted()?;
+        self.1.check_not_cancelled()?;
         self.0.read(buffer)
     }
 }
 
-impl Seek for WhileWanted<'_> {
+impl Seek for CancellableReader<'_> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         self.0.seek(to)
     }
 }
 
-/// Our side from the journal, then their file past it. Blocks.
+/// Loads our entries from the journal, then streams the counterparty's file against them. Blocks.
 fn result_of(
     state: &State,
     run: &Run,
     history: &History,
-    paper: PaperReader,
+    blob: PaperReader,
     meter: &Meter,
 ) -> Result<Vec<RecordMatch>, ActorProcessingErr> {
     let (mut matcher, party) = (Matcher::new(state, run), &run.counterparty);
@@ -154,7 +154,7 @@ fn result_of(
         journal::each_line(history, party, *first..=*last, |at, line| {
             matcher.our_line(at, &line);
             done += 1;
-            meter.show(Phase::Reading, done, of);
+            meter.report(Phase::Reading, done, of);
         })?;
     }
 
@@ -163,8 +163,8 @@ fn result_of(
         take::layout_of(state, file.layout, file.layout_version).ok_or("its layout is not known to this program")?;
     let expected = Expected { counterparty: &party.to_string(), day: run.day, last_closing_fen: None };
     let mut done = 0;
-    // The widest bounds: the node that took the file may have other settings.
-    mpss_formats::read(&layout, WhileWanted(paper, meter), &expected, Bounds::default(), |line| {
+    // Use the widest limits: the node that imported the file may have different settings.
+    mpss_formats::read(&layout, CancellableReader(blob, meter), &expected, Bounds::default(), |line| {
         let unreadable = line.unreadable.map(|fault| format!("{}: {}", fault.column, fault.reason));
         matcher.their_line(&TheirLine {
             number: line.number,
@@ -180,13 +180,13 @@ fn result_of(
             unreadable: unreadable.as_deref(),
         });
         done += 1;
-        meter.show(Phase::Matching, done, file.lines);
+        meter.report(Phase::Matching, done, file.lines);
     })?;
-    // The file of a wrong day names a hundred thousand of them.
+    // A file for the wrong day can refer to 100,000 cold rows, so check for cancellation after each.
     let mut with_cold_rows = state.clone();
-    for stranger in matcher.strangers() {
-        meter.check_wanted()?;
-        with_cold_rows = with_cold_rows.with_cold_rows(&[stranger], history)?;
+    for unknown_id in matcher.strangers() {
+        meter.check_not_cancelled()?;
+        with_cold_rows = with_cold_rows.with_cold_rows(&[unknown_id], history)?;
     }
     Ok(matcher.seeing(&with_cold_rows).finish())
 }

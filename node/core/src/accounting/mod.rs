@@ -1,5 +1,5 @@
-//! The work of accounting around the log. What moves money is decided in `apply`; here files are written and read, and the
-//! results of long work are proposed.
+//! Accounting workers and file I/O. All money movements are decided in `apply`; this module reads and writes files and
+//! proposes the results of long-running jobs.
 //!
 //! ```text
 //!  every replica   cdr_files/folder   inbox ─▶ take   papers   alarms
@@ -27,7 +27,7 @@ pub mod statements;
 pub mod take;
 pub(crate) mod worker;
 
-/// Workers that run on every replica.
+/// Returns the workers that run on every replica.
 pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
     let mut all = vec![worker("paper keeper", context, papers::keep), worker("alarm watch", context, alarms::watch)];
     if !context.province.is_national() {
@@ -39,7 +39,7 @@ pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
     all
 }
 
-/// Workers that run on the leader only.
+/// Returns the workers that run only on the leader.
 pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Child> {
     let [matching, recording, pushing, closing] = [term.clone(), term.clone(), term.clone(), term.clone()];
     let mut all = vec![

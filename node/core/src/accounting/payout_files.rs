@@ -1,5 +1,5 @@
-//! Instructions to the bank (出款指令, accounting 5.6). This is the one place where numbers of payout accounts are opened.
-//! No file is kept: it is rendered from rows and log times, so every node gives the same bytes.
+//! Payout instruction files for the bank (出款指令, accounting 5.6). Only this module decrypts payout account numbers.
+//! Files are not stored: they are rendered from rows and log times, so every node produces the same bytes.
 
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat};
 use mpss_domain::command::RecordPayoutFile;
@@ -11,19 +11,19 @@ use crate::caller::{Caller, CallerRequest};
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 
-/// The bytes of an instruction, once their SHA-256 stands in the log. The caller has checked `payout.release`.
+/// Renders a payout file, and returns it once its SHA-256 is in the log. The caller must have checked `payout.release`.
 ///
 /// # Errors
-/// [`Refusal::SettlementNotFound`]; [`RequestError::Unavailable`] when this node can not open a number, and when it renders
-/// other bytes than were handed out before.
+/// [`Refusal::SettlementNotFound`]; [`RequestError::Unavailable`] if this node cannot decrypt an account number, or if
+/// the bytes differ from those served before.
 pub async fn render(context: &Context, state: &State, id: PayoutFileId) -> Result<Vec<u8>, RequestError> {
     let file = state.payout_file(id).ok_or(RequestError::refused(Refusal::SettlementNotFound))?;
-    let bytes = written(context, state, file)?;
+    let bytes = encode(context, state, file)?;
     let sha256: [u8; 32] = Sha256::digest(&bytes).into();
     if file.sha256 == Some(sha256) {
         return Ok(bytes);
     }
-    // The node vouches for the digest, not whoever downloads the file.
+    // The digest is proposed by the node itself, not on behalf of the caller.
     let record = Verb::RecordPayoutFile(RecordPayoutFile { file: id, sha256 });
     let reply = context.propose(&CallerRequest::without_id(Caller::ANYBODY), record).await;
     let reply = accepted(reply.map_err(|error| RequestError::Unavailable(error.to_string()))?)?;
@@ -33,13 +33,13 @@ pub async fn render(context: &Context, state: &State, id: PayoutFileId) -> Resul
     Ok(bytes)
 }
 
-fn written(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>, RequestError> {
-    let gone = || RequestError::refused(Refusal::SettlementNotFound);
-    let mut opened = Vec::new();
+fn encode(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>, RequestError> {
+    let not_found = || RequestError::refused(Refusal::SettlementNotFound);
+    let mut decrypted = Vec::new();
     for reference in &file.payouts {
-        let payout = state.payout(*reference).ok_or_else(gone)?;
-        let row = state.settlement(payout.settlement).ok_or_else(gone)?;
-        let (holder, account) = state.payout_account(&row.counterparty, payout.account).ok_or_else(gone)?;
+        let payout = state.payout(*reference).ok_or_else(not_found)?;
+        let row = state.settlement(payout.settlement).ok_or_else(not_found)?;
+        let (holder, account) = state.payout_account(&row.counterparty, payout.account).ok_or_else(not_found)?;
         let number = context.pins.as_ref().and_then(|safe| safe.open_bank_account(holder, &account.number).ok());
         let number = number.ok_or_else(|| {
             RequestError::Unavailable(format!(
@@ -48,9 +48,9 @@ fn written(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8
             ))
         })?;
         let note = format!("{} {} {}", row.id, row.from_day, row.upto_day);
-        opened.push((holder, &account.bank, number, payout.amount, format!("{reference:016}"), note));
+        decrypted.push((holder, &account.bank, number, payout.amount, format!("{reference:016}"), note));
     }
-    let payouts = opened.iter().map(|(name, bank, number, amount, reference, note)| Payout {
+    let payouts = decrypted.iter().map(|(name, bank, number, amount, reference, note)| Payout {
         to: Account { name, bank, number },
         amount_fen: amount.as_fen().unsigned_abs(),
         reference,

@@ -1,4 +1,4 @@
-//! CSV for people and their spreadsheets (accounting 3.2), written part by part.
+//! Incremental CSV writer for files that are opened in spreadsheets (accounting 3.2).
 
 use bytes::Bytes;
 use futures::stream::BoxStream;
@@ -8,15 +8,15 @@ use mpss_formats::csv::{Cell, Writer};
 
 use crate::request_error::RequestError;
 
-/// A file that is made while it is read. It ends with an error rather than short.
+/// A file that is generated while it is streamed. A failure yields an error, never a silently truncated file.
 pub type Download = BoxStream<'static, Result<Bytes, RequestError>>;
 
-/// One value of a row.
+/// One field of a row.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Field {
-    /// A word, an id or a number of ours.
+    /// A keyword, id or number that this system generated.
     Own(String),
-    /// What others have named: a spreadsheet must neither run it nor take it for a number.
+    /// An untrusted string, escaped so that a spreadsheet treats it as neither a formula nor a number.
     Named(String),
 }
 
@@ -42,7 +42,7 @@ pub(super) fn time(at: LogTime) -> Field {
     own(china_time(at))
 }
 
-/// A file under way.
+/// A CSV file being written.
 pub(super) struct Sheet(Writer);
 
 impl Sheet {
@@ -59,7 +59,7 @@ impl Sheet {
         self.0.row(&cells.collect::<Vec<_>>());
     }
 
-    /// What was written since the last time.
+    /// Returns the bytes written since the last call.
     pub(super) fn take(&mut self) -> Bytes {
         self.0.take().into()
     }

@@ -1,6 +1,7 @@
-//! Statements (结算单, accounting 5.5): every line of a settlement or of a day, and how they come to the payout.
+//! Statements (结算单, accounting 5.5): all clearing entries of a settlement or a day, and how they add up to the
+//! payout.
 //!
-//! The column `net_fen` of all rows above the last sums to that of the last.
+//! The `net_fen` of the last row is the sum of that column over all other rows.
 
 use std::ops::RangeInclusive;
 
@@ -24,45 +25,45 @@ const COLUMNS: &str =
 pub struct Statement {
     state: State,
     with: Counterparty,
-    /// Numbers of its lines.
+    /// Numbers of the statement's clearing entries.
     numbers: RangeInclusive<u64>,
     last_day: BusinessDay,
     settlement: Option<Settlement>,
-    /// The counterparty's other settlements by their last day, each with its first.
+    /// The counterparty's other settlements as `(last day, first day, id)`, ordered by last day.
     periods: Vec<(BusinessDay, BusinessDay, SettlementId)>,
 }
 
-/// A line with what a reader needs to know it by.
+/// A clearing entry with the details that identify it to a reader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatementRow {
-    /// The line.
+    /// The clearing entry.
     pub line: ClearingLine,
-    /// Its log time.
+    /// Log time of the entry.
     pub at: LogTime,
-    /// The order that it sells, reverses, refunds or shares.
+    /// The order that the entry sells, reverses, refunds or shares.
     pub order: Option<OrderId>,
-    /// That order's product.
+    /// The order's product.
     pub product: Option<ProductId>,
-    /// Its title when it was sold, or its newest once the order is no longer kept; may be empty.
+    /// The product's title at the time of sale, or its latest title if the order is no longer retained. May be empty.
     pub title: String,
-    /// Of what goes back: the other settlement that had the sale.
+    /// For a reversal or refund: the earlier settlement that contained the sale.
     pub earlier: Option<SettlementId>,
-    /// What it adds to the payout, in fen; `None` for a line of the prize pool, which is outside it.
+    /// Contribution to the payout, in fen. `None` for a prize pool entry, which is not part of the payout.
     pub net: Option<Money>,
 }
 
 impl Statement {
-    /// The statement of a settlement.
+    /// Returns the statement of a settlement.
     #[must_use]
     pub fn of_settlement(state: &State, row: &Settlement) -> Self {
         let (first, last) = row.sums.lines;
         Self::new(state, &row.counterparty, first.max(1)..=last, row.upto_day, Some(row))
     }
 
-    /// The statement of a day; of the open day as far as it has come.
+    /// Returns the statement of a day. For the open day it covers the entries so far.
     ///
     /// # Errors
-    /// As [`journal::read`].
+    /// Same as [`journal::read`].
     pub async fn of_day(
         context: &Context,
         state: &State,
@@ -98,16 +99,16 @@ impl Statement {
         }
     }
 
-    /// Number of its lines.
+    /// Returns the number of clearing entries.
     #[must_use]
     pub fn lines(&self) -> u64 {
         (self.numbers.end() + 1).saturating_sub(*self.numbers.start())
     }
 
-    /// At most `limit` of its lines, behind the first `skip`.
+    /// Returns at most `limit` rows, skipping the first `skip`.
     ///
     /// # Errors
-    /// As [`journal::read`].
+    /// Same as [`journal::read`].
     pub async fn rows(&self, context: &Context, skip: u64, limit: usize) -> Result<Vec<StatementRow>, RequestError> {
         let first = self.numbers.start().saturating_add(skip);
         let last = (first - 1).saturating_add(limit as u64).min(*self.numbers.end());
@@ -132,7 +133,7 @@ impl Statement {
         Ok(lines.into_iter().map(|(at, line)| self.row(state, at, line)).collect())
     }
 
-    /// The order of a line, when it has left memory and it alone can say under which title its product was sold.
+    /// Returns the entry's order if it may be cold and its product was renamed. Only the order has the title as sold.
     fn cold_and_renamed(&self, line: &ClearingLine) -> Option<Name> {
         let Detail::Order { order, product, .. } = line.detail else { return None };
         let product = self.state.product(product)?;
@@ -162,12 +163,12 @@ impl Statement {
         }
     }
 
-    /// What stands between the lines and the payout, each as it counts towards it, in fen: `their_fees`, `carried_in`,
-    /// `reserve`, `carried`. Those of nothing are left out; a day has none.
+    /// Returns the adjustments between the entries and the payout, in fen and signed by their effect on the payout:
+    /// `their_fees`, `carried_in`, `reserve`, `carried`. Zero amounts are omitted. A daily statement has none.
     #[must_use]
     pub fn closing(&self) -> Vec<(&'static str, Money)> {
         let Some(row) = &self.settlement else { return Vec::new() };
-        // An SP's fees stand in its lines; everybody else's are those of their files.
+        // An SP's fees are part of its entries. Other counterparties' fees come from their files.
         let their_fees = if matches!(self.with, Counterparty::Sp(_)) { Money::ZERO } else { row.sums.fees };
         let all = [
             ("their_fees", their_fees),
@@ -178,22 +179,22 @@ impl Statement {
         all.into_iter().filter(|(_, net)| *net != Money::ZERO).collect()
     }
 
-    /// As CSV. The last row, `total`, is the payout, negative when the counterparty pays; of a day, the net of its lines.
+    /// Exports as CSV. The last row, `total`, is the payout (negative if the counterparty pays), or a day's net amount.
     #[must_use]
     pub fn csv(self, context: &Context) -> Download {
         let lines = Lines::numbered(context, &self.with, self.numbers.clone());
-        let writing = Writing { statement: self, lines, sheet: Sheet::new(COLUMNS), rows: 0, net: Money::ZERO };
-        futures::stream::try_unfold(Some(writing), |writing| async move {
-            let Some(mut writing) = writing else { return Ok(None) };
-            let goes_on = writing.write_part().await?;
-            Ok(Some((writing.sheet.take(), goes_on.then_some(writing))))
+        let writer = StatementWriter { statement: self, lines, sheet: Sheet::new(COLUMNS), rows: 0, net: Money::ZERO };
+        futures::stream::try_unfold(Some(writer), |writer| async move {
+            let Some(mut writer) = writer else { return Ok(None) };
+            let has_more = writer.write_part().await?;
+            Ok(Some((writer.sheet.take(), has_more.then_some(writer))))
         })
         .boxed()
     }
 }
 
-/// A statement's file under way.
-struct Writing {
+/// A statement file being generated.
+struct StatementWriter {
     statement: Statement,
     lines: Lines,
     sheet: Sheet,
@@ -201,8 +202,8 @@ struct Writing {
     net: Money,
 }
 
-impl Writing {
-    /// False after the last part.
+impl StatementWriter {
+    /// Writes one chunk. Returns `false` after the last.
     async fn write_part(&mut self) -> Result<bool, RequestError> {
         let Some(part) = self.lines.next_part().await? else {
             for (kind, net) in self.statement.closing() {

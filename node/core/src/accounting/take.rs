@@ -1,7 +1,7 @@
-//! Taking a counterparty's file (accounting 3.4): whole, or not at all.
+//! Atomic import of a counterparty's reconciliation file (accounting 3.4).
 //!
 //! ```text
-//!  on this disk ─▶ read to its end ─▶ kept ─▶ on a majority's disks ─▶ TakeFile
+//!  written locally ─▶ fully parsed ─▶ stored ─▶ replicated to a majority ─▶ TakeFile
 //! ```
 
 use mpss_cluster::papers::{Finished, PaperError};
@@ -17,26 +17,26 @@ use crate::caller::CallerRequest;
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 
-/// What a file is said to be.
+/// The metadata that the sender declares for a file.
 #[derive(Debug, Clone)]
 pub struct Offer {
-    /// Whose it is.
+    /// The counterparty that the file belongs to.
     pub counterparty: Counterparty,
-    /// Its day.
+    /// The business day that the file covers.
     pub day: BusinessDay,
-    /// `None` for that of the agreement, else the canonical one.
+    /// The file's layout. `None` selects the agreement's layout, or else the canonical one.
     pub layout: Option<LayoutName>,
-    /// Who sends it; may be empty.
+    /// The sender's name. May be empty.
     pub by: String,
 }
 
-/// Why a file or a receipt was not taken.
+/// An error importing a file or a receipt.
 #[derive(Debug, thiserror::Error)]
 pub enum TakeError {
-    /// It is refused for what stands at this place.
+    /// Refused because of the content at this position.
     #[error("{}: {}", .0.code(), .1)]
     At(Refusal, Fault),
-    /// Anything else.
+    /// Any other error.
     #[error(transparent)]
     Request(#[from] RequestError),
 }
@@ -51,7 +51,8 @@ impl From<ReadError> for TakeError {
     }
 }
 
-/// What a failure to store a paper is to its sender. One of the disk raises the alarm, which the next file that is taken ends.
+/// Converts a blob store error for the caller. A disk error also raises an alarm, which the next successful import
+/// clears.
 pub fn not_stored(context: &Context, error: &PaperError) -> RequestError {
     match error {
         PaperError::TooLarge { .. } => {
@@ -65,15 +66,15 @@ pub fn not_stored(context: &Context, error: &PaperError) -> RequestError {
     RequestError::Unavailable(error.to_string())
 }
 
-/// A layout in this version; 0 is the one that comes with the program.
+/// Returns the given version of a layout. Version 0 is the built-in one.
 pub(super) fn layout_of(state: &State, name: LayoutName, version: u32) -> Option<Layout> {
     match version.checked_sub(1) {
-        Some(place) => Layout::parse(state.layout_versions(name).get(place as usize)?).ok(),
+        Some(index) => Layout::parse(state.layout_versions(name).get(index as usize)?).ok(),
         None => Layout::built_in(&name.to_string()),
     }
 }
 
-/// An offer with what the state says about it: all that can be refused before the file has come.
+/// An import that has passed all validation that is possible before the file is received.
 #[derive(Debug, Clone)]
 pub struct Awaited {
     offer: Offer,
@@ -84,14 +85,14 @@ pub struct Awaited {
 }
 
 impl Awaited {
-    /// Looks at an offer.
+    /// Validates `offer` against the state.
     ///
     /// # Errors
-    /// [`Refusal::NotYet`], [`Refusal::SpNotFound`], [`Refusal::FileNotThisOne`] for a counterparty that has no files,
-    /// [`Refusal::LayoutUnknown`]; what a linearizable read gives.
+    /// [`Refusal::NotYet`], [`Refusal::SpNotFound`], [`Refusal::FileNotThisOne`] for a counterparty that sends no
+    /// files, [`Refusal::LayoutUnknown`]; any error of a linearizable read.
     pub async fn of(context: &Context, offer: Offer) -> Result<Self, RequestError> {
         let bounds = Bounds { file_bytes_max: context.settings.accounting.file_bytes_max, ..Bounds::default() };
-        let look = |state: &State| {
+        let validate = |state: &State| {
             let Offer { counterparty, day, .. } = &offer;
             state.check_counterparty(counterparty)?;
             counterparty.account().ok_or(Refusal::FileNotThisOne)?;
@@ -109,17 +110,17 @@ impl Awaited {
                 bounds,
             })
         };
-        context.replica.read_linearizable(look).await?.map_err(RequestError::refused)
+        context.replica.read_linearizable(validate).await?.map_err(RequestError::refused)
     }
 
-    /// Has the file read as long work, by `read`.
+    /// Runs `read` on the file, on a low-priority thread.
     async fn read<R: Send + 'static>(
         &self,
         context: &Context,
-        paper: &Finished,
+        blob: &Finished,
         read: fn(&Layout, mpss_cluster::papers::PaperReader, &Expected<'_>, Bounds) -> Result<R, ReadError>,
     ) -> Result<R, TakeError> {
-        let (Self { offer, layout, last_closing_fen, bounds, .. }, reader) = (self.clone(), paper.reader());
+        let (Self { offer, layout, last_closing_fen, bounds, .. }, reader) = (self.clone(), blob.reader());
         let work = context.seams.spawner.long_work("reading a file", move || {
             let expected = Expected { counterparty: &offer.counterparty.to_string(), day: offer.day, last_closing_fen };
             read(&layout, reader, &expected, bounds)
@@ -127,33 +128,34 @@ impl Awaited {
         Ok(work.await.ok_or_else(|| RequestError::Unavailable("the node stops".to_owned()))??)
     }
 
-    /// Says what would be read; nothing is kept.
+    /// Parses the file as a dry run, without storing anything.
     ///
     /// # Errors
-    /// When this node can not read it.
-    pub async fn check(&self, context: &Context, paper: Finished) -> Result<Checked, TakeError> {
-        self.read(context, &paper, |layout, file, expected, bounds| {
+    /// Fails if this node cannot read the file.
+    pub async fn check(&self, context: &Context, blob: Finished) -> Result<Checked, TakeError> {
+        self.read(context, &blob, |layout, file, expected, bounds| {
             mpss_formats::check(layout, file, expected, bounds).map_err(ReadError::Io)
         })
         .await
     }
 
-    /// Takes the file. The reply's outcome is [`mpss_domain::Outcome::FileTaken`].
+    /// Imports the file. The reply's outcome is [`mpss_domain::Outcome::FileTaken`].
     ///
     /// # Errors
-    /// [`Refusal::FileIncomplete`] and [`Refusal::FileNotThisOne`] with the place; [`Refusal::DayOpen`] for a day that has not
-    /// begun. Nothing is kept then.
-    pub async fn take(self, context: &Context, request: &CallerRequest, paper: Finished) -> Result<Reply, TakeError> {
-        let (sha256, (layout, layout_version)) = (paper.id(), self.version);
+    /// [`Refusal::FileIncomplete`] and [`Refusal::FileNotThisOne`] with the position; [`Refusal::DayOpen`] for a future
+    /// day. Nothing is stored in these cases.
+    pub async fn take(self, context: &Context, request: &CallerRequest, blob: Finished) -> Result<Reply, TakeError> {
+        let (sha256, (layout, layout_version)) = (blob.id(), self.version);
         let (known, now) = context.replica.read(|state| {
             let files = state.run_of(&self.offer.counterparty, self.offer.day).into_iter().flat_map(|run| &run.files);
-            let is_it = |file: &&TakenFile| file.sha256 == sha256 && (file.layout, file.layout_version) == self.version;
-            (files.map(|(file, _)| file).find(is_it).cloned(), state.now())
+            let is_same =
+                |file: &&TakenFile| file.sha256 == sha256 && (file.layout, file.layout_version) == self.version;
+            (files.map(|(file, _)| file).find(is_same).cloned(), state.now())
         });
         let file = if let Some(known) = known {
             known
         } else {
-            let read = self.read(context, &paper, |layout, file, expected, bounds| {
+            let read = self.read(context, &blob, |layout, file, expected, bounds| {
                 mpss_formats::read(layout, file, expected, bounds, |_| ())
             });
             let summary = read.await?;
@@ -172,10 +174,10 @@ impl Awaited {
         if day > now.max(LogTime(context.seams.clock.wall_ms())).business_day() {
             return Err(RequestError::refused(Refusal::DayOpen).into());
         }
-        paper.keep().await.map_err(|error| not_stored(context, &error))?;
+        blob.keep().await.map_err(|error| not_stored(context, &error))?;
         alarms::hold(context, AlarmCode::DiskFailed, "new papers", None);
         context.replica.papers().replicate(sha256).await.map_err(|error| not_stored(context, &error))?;
-        let verb = Verb::TakeFile(Box::new(TakeFile { counterparty, day, file }));
-        Ok(accepted(context.propose(request, verb).await?)?)
+        let command = Verb::TakeFile(Box::new(TakeFile { counterparty, day, file }));
+        Ok(accepted(context.propose(request, command).await?)?)
     }
 }

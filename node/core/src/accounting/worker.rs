@@ -1,4 +1,4 @@
-//! A worker: an actor that runs one endless loop, and the pace at which such a loop looks at the state.
+//! Workers (actors that run one endless loop) and rate-limited notification of state changes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +12,12 @@ use crate::actors::tasks::{Report, Task};
 use crate::context::Context;
 use crate::supervision::Child;
 
-/// Least time between two looks: under load the state changes with every entry.
-const LOOK_MIN: Duration = Duration::from_millis(25);
-/// Pause after something has failed.
+/// Minimum interval between two reads of the state, which under load changes with every log entry.
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);
+/// Delay after a failure.
 pub(crate) const RETRY: Duration = Duration::from_secs(1);
 
-/// Runs a future that never ends by itself; when it does, the actor fails and is started again.
+/// An actor that runs an endless future. If the future completes, the actor fails and is restarted.
 pub(crate) struct Worker;
 
 impl Actor for Worker {
@@ -43,7 +43,7 @@ impl Actor for Worker {
     }
 }
 
-/// A supervisor's child that runs `work`.
+/// Returns a supervised child that runs `work`.
 pub(crate) fn worker<F: Future<Output = ()> + Send + 'static>(
     name: &'static str,
     context: &Context,
@@ -56,7 +56,7 @@ pub(crate) fn worker<F: Future<Output = ()> + Send + 'static>(
     })
 }
 
-/// Waits for the state to change.
+/// A subscription to state changes.
 pub(crate) struct Changes {
     status: watch::Receiver<ReplicaStatus>,
     applied: u64,
@@ -64,32 +64,32 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// To be made before the first look at the state.
+    /// Subscribes. Call this before the first read of the state, so that no change is missed.
     pub(crate) fn of(context: &Context) -> Self {
         let status = context.replica.watch();
         let applied = status.borrow().applied;
         Self { status, applied, clock: context.seams.clock.clone() }
     }
 
-    /// Until something was applied since the last call.
+    /// Waits until an entry has been applied since the last call.
     pub(crate) async fn next(&mut self) {
-        self.clock.sleep(LOOK_MIN).await;
+        self.clock.sleep(POLL_INTERVAL_MIN).await;
         let seen = self.applied;
         let applied = self.status.wait_for(|status| status.applied != seen).await.map(|status| status.applied).ok();
         match applied {
             Some(applied) => self.applied = applied,
-            // The replica is gone, and the node's actors are about to be ended.
+            // The replica has stopped, and the node's actors are about to be stopped too.
             None => std::future::pending().await,
         }
     }
 
-    /// The same, but no longer than `patience`.
-    pub(crate) async fn next_within(&mut self, patience: Duration) {
-        let over = self.clock.sleep(patience);
+    /// Like [`Self::next`], but waits at most `timeout`.
+    pub(crate) async fn next_within(&mut self, timeout: Duration) {
+        let expired = self.clock.sleep(timeout);
         tokio::select! {
             biased;
             () = self.next() => {}
-            () = over => {}
+            () = expired => {}
         }
     }
 }

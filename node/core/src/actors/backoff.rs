@@ -1,10 +1,10 @@
-//! Exponential back-off with jitter, so that many who wait for one thing do not all come back at once.
+//! Exponential backoff with jitter, so that clients waiting for the same resource do not all retry at once.
 
 use std::time::Duration;
 
 use mpss_runtime::Random;
 
-/// Shortest and longest pause.
+/// The minimum and maximum delay.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Backoff {
     pub(crate) min: Duration,
@@ -12,12 +12,12 @@ pub(crate) struct Backoff {
 }
 
 impl Backoff {
-    /// The pause after `failures` in a row: between half and the whole of the doubled shortest one.
+    /// Returns the delay after `failures` consecutive failures: a random 50 to 100 % of the capped exponential delay.
     pub(crate) fn pause(&self, failures: u32, random: &dyn Random) -> Duration {
         let doubled = self.min.saturating_mul(2_u32.saturating_pow(failures.saturating_sub(1)));
-        let whole = doubled.min(self.max).max(self.min);
-        let half_ms = u64::try_from(whole.as_millis() / 2).unwrap_or(u64::MAX);
-        whole - Duration::from_millis(half_ms) + Duration::from_millis(random.below(half_ms + 1))
+        let capped = doubled.min(self.max).max(self.min);
+        let half_ms = u64::try_from(capped.as_millis() / 2).unwrap_or(u64::MAX);
+        capped - Duration::from_millis(half_ms) + Duration::from_millis(random.below(half_ms + 1))
     }
 }
 
@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_double_up_to_the_longest_and_never_leave_their_bounds() {
+    fn delay_doubles_up_to_the_maximum_and_stays_in_range() {
         let backoff = Backoff { min: Duration::from_millis(100), max: Duration::from_secs(5) };
         for (failures, longest_ms) in [(0, 100), (1, 100), (2, 200), (4, 800), (7, 5_000), (u32::MAX, 5_000)] {
             for _ in 0..50 {

@@ -1,148 +1,149 @@
-//! Keyed queues of the outbox: one for each SP, or for each province and kind of work, in order.
+//! Per-key FIFO queues over the outbox: one for each SP, or for each province and kind of effect.
 //!
-//! The state holds every row until it is done. A line holds the numbers of the next few, and how far
-//! it was read; so memory is bounded however much waits, and a line that stands still does not stop
-//! the others.
+//! The state keeps every row until it is done. A queue holds only the ids of its next few rows and a read position, so
+//! memory is bounded regardless of the backlog, and a stalled queue does not block the others.
 //!
 //! ```text
 //!  rows of state   1 2 3 4 5 6 7 8 9 …
-//!                    │cursor: read up to here, each number put into its line
-//!  line            queue ─hand_out─▶ handed ─done─▶ gone
-//!                  behind: rows of this line from here up to the cursor were passed over, because the
-//!                  queue was full; they are read again when it is empty
+//!                    │cursor: all earlier rows have been assigned to their queues
+//!  queue           pending ─hand_out─▶ in_flight ─done─▶ removed
+//!                  behind: this queue's rows from here to the cursor were skipped because it was full;
+//!                  they are read again when it is empty
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use mpss_domain::EffectId;
 
-/// Rows looked at in one read, because `apply` waits meanwhile.
+/// Maximum number of rows scanned in one read. A read blocks `apply`.
 pub const ROWS_PER_READ_MAX: usize = 2_048;
 
-/// Numbers that wait in one line.
-const LINE_MAX: usize = 4_096;
+/// Maximum number of pending ids in one queue.
+const QUEUE_MAX: usize = 4_096;
 
-/// Numbers that wait in all lines.
-const LINES_MAX: usize = 262_144;
+/// Maximum number of pending ids in all queues together.
+const TOTAL_MAX: usize = 262_144;
 
-/// Lines of rows by whom they are for.
+/// Queues of effect ids, keyed by destination.
 #[derive(Debug)]
 pub(crate) struct KeyedQueues<K> {
-    /// Every row before this one was put into its line.
+    /// Every row before this one has been assigned to its queue.
     cursor: EffectId,
-    lines: BTreeMap<K, Line>,
-    /// Numbers in all queues.
+    queues: BTreeMap<K, Queue>,
+    /// Number of pending ids in all queues.
     queued: usize,
-    line_max: usize,
+    queue_max: usize,
 }
 
 #[derive(Debug, Default)]
-struct Line {
-    queue: VecDeque<EffectId>,
-    handed: BTreeSet<EffectId>,
+struct Queue {
+    pending: VecDeque<EffectId>,
+    in_flight: BTreeSet<EffectId>,
     behind: Option<EffectId>,
 }
 
 impl<K: Ord + Copy> KeyedQueues<K> {
-    /// Lines that have read nothing.
+    /// Creates an empty set of queues that starts at the first row.
     pub(crate) const fn new() -> Self {
-        Self { cursor: EffectId(0), lines: BTreeMap::new(), queued: 0, line_max: LINE_MAX }
+        Self { cursor: EffectId(0), queues: BTreeMap::new(), queued: 0, queue_max: QUEUE_MAX }
     }
 
-    /// Position to go on reading from.
+    /// Returns the position of the next read.
     pub(crate) const fn cursor(&self) -> EffectId {
         self.cursor
     }
 
-    /// Sorts rows that begin at the cursor; true when there may be more. `rows` gives each row's
-    /// number and line, `None` for those that are nobody's here.
+    /// Assigns rows, starting at the cursor, to their queues. Returns `true` if there may be more. `rows` yields each
+    /// row's id and key, or `None` for a row that belongs to another consumer.
     pub(crate) fn read(&mut self, rows: impl Iterator<Item = (EffectId, Option<K>)>) -> bool {
         let mut read = 0;
         for (id, key) in rows.take(ROWS_PER_READ_MAX) {
             read += 1;
             self.cursor = EffectId(id.0 + 1);
             let Some(key) = key else { continue };
-            let line = self.lines.entry(key).or_default();
-            if line.behind.is_some() {
-                // What comes later waits behind what was passed over.
-            } else if line.queue.len() < self.line_max && self.queued < LINES_MAX {
-                line.queue.push_back(id);
+            let queue = self.queues.entry(key).or_default();
+            if queue.behind.is_some() {
+                // Preserve order: later rows must wait behind the skipped ones.
+            } else if queue.pending.len() < self.queue_max && self.queued < TOTAL_MAX {
+                queue.pending.push_back(id);
                 self.queued += 1;
             } else {
-                line.behind = Some(id);
+                queue.behind = Some(id);
             }
         }
         read == ROWS_PER_READ_MAX
     }
 
-    /// Where to read again for a line that has nothing left but was passed over.
+    /// Returns the position of the first skipped row, if the queue has skipped rows and nothing pending.
     pub(crate) fn behind(&self, key: K) -> Option<EffectId> {
-        self.lines.get(&key).filter(|line| line.queue.is_empty()).and_then(|line| line.behind)
+        self.queues.get(&key).filter(|queue| queue.pending.is_empty()).and_then(|queue| queue.behind)
     }
 
-    /// Sorts rows that begin where [`KeyedQueues::behind`] said, for that line alone.
+    /// Refills one queue from `rows`, which must start at the position that [`KeyedQueues::behind`] returned.
     pub(crate) fn catch_up(&mut self, key: K, rows: impl Iterator<Item = (EffectId, Option<K>)>) {
-        let Some(line) = self.lines.get_mut(&key) else { return };
+        let Some(queue) = self.queues.get_mut(&key) else { return };
         let mut read = 0;
         for (id, owner) in rows.take_while(|(id, _)| *id < self.cursor).take(ROWS_PER_READ_MAX) {
             read += 1;
-            line.behind = Some(EffectId(id.0 + 1));
+            queue.behind = Some(EffectId(id.0 + 1));
             if owner == Some(key) {
-                if line.queue.len() == self.line_max {
-                    line.behind = Some(id);
+                if queue.pending.len() == self.queue_max {
+                    queue.behind = Some(id);
                     return;
                 }
-                line.queue.push_back(id);
+                queue.pending.push_back(id);
                 self.queued += 1;
             }
         }
         if read < ROWS_PER_READ_MAX {
-            line.behind = None;
+            queue.behind = None;
         }
     }
 
-    /// Takes up to `room` numbers of a line in hand, oldest first.
-    pub(crate) fn hand_out(&mut self, key: K, room: usize) -> Vec<EffectId> {
-        let Some(line) = self.lines.get_mut(&key) else { return Vec::new() };
-        let ids: Vec<_> = line.queue.drain(..room.min(line.queue.len())).collect();
+    /// Marks up to `capacity` pending ids of a queue as in flight and returns them, oldest first.
+    pub(crate) fn hand_out(&mut self, key: K, capacity: usize) -> Vec<EffectId> {
+        let Some(queue) = self.queues.get_mut(&key) else { return Vec::new() };
+        let ids: Vec<_> = queue.pending.drain(..capacity.min(queue.pending.len())).collect();
         self.queued -= ids.len();
-        line.handed.extend(&ids);
+        queue.in_flight.extend(&ids);
         ids
     }
 
-    /// Effects of one queue that are in flight.
+    /// Returns the number of effects of one queue that are in flight.
     pub(crate) fn handed(&self, key: K) -> usize {
-        self.lines.get(&key).map_or(0, |line| line.handed.len())
+        self.queues.get(&key).map_or(0, |queue| queue.in_flight.len())
     }
 
     /// Removes effects that the state has completed.
     pub(crate) fn done(&mut self, key: K, ids: impl IntoIterator<Item = EffectId>) {
-        if let Some(line) = self.lines.get_mut(&key) {
+        if let Some(queue) = self.queues.get_mut(&key) {
             for id in ids {
-                line.handed.remove(&id);
+                queue.in_flight.remove(&id);
             }
         }
     }
 
-    /// Whoever had a line in hand is gone: it is read again from its oldest row.
+    /// Rewinds a queue to its oldest unfinished row, after its consumer has died.
     pub(crate) fn lost(&mut self, key: K) {
-        let Some(line) = self.lines.get_mut(&key) else { return };
-        let oldest = [line.handed.first().copied(), line.queue.front().copied(), line.behind];
-        line.behind = oldest.into_iter().flatten().min();
-        self.queued -= line.queue.len();
-        line.queue.clear();
-        line.handed.clear();
+        let Some(queue) = self.queues.get_mut(&key) else { return };
+        let oldest = [queue.in_flight.first().copied(), queue.pending.front().copied(), queue.behind];
+        queue.behind = oldest.into_iter().flatten().min();
+        self.queued -= queue.pending.len();
+        queue.pending.clear();
+        queue.in_flight.clear();
     }
 
-    /// True when a line has nothing waiting and nothing in hand.
+    /// Returns `true` if a queue has no pending, in-flight or skipped rows.
     pub(crate) fn is_empty(&self, key: K) -> bool {
-        self.lines.get(&key).is_none_or(|line| line.queue.is_empty() && line.handed.is_empty() && line.behind.is_none())
+        self.queues
+            .get(&key)
+            .is_none_or(|queue| queue.pending.is_empty() && queue.in_flight.is_empty() && queue.behind.is_none())
     }
 
-    /// Forgets a line that is empty.
+    /// Removes a queue if it is empty.
     pub(crate) fn forget(&mut self, key: K) {
         if self.is_empty(key) {
-            self.lines.remove(&key);
+            self.queues.remove(&key);
         }
     }
 }
@@ -151,23 +152,23 @@ impl<K: Ord + Copy> KeyedQueues<K> {
 mod tests {
     use super::*;
 
-    /// Rows that exist, by number; a line takes those it has not done.
-    fn drain(lines: &mut KeyedQueues<char>, rows: &mut BTreeMap<u64, char>, key: char) -> Vec<u64> {
+    /// Consumes all rows of `key`, removing them from `rows`, and returns their ids in order of delivery.
+    fn drain(queues: &mut KeyedQueues<char>, rows: &mut BTreeMap<u64, char>, key: char) -> Vec<u64> {
         let mut seen = Vec::new();
         loop {
-            while lines.read(after(rows, lines.cursor())) {}
-            if let Some(from) = lines.behind(key) {
-                lines.catch_up(key, after(rows, from));
+            while queues.read(after(rows, queues.cursor())) {}
+            if let Some(from) = queues.behind(key) {
+                queues.catch_up(key, after(rows, from));
             }
-            let ids = lines.hand_out(key, 2);
-            if ids.is_empty() && lines.behind(key).is_none() {
+            let ids = queues.hand_out(key, 2);
+            if ids.is_empty() && queues.behind(key).is_none() {
                 return seen;
             }
             for id in &ids {
-                assert_eq!(rows.remove(&id.0), Some(key), "handed out once, while it is there");
+                assert_eq!(rows.remove(&id.0), Some(key), "delivered once, while the row exists");
                 seen.push(id.0);
             }
-            lines.done(key, ids);
+            queues.done(key, ids);
         }
     }
 
@@ -177,45 +178,45 @@ mod tests {
     }
 
     #[test]
-    fn every_row_is_handed_out_once_and_in_order_however_long_the_line() {
-        let mut lines = KeyedQueues { line_max: 3, ..KeyedQueues::new() };
+    fn rows_are_delivered_once_and_in_order_when_the_queue_overflows() {
+        let mut queues = KeyedQueues { queue_max: 3, ..KeyedQueues::new() };
         let mut rows: BTreeMap<u64, char> = (1..=5_000).map(|id| (id, if id % 3 == 0 { 'b' } else { 'a' })).collect();
-        let a = drain(&mut lines, &mut rows, 'a');
+        let a = drain(&mut queues, &mut rows, 'a');
         assert!(a.windows(2).all(|pair| pair[0] < pair[1]));
         assert_eq!(a.len(), 3_334);
         rows.extend((5_001..=5_010).map(|id| (id, 'b')));
-        let b = drain(&mut lines, &mut rows, 'b');
-        assert_eq!(b.len(), 1_666 + 10, "what came later is behind what was passed over");
-        assert!(rows.is_empty() && lines.is_empty('a') && lines.is_empty('b'));
-        assert_eq!(lines.queued, 0);
+        let b = drain(&mut queues, &mut rows, 'b');
+        assert_eq!(b.len(), 1_666 + 10, "new rows follow the skipped ones");
+        assert!(rows.is_empty() && queues.is_empty('a') && queues.is_empty('b'));
+        assert_eq!(queues.queued, 0);
     }
 
     #[test]
-    fn what_was_in_hand_of_someone_who_died_is_handed_out_again() {
-        let mut lines = KeyedQueues { line_max: 3, ..KeyedQueues::new() };
+    fn in_flight_rows_of_a_dead_consumer_are_redelivered() {
+        let mut queues = KeyedQueues { queue_max: 3, ..KeyedQueues::new() };
         let mut rows: BTreeMap<u64, char> = (1..=10).map(|id| (id, 'a')).collect();
-        lines.read(after(&rows, lines.cursor()));
-        let in_hand = lines.hand_out('a', 2);
-        assert_eq!(in_hand.len(), 2);
-        lines.lost('a');
-        assert_eq!(lines.handed('a'), 0);
-        assert_eq!(drain(&mut lines, &mut rows, 'a'), (1..=10).collect::<Vec<_>>());
+        queues.read(after(&rows, queues.cursor()));
+        let in_flight = queues.hand_out('a', 2);
+        assert_eq!(in_flight.len(), 2);
+        queues.lost('a');
+        assert_eq!(queues.handed('a'), 0);
+        assert_eq!(drain(&mut queues, &mut rows, 'a'), (1..=10).collect::<Vec<_>>());
     }
 
     #[test]
-    fn catching_up_goes_on_behind_what_is_in_hand() {
-        let mut lines = KeyedQueues { line_max: 2, ..KeyedQueues::new() };
+    fn catch_up_resumes_after_in_flight_rows() {
+        let mut queues = KeyedQueues { queue_max: 2, ..KeyedQueues::new() };
         let mut rows: BTreeMap<u64, char> = (1..=4).map(|id| (id, 'a')).collect();
-        lines.read(after(&rows, lines.cursor()));
-        assert_eq!(lines.hand_out('a', 2), [EffectId(1), EffectId(2)]);
-        let from = lines.behind('a').expect("two were passed over");
-        lines.catch_up('a', after(&rows, from));
-        assert_eq!(lines.hand_out('a', 9), [EffectId(3), EffectId(4)]);
+        queues.read(after(&rows, queues.cursor()));
+        assert_eq!(queues.hand_out('a', 2), [EffectId(1), EffectId(2)]);
+        let from = queues.behind('a').expect("two rows were skipped");
+        queues.catch_up('a', after(&rows, from));
+        assert_eq!(queues.hand_out('a', 9), [EffectId(3), EffectId(4)]);
         rows.clear();
-        lines.done('a', (1..=4).map(EffectId));
-        assert_eq!(lines.behind('a'), None);
-        assert!(lines.is_empty('a'));
-        lines.forget('a');
-        assert!(lines.lines.is_empty());
+        queues.done('a', (1..=4).map(EffectId));
+        assert_eq!(queues.behind('a'), None);
+        assert!(queues.is_empty('a'));
+        queues.forget('a');
+        assert!(queues.queues.is_empty());
     }
 }

@@ -1,5 +1,5 @@
-//! A term of leadership: the time in which this replica leads. Whoever drives something outside does it in such a term,
-//! and proposes nothing after it: the next leader finds the same rows and goes on.
+//! A handle for one Raft term in which this replica is the leader. Workers with external effects propose through it, so
+//! they propose nothing after the term ends. The next leader finds the same rows and continues.
 
 use mpss_cluster::{ProposeError, ReadError, Replica, ReplicaStatus, Role};
 use mpss_domain::{Command, Reply, State};
@@ -13,39 +13,39 @@ pub(crate) struct LeadershipTerm {
     term: u64,
 }
 
-/// Why a result was not recorded; the effect is still open, and the next leader retries it.
+/// An error recording a result. The effect may still be open, in which case it is retried.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NotRecorded {
-    /// This replica does not lead any more.
+    /// This replica is no longer the leader.
     #[error("this replica does not lead any more")]
     TermOver,
-    /// The log did not take it, or did not answer.
+    /// The proposal was rejected, or its outcome is unknown.
     #[error(transparent)]
     Propose(#[from] ProposeError),
-    /// The state could not be read after it.
+    /// The state could not be read after the proposal.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
 
 impl LeadershipTerm {
-    /// The leadership that a status speaks of, when this replica leads by it.
+    /// Returns the term of `status` if this replica is the leader in it.
     pub(crate) fn of(replica: &Replica, status: &ReplicaStatus) -> Option<Self> {
         let leads = status.role == Role::Leader;
         leads.then(|| Self { replica: replica.clone(), status: replica.watch(), term: status.term })
     }
 
-    /// True while this replica leads in the same term, as far as it knows.
+    /// Returns `true` while this replica, to its own knowledge, is still the leader in this term.
     pub(crate) fn holds(&self) -> bool {
         let status = self.status.borrow();
         status.role == Role::Leader && status.term == self.term
     }
 
-    /// The term.
+    /// Returns the Raft term number.
     pub(crate) const fn term(&self) -> u64 {
         self.term
     }
 
-    /// Proposes something that is idempotent by what it names.
+    /// Proposes a command, which must be idempotent.
     pub(crate) async fn record(&self, command: impl Into<Command>) -> Result<Reply, NotRecorded> {
         if !self.holds() {
             return Err(NotRecorded::TermOver);
@@ -53,9 +53,9 @@ impl LeadershipTerm {
         Ok(self.replica.propose(command.into()).await?)
     }
 
-    /// Reads the state as of a reply.
-    pub(crate) async fn after<R>(&self, reply: &Reply, look: impl FnOnce(&State) -> R) -> Result<R, NotRecorded> {
-        Ok(self.replica.read_at(reply.index, look).await?)
+    /// Reads the state once the entry of `reply` has been applied.
+    pub(crate) async fn after<R>(&self, reply: &Reply, query: impl FnOnce(&State) -> R) -> Result<R, NotRecorded> {
+        Ok(self.replica.read_at(reply.index, query).await?)
     }
 }
 

@@ -1,5 +1,4 @@
-//! What actors of a node are made of: tasks that report their end, wake-ups, queues by key, pauses, and the term in which
-//! this replica leads.
+//! Building blocks for a node's actors: background tasks, wake-ups, keyed queues, backoff and leadership terms.
 
 pub mod backoff;
 pub mod keyed_queues;

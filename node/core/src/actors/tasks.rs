@@ -1,20 +1,19 @@
-//! Work that an actor has going on beside its mailbox.
+//! Background tasks owned by an actor.
 //!
-//! An actor never waits inside a handler for something outside: it starts a task and goes on. A task
-//! ends with its actor, and it always reports, also when it panics, so that what it had in hand is
-//! never forgotten.
+//! An actor never awaits external I/O in a handler; it spawns a task instead. The task is aborted with its actor and
+//! always reports its end, even on panic, so in-flight work is never lost.
 
 use std::time::Duration;
 
 use mpss_runtime::{BoxFuture, Seams, TaskHandle};
 use ractor::{ActorRef, Message};
 
-/// A task that ends when this is dropped, and with it when its actor's state is.
+/// A task that is aborted on drop, and therefore with the actor state that owns it.
 #[derive(Debug)]
 pub struct Task(TaskHandle);
 
 impl Task {
-    /// Starts `work` beside the actor.
+    /// Spawns `work`.
     pub fn start(seams: &Seams, name: &'static str, work: BoxFuture<'static, ()>) -> Self {
         Self(seams.spawner.spawn(name, work))
     }
@@ -26,19 +25,19 @@ impl Drop for Task {
     }
 }
 
-/// Sends its message when it is dropped: the report of a task, however the task ends.
+/// A guard that sends a message on drop, so that a task reports its end however it terminates.
 pub(crate) struct Report<M: Message> {
     to: ActorRef<M>,
     message: Option<M>,
 }
 
 impl<M: Message> Report<M> {
-    /// A report that says `otherwise` unless [`Report::say`] is called.
+    /// Creates a guard that sends `otherwise` unless [`Report::say`] is called.
     pub(crate) const fn new(to: ActorRef<M>, otherwise: M) -> Self {
         Self { to, message: Some(otherwise) }
     }
 
-    /// Reports now.
+    /// Sends `message` now.
     pub(crate) fn say(mut self, message: M) {
         self.message = Some(message);
     }
@@ -47,20 +46,20 @@ impl<M: Message> Report<M> {
 impl<M: Message> Drop for Report<M> {
     fn drop(&mut self) {
         if let Some(message) = self.message.take() {
-            // An actor that is gone needs no report.
+            // A stopped actor needs no report.
             let _ = self.to.send_message(message);
         }
     }
 }
 
-/// Wakes an actor at one moment at most: setting it again moves the moment forward only.
+/// A one-shot timer for an actor. Setting it again can only make it fire earlier.
 #[derive(Debug, Default)]
 pub(crate) struct Alarm {
     set: Option<(Duration, Task)>,
 }
 
 impl Alarm {
-    /// Sends `message` at `at`, unless an earlier moment is set.
+    /// Sends `message` at `at`, unless the timer is already set to fire by then.
     pub(crate) fn set<M: Message>(&mut self, seams: &Seams, at: Duration, to: &ActorRef<M>, message: M) {
         if self.set.as_ref().is_some_and(|(set, _)| *set <= at) {
             return;
@@ -73,7 +72,7 @@ impl Alarm {
         self.set = Some((at, Task::start(seams, "alarm", Box::pin(work))));
     }
 
-    /// Called when its message has come.
+    /// Clears the timer. Call this when its message arrives.
     pub(crate) fn rang(&mut self) {
         self.set = None;
     }

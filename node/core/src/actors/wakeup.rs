@@ -1,5 +1,4 @@
-//! Wake-up signal for an actor when the outbox has work. However often it is rung, one message waits at most, so that a
-//! mailbox never holds more than the actor can do.
+//! Coalescing wake-up signal for an actor. At most one wake-up message is queued, however often the signal fires.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,28 +9,28 @@ use tokio::sync::watch;
 
 use super::tasks::Task;
 
-/// A bell that rings with every change of a watched value.
+/// A subscription that wakes an actor whenever a watched value changes.
 #[derive(Debug)]
 pub(crate) struct Wakeup {
-    rung: Arc<AtomicBool>,
+    pending: Arc<AtomicBool>,
     _task: Task,
 }
 
 impl Wakeup {
-    /// Rings `actor` now and with every change.
+    /// Wakes `actor` now and after every change.
     pub(crate) fn subscribe<M: Message>(
         seams: &Seams,
         mut changes: watch::Receiver<u64>,
         actor: ActorRef<M>,
         message: impl Fn() -> M + Send + Sync + 'static,
     ) -> Self {
-        let rung = Arc::new(AtomicBool::new(false));
-        let ringing = rung.clone();
+        let pending = Arc::new(AtomicBool::new(false));
+        let task_pending = pending.clone();
         let work = async move {
             loop {
                 changes.borrow_and_update();
-                let waits = ringing.swap(true, Ordering::AcqRel);
-                if !waits && actor.send_message(message()).is_err() {
+                let was_pending = task_pending.swap(true, Ordering::AcqRel);
+                if !was_pending && actor.send_message(message()).is_err() {
                     return;
                 }
                 if changes.changed().await.is_err() {
@@ -39,11 +38,12 @@ impl Wakeup {
                 }
             }
         };
-        Self { rung, _task: Task::start(seams, "bell", Box::pin(work)) }
+        Self { pending, _task: Task::start(seams, "bell", Box::pin(work)) }
     }
 
-    /// To be called before looking at what the bell is about: a change after this rings again.
+    /// Acknowledges the wake-up. Call this before reading the watched data, so that any later change wakes the actor
+    /// again.
     pub(crate) fn answered(&self) {
-        self.rung.store(false, Ordering::Release);
+        self.pending.store(false, Ordering::Release);
     }
 }

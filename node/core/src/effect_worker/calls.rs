@@ -1,12 +1,12 @@
 //! One attempt of a call to an external system: mark it as sent, send it or query it once, and record the result.
 //!
 //! ```text
-//!  due ─▶ BeginCalls ─▶ sent: the gateway sends it      ─▶ RecordCalls
-//!                   └─▶ asking: the gateway asks about it ─▶ RecordCalls
+//!  due ─▶ BeginCalls ─▶ sent: the gateway sends it              ─▶ RecordCalls
+//!                   └─▶ asking: the gateway queries its outcome ─▶ RecordCalls
 //!                   └─▶ superseded, abandoned, not due: nothing
 //! ```
 //!
-//! It is marked before it is sent: whoever leads next knows by the row that it may have happened.
+//! A call is logged as sent before transmission, so that the next leader knows that it may have taken effect.
 
 use mpss_domain::command;
 use mpss_domain::rails::call::{Answer, CallAnswer, Phase, Subject};
@@ -19,13 +19,13 @@ use crate::actors::tasks::Task;
 use crate::context::Context;
 
 impl Step<'_> {
-    /// Steps one call.
+    /// Makes one attempt of a call.
     ///
     /// # Errors
-    /// When it could not be recorded: whoever leads goes on with it.
+    /// Fails if the attempt could not be recorded. The current or next leader retries.
     pub(super) async fn call(&self, id: CallId) -> Result<(), Again> {
         let begun = self.leadership.record(Verb::BeginCalls(command::BeginCalls { calls: vec![id] })).await?;
-        let look = |state: &State| {
+        let query = |state: &State| {
             let call = state.call(id)?.clone();
             let pin = match call.subject {
                 Subject::Recharge(top_up) => state.recharge(top_up).map(|row| row.pin.clone()),
@@ -33,15 +33,15 @@ impl Step<'_> {
             };
             Some(RailRequest { call, pin })
         };
-        let Some(request) = self.leadership.after(&begun, look).await? else { return Ok(()) };
-        let asks = match request.call.phase {
+        let Some(request) = self.leadership.after(&begun, query).await? else { return Ok(()) };
+        let is_query = match request.call.phase {
             Phase::Sent => false,
             Phase::Asking => true,
             _ => return Ok(()),
         };
         let rail = request.call.rail;
         let answer = match self.context.rails.of(rail) {
-            Some(gateway) if asks => gateway.ask(&request).await,
+            Some(gateway) if is_query => gateway.ask(&request).await,
             Some(gateway) => gateway.send(&request).await,
             None => Answer::NotSent,
         };
@@ -53,23 +53,23 @@ impl Step<'_> {
             Answer::NoAnswer => "no_answer",
             Answer::NeverSeen => "never_seen",
         };
-        let what = if asks { "ask" } else { request.call.step.name() };
+        let what = if is_query { "ask" } else { request.call.step.name() };
         metrics::counter!("mpss_calls_total", "rail" => rail.name(), "what" => what, "result" => result).increment(1);
         record_answer(self.leadership, CallAnswer { call: id, answer }).await?;
         Ok(())
     }
 }
 
-/// Records an answer; with the peer's settlement date as soon as every replica can read it.
+/// Records the response to a call.
 async fn record_answer(leadership: &LeadershipTerm, answer: CallAnswer) -> Result<Reply, NotRecorded> {
     leadership.record(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] })).await
 }
 
-/// Records answers that come after their calls were given up: they revive nothing, and are known.
+/// Spawns tasks that record responses to calls that were already abandoned. Such responses do not revive the call.
 pub(super) fn hear_late_answers(context: &Context, leadership: &LeadershipTerm) -> Vec<Task> {
-    // The two bank rails are one way.
+    // The two bank rails share one gateway.
     let gateways = [RailName::Communication, RailName::BankRealTime].map(|rail| context.rails.of(rail));
-    let hear = |gateway: std::sync::Arc<dyn mpss_gateways::rail::RailGateway>| {
+    let spawn_receiver = |gateway: std::sync::Arc<dyn mpss_gateways::rail::RailGateway>| {
         let leadership = leadership.clone();
         let work = async move {
             loop {
@@ -82,5 +82,5 @@ pub(super) fn hear_late_answers(context: &Context, leadership: &LeadershipTerm) 
         };
         Task::start(&context.seams, "late answers", Box::pin(work))
     };
-    gateways.into_iter().flatten().map(hear).collect()
+    gateways.into_iter().flatten().map(spawn_receiver).collect()
 }

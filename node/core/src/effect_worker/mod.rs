@@ -1,16 +1,15 @@
-//! Sends pending effects to other provinces and external systems, and retries until each is answered: captures,
-//! reversals, refunds, credits of transfers, payments whose caller is gone, and calls to the systems that hold
-//! subscribers' money. It runs on the leader only.
+//! Sends pending effects to other provinces and external systems, and retries until each gets a response: captures,
+//! reversals, refunds, transfer credits, payments whose caller has gone, and calls to the systems that hold
+//! subscribers' money. Runs only on the leader.
 //!
 //! ```text
-//!  rows ─▶ lane (whom, kind) ─▶ step: ask with the same ids ─answered─▶ recorded, row gone
-//!                  ▲                          └─ no answer ─▶ again, after a pause, for ever
-//!                  └── at most so many at a time, so that one province fills its own lanes only
+//!  rows ─▶ lane (province, kind) ─▶ step: send with the same ids ─response─▶ recorded, row removed
+//!                  ▲                          └─ no response ─▶ retried with backoff, indefinitely
+//!                  └── limited concurrency, so that a slow province fills only its own lanes
 //! ```
 //!
-//! Nothing is kept here but which rows are in hand. A driver, or a leader, may die between any two
-//! steps: the next one finds the row, asks again with the same ids, and the other province answers as
-//! it did before.
+//! The worker tracks only which rows are in flight. It, or the leader, may crash between any two steps: the successor
+//! finds the row and resends with the same ids, and the other province returns its original response.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,31 +27,30 @@ use crate::context::Context;
 mod calls;
 mod steps;
 
-/// Steps under way in one lane for a province.
+/// Maximum concurrent steps in a lane to a province.
 const RUNNING_MAX: usize = 32;
 
-/// Steps under way in one lane for a rail: whoever is behind it may take a second for each.
+/// Maximum concurrent steps in a lane to a rail, whose external system may take a second for each.
 const RUNNING_CALLS_MAX: usize = 256;
 
-/// Rows of one lane in hand: under way, or waiting for their moment.
-const HANDED_MAX: usize = 512;
+/// Maximum rows that a lane has dequeued, whether running or delayed.
+const DEQUEUED_MAX: usize = 512;
 
-/// Reads of the state for one message; after them others are heard.
+/// Maximum state reads per message, after which other messages are handled.
 const READS_MAX: usize = 4;
 
-/// What kind of work waits: what waits for its time goes apart, because it must not hold up what can be
-/// done now.
+/// The kind of work in a lane. Delayed work has its own lanes, so that it does not block work that is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
-    /// Queries the fate of a payment.
+    /// Queries the outcome of a payment.
     Resolve,
     /// Waits for a subscriber's reply to a purchase confirmation.
     Confirm,
-    /// Stored and forwarded.
+    /// Store-and-forward messages.
     Forward,
-    /// A call that may go at once.
+    /// A call that is due immediately.
     Call(RailName),
-    /// A call that waits for its time.
+    /// A call that is scheduled for later.
     CallLater(RailName),
 }
 
@@ -65,57 +63,57 @@ impl Kind {
     }
 }
 
-/// Work of one kind for one province.
+/// The destination province and the kind of work.
 type LaneKey = (ProvinceId, Kind);
 
-/// The driver.
+/// The actor that executes effects.
 pub(crate) struct EffectWorker;
 
-/// Message to the driver.
+/// A message to the [`EffectWorker`].
 pub(crate) enum DriverMessage {
     /// There may be new rows.
     Wakeup,
-    /// There is more to read.
+    /// The last read did not reach the end of the outbox.
     More,
-    /// A step ended; its row is gone if it could be recorded.
+    /// A step has ended. Its row is gone if the result was recorded.
     Stepped(Lane, EffectId),
-    /// A tester has moved business time.
+    /// A test has moved the business clock.
     ClockMoved,
-    /// A moment that was waited for has come.
+    /// The timer for delayed rows has fired.
     Alarm,
 }
 
-/// Identity of a lane: its effects are sent one after the other.
+/// The identity of a lane.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Lane(LaneKey);
 
-/// State of the driver.
+/// State of the [`EffectWorker`].
 pub(crate) struct Driving {
     context: Context,
     leadership: LeadershipTerm,
-    bell: Wakeup,
-    clock_bell: Option<Wakeup>,
+    wakeup: Wakeup,
+    clock_wakeup: Option<Wakeup>,
     alarm: Alarm,
-    lines: KeyedQueues<LaneKey>,
-    lanes: BTreeMap<LaneKey, Hands>,
+    queues: KeyedQueues<LaneKey>,
+    lanes: BTreeMap<LaneKey, LaneState>,
     backoff: Backoff,
     more: bool,
-    /// Hear the answers that come after their calls were given up.
+    /// Tasks that receive responses to abandoned calls.
     _late: Vec<Task>,
-    /// The last row that was there when this driver began.
+    /// The last row that existed when this worker started.
     #[cfg(feature = "mutants")]
-    found: EffectId,
+    last_at_start: EffectId,
 }
 
 /// Effects of one lane that are in flight.
 #[derive(Debug, Default)]
-struct Hands {
+struct LaneState {
     running: BTreeMap<EffectId, Task>,
-    /// Rows that wait for their moment.
+    /// Delayed rows, by due time.
     later: BTreeSet<(Duration, EffectId)>,
-    /// Rows that may be stepped now.
+    /// Rows that are due.
     ready: Vec<EffectId>,
-    /// Steps of a row that came to nothing.
+    /// Number of failed attempts of each row.
     failures: BTreeMap<EffectId, u32>,
 }
 
@@ -129,31 +127,31 @@ impl Actor for EffectWorker {
         myself: ActorRef<DriverMessage>,
         (context, leadership): Self::Arguments,
     ) -> Result<Driving, ActorProcessingErr> {
-        let clock_bell = context
+        let clock_wakeup = context
             .seams
             .clock
             .moves()
             .map(|moves| Wakeup::subscribe(&context.seams, moves, myself.clone(), || DriverMessage::ClockMoved));
-        let bell = Wakeup::subscribe(&context.seams, context.replica.effects(), myself, || DriverMessage::Wakeup);
+        let wakeup = Wakeup::subscribe(&context.seams, context.replica.effects(), myself, || DriverMessage::Wakeup);
         let dispatch = &context.settings.dispatch;
         let backoff = Backoff {
             min: Duration::from_millis(dispatch.pause_min_ms),
             max: Duration::from_millis(dispatch.pause_max_ms),
         };
         #[cfg(feature = "mutants")]
-        let found =
+        let last_at_start =
             context.replica.read(|state| state.effects_from(EffectId(0)).last().map_or(EffectId(0), |row| row.id));
         let late = calls::hear_late_answers(&context, &leadership);
         Ok(Driving {
             _late: late,
             #[cfg(feature = "mutants")]
-            found,
+            last_at_start,
             context,
             leadership,
-            bell,
-            clock_bell,
+            wakeup,
+            clock_wakeup,
             alarm: Alarm::default(),
-            lines: KeyedQueues::new(),
+            queues: KeyedQueues::new(),
             lanes: BTreeMap::new(),
             backoff,
             more: false,
@@ -164,53 +162,53 @@ impl Actor for EffectWorker {
         &self,
         myself: ActorRef<DriverMessage>,
         message: DriverMessage,
-        driving: &mut Driving,
+        worker: &mut Driving,
     ) -> Result<(), ActorProcessingErr> {
         match message {
             DriverMessage::Wakeup => {
-                driving.bell.answered();
-                driving.read(&myself)?;
+                worker.wakeup.answered();
+                worker.read(&myself)?;
             }
             DriverMessage::More => {
-                driving.more = false;
-                driving.read(&myself)?;
+                worker.more = false;
+                worker.read(&myself)?;
             }
             DriverMessage::Stepped(Lane(key), id) => {
-                driving.stepped(key, id);
-                driving.pump(&myself, key);
+                worker.stepped(key, id);
+                worker.pump(&myself, key);
             }
             DriverMessage::ClockMoved => {
-                driving.clock_bell.iter().for_each(Wakeup::answered);
-                // Waits were worked out from the time before; a row that is still not due is put back.
-                for key in driving.lanes.keys().copied().collect::<Vec<_>>() {
-                    let hands = driving.lanes.entry(key).or_default();
-                    hands.ready.extend(std::mem::take(&mut hands.later).into_iter().map(|(_, id)| id));
-                    driving.pump(&myself, key);
+                worker.clock_wakeup.iter().for_each(Wakeup::answered);
+                // The delays were computed from the old time. A row that is still not due is delayed again.
+                for key in worker.lanes.keys().copied().collect::<Vec<_>>() {
+                    let lane = worker.lanes.entry(key).or_default();
+                    lane.ready.extend(std::mem::take(&mut lane.later).into_iter().map(|(_, id)| id));
+                    worker.pump(&myself, key);
                 }
             }
             DriverMessage::Alarm => {
-                driving.alarm.rang();
-                for key in driving.lanes.keys().copied().collect::<Vec<_>>() {
-                    driving.pump(&myself, key);
+                worker.alarm.rang();
+                for key in worker.lanes.keys().copied().collect::<Vec<_>>() {
+                    worker.pump(&myself, key);
                 }
             }
         }
-        driving.set_alarm(&myself);
+        worker.set_alarm(&myself);
         Ok(())
     }
 }
 
 impl Driving {
-    /// Sorts new rows into lanes and steps what may be stepped.
+    /// Assigns new rows to lanes and starts those that are due.
     fn read(&mut self, myself: &ActorRef<DriverMessage>) -> Result<(), ActorProcessingErr> {
         let mut touched = BTreeSet::new();
         let mut more = true;
         for _ in 0..READS_MAX {
-            let lines = &mut self.lines;
+            let queues = &mut self.queues;
             more = self.context.replica.read(|state| {
                 let here = state.province();
-                let rows = state.effects_from(lines.cursor()).map(|row| (row.id, steps::lane_of(row, here)));
-                lines.read(rows.inspect(|(_, key)| touched.extend(*key)))
+                let rows = state.effects_from(queues.cursor()).map(|row| (row.id, steps::lane_of(row, here)));
+                queues.read(rows.inspect(|(_, key)| touched.extend(*key)))
             });
             if !more {
                 break;
@@ -226,82 +224,82 @@ impl Driving {
         Ok(())
     }
 
-    /// A step ended: a row that is still there is stepped again after a pause.
+    /// Handles the end of a step. A row that still exists is retried after a backoff.
     fn stepped(&mut self, key: LaneKey, id: EffectId) {
-        let Some(hands) = self.lanes.get_mut(&key) else { return };
-        hands.running.remove(&id);
+        let Some(lane) = self.lanes.get_mut(&key) else { return };
+        lane.running.remove(&id);
         if self.context.replica.read(|state| state.effect(id).is_none()) {
-            hands.failures.remove(&id);
-            self.lines.done(key, [id]);
+            lane.failures.remove(&id);
+            self.queues.done(key, [id]);
             return;
         }
-        let failures = hands.failures.entry(id).or_default();
+        let failures = lane.failures.entry(id).or_default();
         *failures = failures.saturating_add(1);
         let pause = self.backoff.pause(*failures, &*self.context.seams.random);
-        hands.later.insert((self.context.seams.clock.monotonic() + pause, id));
+        lane.later.insert((self.context.seams.clock.monotonic() + pause, id));
     }
 
-    /// Starts as many steps of a lane as it may have under way.
+    /// Starts steps in a lane up to its concurrency limit.
     fn pump(&mut self, myself: &ActorRef<DriverMessage>, key: LaneKey) {
         let now = self.context.seams.clock.monotonic();
         loop {
-            let hands = self.lanes.entry(key).or_default();
-            while let Some(&(at, id)) = hands.later.first().filter(|(at, _)| *at <= now) {
-                hands.later.remove(&(at, id));
-                hands.ready.push(id);
+            let lane = self.lanes.entry(key).or_default();
+            while let Some(&(at, id)) = lane.later.first().filter(|(at, _)| *at <= now) {
+                lane.later.remove(&(at, id));
+                lane.ready.push(id);
             }
-            if hands.running.len() >= key.1.running_max() {
+            if lane.running.len() >= key.1.running_max() {
                 return;
             }
-            if hands.ready.is_empty() && !self.take_in_hand(key) {
+            if lane.ready.is_empty() && !self.dequeue(key) {
                 break;
             }
             self.start(myself, key, now);
         }
-        // A lane that is done is forgotten, so that the table stays as long as there is work.
-        if self.lines.is_empty(key) {
-            self.lines.forget(key);
+        // Remove idle lanes, so that the map does not grow.
+        if self.queues.is_empty(key) {
+            self.queues.forget(key);
             self.lanes.remove(&key);
         }
     }
 
-    /// Takes more rows of a lane in hand; false when there are none, or no room.
-    fn take_in_hand(&mut self, key: LaneKey) -> bool {
-        let room = HANDED_MAX.saturating_sub(self.lines.handed(key));
+    /// Dequeues more rows of a lane. Returns `false` if there are none or the lane is full.
+    fn dequeue(&mut self, key: LaneKey) -> bool {
+        let capacity = DEQUEUED_MAX.saturating_sub(self.queues.handed(key));
         loop {
-            let ids = self.lines.hand_out(key, room);
+            let ids = self.queues.hand_out(key, capacity);
             if !ids.is_empty() {
                 self.lanes.entry(key).or_default().ready.extend(ids);
                 return true;
             }
-            let Some(behind) = self.lines.behind(key).filter(|_| room > 0) else { return false };
-            let lines = &mut self.lines;
+            let Some(behind) = self.queues.behind(key).filter(|_| capacity > 0) else { return false };
+            let queues = &mut self.queues;
             self.context.replica.read(|state| {
                 let here = state.province();
-                lines.catch_up(key, state.effects_from(behind).map(|row| (row.id, steps::lane_of(row, here))));
+                queues.catch_up(key, state.effects_from(behind).map(|row| (row.id, steps::lane_of(row, here))));
             });
         }
     }
 
-    /// Starts what is ready: rows that are gone are done, rows that are not due wait.
+    /// Starts the ready rows. Rows that no longer exist are completed, and rows that are not due are delayed.
     fn start(&mut self, myself: &ActorRef<DriverMessage>, key: LaneKey, now: Duration) {
-        let hands = self.lanes.entry(key).or_default();
-        let room = key.1.running_max() - hands.running.len();
-        let ids: Vec<_> = hands.ready.drain(..room.min(hands.ready.len())).collect();
+        let lane = self.lanes.entry(key).or_default();
+        let capacity = key.1.running_max() - lane.running.len();
+        let ids: Vec<_> = lane.ready.drain(..capacity.min(lane.ready.len())).collect();
         let rows: Vec<(EffectId, Option<EffectRow>)> =
             self.context.replica.read(|state| ids.into_iter().map(|id| (id, state.effect(id).cloned())).collect());
-        // A clock that is months behind is set by the group a moment later, and a wait worked out from it would stay.
+        // A clock that is far behind is soon corrected from the group, but a delay computed from it would persist.
         let wall = LogTime(self.context.seams.clock.wall_ms()).max(self.context.replica.read(mpss_domain::State::now));
         for (id, row) in rows {
             #[cfg(feature = "mutants")]
-            let row = row.filter(|row| !is_forgotten(row, self.found));
+            let row = row.filter(|row| !is_dropped_by_mutant(row, self.last_at_start));
             let Some(row) = row else {
-                hands.failures.remove(&id);
-                self.lines.done(key, [id]);
+                lane.failures.remove(&id);
+                self.queues.done(key, [id]);
                 continue;
             };
             if row.not_before > wall {
-                hands.later.insert((now + Duration::from_millis(row.not_before.ms_since(wall)), id));
+                lane.later.insert((now + Duration::from_millis(row.not_before.ms_since(wall)), id));
                 continue;
             }
             let report = Report::new(myself.clone(), DriverMessage::Stepped(Lane(key), id));
@@ -310,26 +308,26 @@ impl Driving {
                 steps::step(&context, &leadership, &row).await;
                 report.say(DriverMessage::Stepped(Lane(key), id));
             };
-            hands.running.insert(id, Task::start(&self.context.seams, "order step", Box::pin(work)));
+            lane.running.insert(id, Task::start(&self.context.seams, "order step", Box::pin(work)));
         }
     }
 
     fn set_alarm(&mut self, myself: &ActorRef<DriverMessage>) {
-        let next = self.lanes.values().filter_map(|hands| hands.later.first()).map(|(at, _)| *at).min();
+        let next = self.lanes.values().filter_map(|lane| lane.later.first()).map(|(at, _)| *at).min();
         if let Some(next) = next {
             self.alarm.set(&self.context.seams, next, myself, DriverMessage::Alarm);
         }
-        let waiting: usize = self.lanes.keys().map(|key| self.lines.handed(*key)).sum();
+        let waiting: usize = self.lanes.keys().map(|key| self.queues.handed(*key)).sum();
         metrics::gauge!("mpss_orders_being_driven").set(u32::try_from(waiting).unwrap_or(u32::MAX));
     }
 }
 
-/// The fault that a new leader does not look for what its predecessor had begun.
+/// Injected fault: a new leader ignores reversals that its predecessor had started.
 #[cfg(feature = "mutants")]
-fn is_forgotten(row: &EffectRow, found: EffectId) -> bool {
+fn is_dropped_by_mutant(row: &EffectRow, last_at_start: EffectId) -> bool {
     crate::mutant::Mutant::ReversalLostOnLeaderChange.is_planted()
         && matches!(row.effect, mpss_domain::Effect::ReversePayment { .. })
-        && row.id <= found
+        && row.id <= last_at_start
 }
 
 #[cfg(test)]

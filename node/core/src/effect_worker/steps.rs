@@ -1,16 +1,16 @@
-//! One attempt of an effect for another province: ask it once, and record its answer. A step that comes to nothing
-//! leaves the row as it was.
+//! One attempt of an effect for another province: send one request and record the response. A failed attempt leaves the
+//! row unchanged.
 //!
 //! ```text
 //!  ResolvePayment   captured ─▶ RecordPayment(Ok)      declined, reversed ─▶ RecordPayment(Err)
-//!                   never seen, no answer ─▶ again; past its bound ─▶ GiveUpPayment: reversed, stored
-//!                   and forwarded, after which a late debit can not happen
-//!  AskConfirmation  paid, held, refused ─▶ RecordPayment, RecordHold; the subscriber is asked ─▶ again
+//!                   unknown, no response ─▶ retry; after its deadline ─▶ GiveUpPayment: a reversal is
+//!                   queued, which prevents a late debit
+//!  AskConfirmation  paid, held, refused ─▶ RecordPayment, RecordHold; awaiting the subscriber ─▶ retry
 //!  ReversePayment   done ─▶ RecordReversal
 //!  RefundPayment    done or refused ─▶ RecordRefund
 //!  CreditTransfer   done or refused ─▶ RecordTransferCredit
 //!  CreditAward      done or refused ─▶ RecordAward
-//!  CapturePayment   done, or nothing there to take ─▶ RecordCapture
+//!  CapturePayment   done, or nothing to capture ─▶ RecordCapture
 //!  Call             see `calls.rs`
 //! ```
 
@@ -35,33 +35,33 @@ use super::{Kind, LaneKey};
 use crate::actors::leadership::{LeadershipTerm, NotRecorded};
 use crate::context::Context;
 
-/// Why an effect is retried.
+/// The reason why an effect is retried.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Again {
-    /// The other province gave no answer.
+    /// The other province did not respond.
     #[error(transparent)]
     Peer(#[from] PeerError),
-    /// The bank, or the UPP, gave no answer.
+    /// The bank or the UPP did not respond.
     #[error(transparent)]
     Bank(#[from] NoAnswer),
-    /// What the bank is to be told does not open with this node's key.
+    /// This node's key cannot decrypt the data for the bank.
     #[error(transparent)]
     Sealed(#[from] DoesNotOpen),
-    /// Its answer, or the decision, could not be recorded.
+    /// The response or decision could not be recorded.
     #[error(transparent)]
     NotRecorded(#[from] NotRecorded),
-    /// It does not know the payment, and may still be asked for it.
+    /// The home province does not know the payment, but the request may still arrive.
     #[error("the payment is not known there yet")]
     NotSeen,
-    /// The subscriber has not said yes or no yet.
+    /// The subscriber has not confirmed or declined yet.
     #[error("the subscriber is asked")]
-    NotSaid,
-    /// Its refusal says nothing about the money, so nothing can be recorded.
+    AwaitingConfirmation,
+    /// The refusal does not determine whether money moved, so nothing can be recorded.
     #[error("refused, which decides nothing: {}", .0.code())]
     Undecided(Refusal),
 }
 
-/// Whose lane a row belongs to, when it is the driver's.
+/// Returns the lane of a row, or `None` if another worker handles it.
 pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
     match row.effect {
         Effect::ResolvePayment { home, .. } => Some((home, Kind::Resolve)),
@@ -78,7 +78,7 @@ pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
     }
 }
 
-/// Steps one row.
+/// Makes one attempt of an effect.
 pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &EffectRow) {
     let exchange = context.dispatch.exchange(context.replica.read(|state| note_of(state, &row.effect)));
     let driver = Step { context, leadership, exchange };
@@ -91,9 +91,11 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
         Effect::CapturePayment { order, home } => driver.capture(order, home).await,
         Effect::CreditAward { award, home } => driver.credit_award(award, home).await,
         Effect::Call { call, .. } => driver.call(call).await,
-        Effect::TellBank { binding } => driver.tell_bank(row.id, binding).await,
-        Effect::AskBank { binding_request } => driver.ask_bank(row.id, binding_request).await,
-        Effect::TellUpp { payment, number, end } => driver.tell_upp(row.id, UppNotice::new(payment, number, end)).await,
+        Effect::TellBank { binding } => driver.notify_bank(row.id, binding).await,
+        Effect::AskBank { binding_request } => driver.send_binding_request(row.id, binding_request).await,
+        Effect::TellUpp { payment, number, end } => {
+            driver.notify_upp(row.id, UppNotice::new(payment, number, end)).await
+        }
         Effect::Sms { .. } | Effect::DeliveryNotice { .. } | Effect::CancelNotice { .. } => Ok(()),
     };
     let result = match stepped {
@@ -102,8 +104,8 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
             tracing::error!(effect = row.id.0, code = refusal.code(), "a province refuses what it has to do");
             "undecided"
         }
-        Err(again) => {
-            tracing::debug!(effect = row.id.0, %again, "to be stepped again");
+        Err(reason) => {
+            tracing::debug!(effect = row.id.0, again = %reason, "to be stepped again");
             "again"
         }
     };
@@ -116,7 +118,7 @@ pub(super) struct Step<'a> {
     exchange: Exchange,
 }
 
-/// What the other province is told for accounting beside the message of an effect.
+/// Returns the accounting note that accompanies an effect's request to the other province.
 fn note_of(state: &State, effect: &Effect) -> Option<Note> {
     match *effect {
         Effect::AskConfirmation { order, .. } => crate::serving::goods_note(state, order),
@@ -126,18 +128,18 @@ fn note_of(state: &State, effect: &Effect) -> Option<Note> {
 }
 
 impl Step<'_> {
-    /// Records the other province's answer, under the days that it has named.
-    async fn record_answer(&self, verb: Verb) -> Result<(), NotRecorded> {
-        self.leadership.record(self.exchange.dated(verb)).await.map(drop)
+    /// Records the other province's response, under the clearing days that it assigned.
+    async fn record_answer(&self, command: Verb) -> Result<(), NotRecorded> {
+        self.leadership.record(self.exchange.dated(command)).await.map(drop)
     }
 
     async fn resolve(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
-        let look = |state: &State| {
+        let query = |state: &State| {
             let order = state.order(id).filter(|order| order.status == OrderStatus::Paying)?;
-            Some((order.payment, bound_of(state, order)))
+            Some((order.payment, deadline_of(state, order)))
         };
-        // Decided meanwhile: its row is gone too.
-        let Some((payment, bound)) = self.context.replica.read(look) else { return Ok(()) };
+        // Already decided, so the effect row is gone too.
+        let Some((payment, deadline)) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("resolve", order_id = %id, payment_id = %payment, %home);
         async {
             let fate = self.exchange.ask().fate(home, payment).await;
@@ -150,7 +152,7 @@ impl Step<'_> {
                 Ok((PaymentFate::Declined, refusal)) => Err(refusal.unwrap_or(Refusal::Unresolved)),
                 Ok((PaymentFate::Reversed, _)) => Err(Refusal::AlreadyReversed),
                 open @ (Ok((PaymentFate::Unknown, _)) | Err(_)) => {
-                    if LogTime(self.context.seams.clock.wall_ms()) < bound {
+                    if LogTime(self.context.seams.clock.wall_ms()) < deadline {
                         return Err(open.map_or_else(Again::Peer, |_| Again::NotSeen));
                     }
                     tracing::warn!("the payment's bound is over; it is given up");
@@ -166,8 +168,8 @@ impl Step<'_> {
         .await
     }
 
-    /// Has home ask its subscriber. The message has no secret, so it can be sent again as often as it takes; home asks
-    /// once, and answers with what came of it.
+    /// Requests that the home province get its subscriber's confirmation. The message contains no secret, so it can be
+    /// resent freely. The home province prompts the subscriber once and responds with the current result.
     async fn ask_confirmation(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
         let Some(message) = self.context.replica.read(|state| crate::serving::confirmation_message(state, id)) else {
             return Ok(());
@@ -175,7 +177,7 @@ impl Step<'_> {
         let span = tracing::info_span!("confirmation", order_id = %id, payment_id = %message.payment_id, %home);
         async {
             let result = match self.exchange.ask().ask_confirmation(home, &message).await? {
-                None => return Err(Again::NotSaid),
+                None => return Err(Again::AwaitingConfirmation),
                 Some(Ok(paid)) if paid.held => {
                     self.record_answer(Verb::RecordHold(command::RecordHold { order: id })).await?;
                     return Ok(());
@@ -191,9 +193,9 @@ impl Step<'_> {
         .await
     }
 
-    /// Tells the bank how a binding stands. A bank that does not listen asks by itself.
-    async fn tell_bank(&self, row: EffectId, id: BindingId) -> Result<(), Again> {
-        let look = |state: &State| {
+    /// Notifies the bank of a binding's status. A bank without a webhook polls instead.
+    async fn notify_bank(&self, row: EffectId, id: BindingId) -> Result<(), Again> {
+        let query = |state: &State| {
             let binding = state.binding(id)?;
             Some(BindingNotice {
                 binding_id: id.to_string(),
@@ -201,56 +203,56 @@ impl Step<'_> {
                 msisdn: binding.msisdn.to_string(),
             })
         };
-        if let (Some(notices), Some(notice)) = (&self.context.rails.bank_notices, self.context.replica.read(look)) {
-            notices.tell(notice, self.context.seams.clock.real_ms()).await?;
+        if let (Some(webhook), Some(notice)) = (&self.context.rails.bank_notices, self.context.replica.read(query)) {
+            webhook.tell(notice, self.context.seams.clock.real_ms()).await?;
         }
         self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
 
-    /// Tells the bank of a card that a subscriber wants to be bound. Its number is in the clear here alone.
-    async fn ask_bank(&self, row: EffectId, id: BindingRequestId) -> Result<(), Again> {
-        // Over meanwhile: its row is gone too.
+    /// Sends a subscriber's binding request to the bank. The card number is decrypted only here.
+    async fn send_binding_request(&self, row: EffectId, id: BindingRequestId) -> Result<(), Again> {
+        // Already closed, so the effect row is gone too.
         let Some(binding_request) = self.context.replica.read(|state| state.binding_request(id).cloned()) else {
             return Ok(());
         };
         if binding_request.status != BindingRequestStatus::Waiting {
             return Ok(());
         }
-        let (Some(notices), Some(safe)) = (&self.context.rails.bank_notices, &self.context.pins) else {
+        let (Some(webhook), Some(cipher)) = (&self.context.rails.bank_notices, &self.context.pins) else {
             return Err(Again::Undecided(Refusal::RailUnavailable));
         };
-        let number = safe.open_card_number(binding_request.msisdn, &binding_request.number)?;
+        let number = cipher.open_card_number(binding_request.msisdn, &binding_request.number)?;
         let notice = BindingRequestNotice {
             wish_id: id.to_string(),
             msisdn: binding_request.msisdn.to_string(),
             bank: binding_request.bank,
             card_number: number.digits().to_owned(),
         };
-        notices.tell_binding_request(notice, self.context.seams.clock.real_ms()).await?;
+        webhook.tell_binding_request(notice, self.context.seams.clock.real_ms()).await?;
         self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
 
-    /// Tells the UPP how a payment has ended. A UPP that does not listen asks by itself.
-    async fn tell_upp(&self, row: EffectId, notice: UppNotice) -> Result<(), Again> {
-        if let Some(notices) = &self.context.rails.upp_notices {
-            notices.tell(notice, self.context.seams.clock.real_ms()).await?;
+    /// Notifies the UPP of a payment's outcome. A UPP without a webhook polls instead.
+    async fn notify_upp(&self, row: EffectId, notice: UppNotice) -> Result<(), Again> {
+        if let Some(webhook) = &self.context.rails.upp_notices {
+            webhook.tell(notice, self.context.seams.clock.real_ms()).await?;
         }
         self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
 
     async fn capture(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
-        let look = |state: &State| {
+        let query = |state: &State| {
             let order = state.order(id)?;
-            // Of what was set aside for more than was charged, only that.
+            // If less was charged than held, capture only the charged amount.
             let part = order.timeline.iter().any(|entry| matches!(entry.event, OrderEvent::Charged(_)));
             Some((order.payment, part.then_some(order.amount)))
         };
-        let Some((payment, part)) = self.context.replica.read(look) else { return Ok(()) };
+        let Some((payment, part)) = self.context.replica.read(query) else { return Ok(()) };
         match self.exchange.ask().capture(home, payment, part).await? {
-            // Of what was never seen, or is another's, there is nothing to take.
+            // A payment that is unknown there, or belongs to another province, has nothing to capture.
             Ok(_) | Err(Refusal::PaymentNotFound) => {
                 self.record_answer(Verb::RecordCapture(command::RecordCapture { order: id })).await?;
                 Ok(())
@@ -260,11 +262,11 @@ impl Step<'_> {
     }
 
     async fn reverse(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
-        let look = |state: &State| {
+        let query = |state: &State| {
             let order = state.order(id).filter(|order| order.status == OrderStatus::Reversing)?;
             Some((order.payment, order.reversal()?.0))
         };
-        let Some((payment, reversal)) = self.context.replica.read(look) else { return Ok(()) };
+        let Some((payment, reversal)) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("reverse", order_id = %id, payment_id = %payment, %home);
         async {
             match self.exchange.ask().reverse(home, payment, reversal, id).await? {
@@ -285,8 +287,8 @@ impl Step<'_> {
         };
         let span = tracing::info_span!("refund", order_id = %id, payment_id = %payment, refund_id = %refund, %home);
         async {
-            let answer = self.exchange.ask().refund(home, payment, refund, amount).await?;
-            let result = decided(answer)?;
+            let response = self.exchange.ask().refund(home, payment, refund, amount).await?;
+            let result = decided(response)?;
             self.record_answer(Verb::RecordRefund(command::RecordRefund { order: id, refund, result })).await?;
             Ok(())
         }
@@ -295,17 +297,17 @@ impl Step<'_> {
     }
 
     async fn credit(&self, id: TransferId, payee_home: ProvinceId) -> Result<(), Again> {
-        let look = |state: &State| state.transfer(id).map(|transfer| (transfer.clone(), state.plan().epoch));
-        let Some((transfer, epoch)) = self.context.replica.read(look) else { return Ok(()) };
+        let query = |state: &State| state.transfer(id).map(|transfer| (transfer.clone(), state.plan().epoch));
+        let Some((transfer, epoch)) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("transfer", transfer_id = %id, %payee_home);
         async {
             let (payer, payee, amount) = (transfer.payer, transfer.payee, transfer.amount);
-            let answer = self.exchange.ask().credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
-            let result = match answer {
-                // The payee's province keeps its first decision about a transfer, of whatever kind. Only
-                // of one that it may have forgotten does it know nothing.
+            let response = self.exchange.ask().credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
+            let result = match response {
+                // The payee's province remembers its first decision on a transfer, of any kind. The outcome is
+                // undetermined only if that record may have been pruned.
                 Err(refusal @ Refusal::RequestTooOld) => return Err(Again::Undecided(refusal)),
-                answer => answer.map(|_| ()),
+                response => response.map(|_| ()),
             };
             self.record_answer(Verb::RecordTransferCredit(command::RecordTransferCredit { transfer: id, result }))
                 .await?;
@@ -318,7 +320,7 @@ impl Step<'_> {
 
 impl Step<'_> {
     async fn credit_award(&self, id: AwardId, home: ProvinceId) -> Result<(), Again> {
-        let look = |state: &State| {
+        let query = |state: &State| {
             let award = state.award(id)?;
             Some(AwardMessage {
                 award_id: id.to_string(),
@@ -329,16 +331,16 @@ impl Step<'_> {
                 epoch: state.plan().epoch,
             })
         };
-        let Some(message) = self.context.replica.read(look) else { return Ok(()) };
+        let Some(message) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("award", award_id = %id, %home);
         async {
             let result = match self.exchange.ask().credit_award(home, &message).await? {
-                // As with a transfer: every decision but these is kept there. A copy of this message that
-                // comes once home has the newer rules would be taken.
+                // As for transfers, the home province remembers every decision except these. A duplicate of this
+                // message that arrives after its upgrade would be accepted.
                 Err(refusal @ (Refusal::RequestTooOld | Refusal::NotYet)) => {
                     return Err(Again::Undecided(refusal));
                 }
-                answer => answer.map(|_| ()),
+                response => response.map(|_| ()),
             };
             self.record_answer(Verb::RecordAward(command::RecordAward { award: id, result })).await?;
             Ok(())
@@ -348,17 +350,17 @@ impl Step<'_> {
     }
 }
 
-/// An answer that can be recorded: done, or refused for good.
-fn decided(answer: Result<u64, Refusal>) -> Result<Result<(), Refusal>, Again> {
-    match answer {
+/// Returns the result if it is final: success or a permanent refusal.
+fn decided(response: Result<u64, Refusal>) -> Result<Result<(), Refusal>, Again> {
+    match response {
         Ok(_) => Ok(Ok(())),
         Err(refusal) if refusal.is_transient() => Err(Again::Undecided(refusal)),
         Err(refusal) => Ok(Err(refusal)),
     }
 }
 
-/// Time at which an unresolved payment is left to reconciliation.
-fn bound_of(state: &State, order: &Order) -> LogTime {
-    let taken = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
-    taken.plus_ms(state.policy().payment_bound_ms)
+/// Returns the time at which an unresolved payment is abandoned and reversed.
+fn deadline_of(state: &State, order: &Order) -> LogTime {
+    let created = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
+    created.plus_ms(state.policy().payment_bound_ms)
 }

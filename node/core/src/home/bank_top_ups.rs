@@ -10,10 +10,10 @@ use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 
 impl Home {
-    /// Takes a top-up by bank card.
+    /// Tops up an account by `amount` from the subscriber's bound bank card.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn top_up_by_bank(
         &self,
         request: CallerRequest,
@@ -21,7 +21,7 @@ impl Home {
         amount: Money,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        let verb = |verdict: PasswordVerdict| Verb::TopUpByBank(Box::new(TopUpByBank { account, amount, verdict }));
-        propose_judged(&self.context, &request, Owner::Account(account), password, verb).await
+        let build = |verdict: PasswordVerdict| Verb::TopUpByBank(Box::new(TopUpByBank { account, amount, verdict }));
+        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
     }
 }

@@ -1,4 +1,4 @@
-//! Card-binding requests (绑卡申请): asked for here, answered by the bank.
+//! Card-binding requests (绑卡申请), made by a subscriber and decided by the bank.
 
 use mpss_domain::command;
 use mpss_domain::rails::binding_request::{AskBinding, BindRequestedCard, BindingRequestRefusal};
@@ -11,39 +11,39 @@ use super::Home;
 use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 
-/// A card as its holder names it.
+/// The card details that a subscriber submits.
 #[derive(Debug, Clone)]
 pub struct RequestedCard {
     /// The subscriber's number.
     pub msisdn: Msisdn,
     /// The bank's institution code.
     pub bank: String,
-    /// The card's number.
+    /// The card number.
     pub number: Pan,
 }
 
 impl Home {
-    /// A subscriber asks for a card to be bound. Its number is sealed here, before anything is written.
+    /// Records a subscriber's request to bind a card. The card number is encrypted before anything is written.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn ask_binding(
         &self,
         request: CallerRequest,
-        safe: &CardCipher,
+        cipher: &CardCipher,
         card: RequestedCard,
     ) -> Result<Reply, RequestError> {
         let RequestedCard { msisdn, bank, number } = card;
         let last_four = number.digits()[number.digits().len() - 4..].to_owned();
-        let number = safe.seal_card_number(msisdn, &number, &*self.context.seams.random);
-        let ask = AskBinding { msisdn, bank, last_four, number };
-        self.propose(request, Verb::AskBinding(Box::new(ask))).await
+        let number = cipher.seal_card_number(msisdn, &number, &*self.context.seams.random);
+        let binding = AskBinding { msisdn, bank, last_four, number };
+        self.propose(request, Verb::AskBinding(Box::new(binding))).await
     }
 
-    /// A bank binds a card that its holder asked for.
+    /// Records the bank's approval of a binding request.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn bind_requested_card(
         &self,
         request: CallerRequest,
@@ -59,10 +59,10 @@ impl Home {
         .await
     }
 
-    /// A bank does not bind a card that its holder asked for.
+    /// Records the bank's rejection of a binding request.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn refuse_binding_request(
         &self,
         request: CallerRequest,

@@ -1,4 +1,4 @@
-//! Purchase confirmation (二次确认): a subscriber is asked by text, and answers (product §5, 6.3.1).
+//! Purchase confirmation (二次确认): the subscriber receives an SMS and replies to it (product §5, 6.3.1).
 
 use mpss_domain::command;
 use mpss_domain::orders::confirmation::ConfirmationRequest;
@@ -10,37 +10,37 @@ use crate::caller::{Caller, CallerRequest};
 use crate::request_error::RequestError;
 
 impl Home {
-    /// Asks a subscriber for another province; the same payment again says how that stands. It is asked for often, so
-    /// what is open is answered without a proposal.
+    /// Prompts a subscriber to confirm another province's payment. Repeating the request returns the current status.
+    /// The other province polls, so a pending confirmation is reported without a proposal.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn ask_confirmation(
         &self,
         caller: Caller,
-        ask: PayRequest,
+        pay_request: PayRequest,
         merchant: String,
         reserve: bool,
     ) -> Result<Reply, RequestError> {
-        let payment = ask.payment;
-        let look = |state: &State| state.confirmation(payment).map(|_| state.index());
-        if let Some(index) = self.context.replica.read(look) {
+        let payment = pay_request.payment;
+        let query = |state: &State| state.confirmation(payment).map(|_| state.index());
+        if let Some(index) = self.context.replica.read(query) {
             return Ok(Reply { outcome: Outcome::ConfirmationAsked(payment), index, replayed: true });
         }
         let code = self.six_digits();
         let kind = PaymentKind::Confirmed { merchant, confirmation: ConfirmationRequest { code, reserve } };
-        let verb = Verb::Pay(Box::new(PayRequest { kind, ..ask }));
-        let reply = self.propose(CallerRequest::without_id(caller), verb).await?;
+        let pay = Verb::Pay(Box::new(PayRequest { kind, ..pay_request }));
+        let reply = self.propose(CallerRequest::without_id(caller), pay).await?;
         match reply.outcome {
-            Outcome::PaymentPending(account) => self.rail_answer(payment, account, reply).await,
+            Outcome::PaymentPending(account) => self.await_rail(payment, account, reply).await,
             _ => Ok(reply),
         }
     }
 
-    /// A subscriber's word: yes or no to what the code was sent for.
+    /// Records the subscriber's yes or no to the purchase identified by `code`.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn confirm(
         &self,
         request: CallerRequest,

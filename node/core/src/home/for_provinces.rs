@@ -1,5 +1,5 @@
-//! What other provinces have a subscriber's home do: debit, take what is held, give back, credit. Each message names what it is
-//! about, so that it may come again.
+//! Operations that other provinces request of a subscriber's home province: debit, capture, reverse, refund and credit.
+//! Each request carries its own id and is idempotent.
 
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
@@ -15,80 +15,92 @@ use super::judging::{Owner, propose_judged};
 use crate::caller::{Caller, CallerRequest};
 use crate::request_error::RequestError;
 
-/// 派奖, as the winner's home is told.
+/// An award (派奖) to be credited in the winner's home province.
 #[derive(Debug, Clone, Copy)]
 pub struct PrizeToTake {
-    /// The award; names the province that gives.
+    /// The award id, which identifies the paying province.
     pub award: AwardId,
-    /// The bet.
+    /// The order of the winning bet.
     pub order: OrderId,
     /// The winner's number.
     pub msisdn: Msisdn,
-    /// Prize after tax.
+    /// The prize after tax.
     pub amount: Money,
-    /// The account to credit.
+    /// The kind of account to credit.
     pub wanted: AccountKind,
-    /// The number plan epoch it was routed by.
+    /// The number plan epoch used for routing.
     pub epoch: u64,
 }
 
 impl Home {
-    /// Debits for an order taken by another province. `ask.verdict` is set here.
+    /// Debits an order taken by another province. Overwrites `pay_request.verdict` with the result of verifying
+    /// `password`.
     ///
     /// # Errors
-    /// See [`RequestError`].
-    pub async fn pay(&self, caller: Caller, ask: PayRequest, password: PaymentPassword) -> Result<Reply, RequestError> {
-        // Whether this is home, and whether the payment was decided before, is for `apply` to say: a
-        // repetition gets its first answer even when the number plan has changed since.
-        let verb = |verdict: PasswordVerdict| Verb::Pay(Box::new(PayRequest { verdict, ..ask.clone() }));
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn pay(
+        &self,
+        caller: Caller,
+        pay_request: PayRequest,
+        password: PaymentPassword,
+    ) -> Result<Reply, RequestError> {
+        // `apply` decides whether this is the home province and whether the payment is a duplicate, so a retry gets the
+        // original reply even if the number plan has changed.
+        let build = |verdict: PasswordVerdict| Verb::Pay(Box::new(PayRequest { verdict, ..pay_request.clone() }));
         let reply = propose_judged(
             &self.context,
             &CallerRequest::without_id(caller),
-            Owner::Number(ask.msisdn),
+            Owner::Number(pay_request.msisdn),
             password,
-            verb,
+            build,
         )
         .await?;
         match reply.outcome {
-            Outcome::PaymentPending(account) => self.rail_answer(ask.payment, account, reply).await,
+            Outcome::PaymentPending(account) => self.await_rail(pay_request.payment, account, reply).await,
             _ => Ok(reply),
         }
     }
 
-    /// Debits for the bill of an order taken by another province. `ask.verdict` is set here.
+    /// Debits a bill payment taken by another province. With a `password`, overwrites `pay_request.verdict`.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn pay_for_bill(
         &self,
         caller: Caller,
-        ask: PayRequest,
+        pay_request: PayRequest,
         customer: Option<BillCustomer>,
         password: Option<PaymentPassword>,
     ) -> Result<Reply, RequestError> {
-        let (msisdn, payment) = (ask.msisdn, ask.payment);
+        let (msisdn, payment) = (pay_request.msisdn, pay_request.payment);
         let without_password = password.is_none();
-        let verb = |verdict: PasswordVerdict| {
+        let build = |verdict: PasswordVerdict| {
             let kind = PaymentKind::Bill { customer, without_password };
-            Verb::Pay(Box::new(PayRequest { verdict, kind, ..ask.clone() }))
+            Verb::Pay(Box::new(PayRequest { verdict, kind, ..pay_request.clone() }))
         };
         let reply = match password {
             Some(password) => {
-                propose_judged(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, verb)
-                    .await?
+                propose_judged(
+                    &self.context,
+                    &CallerRequest::without_id(caller),
+                    Owner::Number(msisdn),
+                    password,
+                    build,
+                )
+                .await?
             }
-            None => self.propose(CallerRequest::without_id(caller), verb(ask.verdict)).await?,
+            None => self.propose(CallerRequest::without_id(caller), build(pay_request.verdict)).await?,
         };
         match reply.outcome {
-            Outcome::PaymentPending(account) => self.rail_answer(payment, account, reply).await,
+            Outcome::PaymentPending(account) => self.await_rail(payment, account, reply).await,
             _ => Ok(reply),
         }
     }
 
-    /// Takes what is held for an order that was delivered elsewhere.
+    /// Captures the hold for an order that another province has delivered.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn capture_payment(
         &self,
         caller: Caller,
@@ -102,10 +114,10 @@ impl Home {
         .await
     }
 
-    /// Reverses for another province.
+    /// Reverses a payment at another province's request.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn reverse_payment(
         &self,
         caller: Caller,
@@ -120,10 +132,10 @@ impl Home {
         .await
     }
 
-    /// Refunds for another province.
+    /// Refunds `amount` of a payment at another province's request.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn refund_payment(
         &self,
         caller: Caller,
@@ -141,7 +153,7 @@ impl Home {
     /// Credits a transfer from another province.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn credit_transfer(
         &self,
         caller: Caller,
@@ -158,10 +170,10 @@ impl Home {
         .await
     }
 
-    /// Takes a prize that another province gives to a winner who is at home here.
+    /// Credits a prize from another province to a subscriber of this one.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn credit_award(&self, caller: Caller, prize: PrizeToTake) -> Result<Reply, RequestError> {
         let PrizeToTake { award, order, msisdn, amount, wanted, epoch } = prize;
         self.propose(

@@ -1,9 +1,8 @@
-//! Password verification, and the command that records its result, as one step.
+//! Verifies a payment password and proposes the command that carries the result.
 //!
-//! The verdict is reached against this replica's copy of the subscriber. A follower's copy may be
-//! behind, and the password may change between look and log: `apply` sees that the verdict speaks of
-//! another verifier, counts nothing and says `password_changed`. Then it is judged once more against
-//! a state that is certain.
+//! The password is verified against this replica's copy of the subscriber. That copy may be stale, or the password may
+//! change before the command is applied. `apply` then detects the outdated verifier version, counts no attempt and
+//! refuses with `password_changed`, and verification is repeated once after a linearizable read.
 
 use mpss_domain::{AccountId, Msisdn, Outcome, PasswordVerdict, Refusal, Reply, Verb};
 use mpss_secrets::password::PaymentPassword;
@@ -15,56 +14,55 @@ use crate::request_error::{RequestError, accepted};
 /// The subscriber whose payment password is checked.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Owner {
-    /// A subscriber's.
+    /// The subscriber with this number.
     Number(Msisdn),
-    /// The one of the subscriber who has this account.
+    /// The owner of this account.
     Account(AccountId),
 }
 
-/// Whoever asks about an account that does not exist is judged as this number, for equal work.
-fn nobody() -> Msisdn {
+/// Returns the number that stands in for a nonexistent account, so that verification takes the same time.
+fn dummy_msisdn() -> Msisdn {
     Msisdn::new(10_000_000_000).expect("11 digits that start with 1")
 }
 
-/// Judges `password`, proposes what `verb` makes of the verdict, and judges once more if the verdict
-/// was reached against a verifier that is no longer the one in force. The password is wiped when this
-/// returns.
+/// Verifies `password` and proposes the command that `build` makes from the result. Retries once if the verifier has
+/// changed in the meantime. The password is zeroized before this returns.
 pub(crate) async fn propose_judged(
     context: &Context,
     request: &CallerRequest,
     owner: Owner,
     password: PaymentPassword,
-    verb: impl Fn(PasswordVerdict) -> Verb + Send,
+    build: impl Fn(PasswordVerdict) -> Verb + Send,
 ) -> Result<Reply, RequestError> {
-    let judged = verb(judge(context, owner, &password)?);
+    let first_attempt = build(verify(context, owner, &password)?);
     #[cfg(feature = "mutants")]
-    check_limit_here(context, &judged)?;
-    let reply = context.propose(request, judged).await?;
+    check_limit_here(context, &first_attempt)?;
+    let reply = context.propose(request, first_attempt).await?;
     if reply.outcome != Outcome::Refused(Refusal::PasswordChanged) {
         drop(password);
         return accepted(reply);
     }
-    // Its own read, so that everything acknowledged before is in it.
+    // A linearizable read, so that the state includes every acknowledged change.
     context.replica.read_linearizable(|_| ()).await?;
-    let verdict = judge(context, owner, &password)?;
+    let verdict = verify(context, owner, &password)?;
     drop(password);
-    accepted(context.propose(request, verb(verdict)).await?)
+    accepted(context.propose(request, build(verdict)).await?)
 }
 
-fn judge(context: &Context, owner: Owner, password: &PaymentPassword) -> Result<PasswordVerdict, RequestError> {
-    // The subscriber is copied out, so that the tag is not computed while `apply` waits for the state.
+fn verify(context: &Context, owner: Owner, password: &PaymentPassword) -> Result<PasswordVerdict, RequestError> {
+    // Clone the subscriber, so that the tag is not computed while `apply` is blocked.
     let (msisdn, subscriber) = context.replica.read(|state| {
         let msisdn = match owner {
             Owner::Number(msisdn) => Some(msisdn),
             Owner::Account(account) => state.account(account).map(|account| account.msisdn),
         };
         let subscriber = msisdn.and_then(|msisdn| state.subscriber(msisdn)).cloned();
-        (msisdn.unwrap_or_else(nobody), subscriber)
+        (msisdn.unwrap_or_else(dummy_msisdn), subscriber)
     });
     Ok(context.judge.judge(msisdn, password, subscriber.as_ref())?)
 }
 
-/// The fault that the limit is looked at before the log has ordered anything.
+/// Injected fault: the daily limit is checked before the log has ordered the commands.
 #[cfg(feature = "mutants")]
 fn check_limit_here(context: &Context, verb: &Verb) -> Result<(), RequestError> {
     use mpss_domain::{AccountKind, AccountSelector, command};

@@ -1,13 +1,13 @@
-//! The home side: what only the subscriber's own province does. The password is judged here, right or wrong, and the
-//! verdict is proposed with the request.
+//! Operations of the subscriber's home province. The payment password is verified here, and the result, whether a match
+//! or not, is proposed with the command.
 //!
 //! ```text
-//!  typed request ─▶ judge the password ─▶ propose ─▶ outcome; refusals become `RequestError`
+//!  typed request ─▶ verify the password ─▶ propose ─▶ outcome; refusals become `RequestError`
 //!                       (judging)
 //! ```
 //!
-//! Whether this is home at all is decided by `apply` under the replicated number plan: there the
-//! answer is the same for every replica and remembered with the request id.
+//! `apply` decides from the replicated number plan whether this is the home province, so the decision is the same on
+//! every replica and is stored with the request id.
 
 use std::time::Duration;
 
@@ -41,17 +41,17 @@ pub use for_provinces::PrizeToTake;
 use judging::{Owner, propose_judged};
 pub use payment_codes::IssueCode;
 
-/// How long another province's payment waits for the system that holds the money, before the other province has to ask
-/// again. Below its own patience for one try.
-const RAIL_WAIT: Duration = Duration::from_millis(1_500);
+/// Time that another province's payment waits for the rail before it is reported as pending. Shorter than that
+/// province's timeout for one attempt.
+const RAIL_TIMEOUT: Duration = Duration::from_millis(1_500);
 
-/// The home side of a node.
+/// The home-province service of a node.
 #[derive(Clone)]
 pub struct Home {
     context: Context,
 }
 
-/// 开户.
+/// A request to open an account (开户).
 #[derive(Debug, Clone)]
 pub struct OpenAccount {
     /// The subscriber's number.
@@ -60,60 +60,59 @@ pub struct OpenAccount {
     pub kind: AccountKind,
     /// Real-name tier.
     pub tier: Tier,
-    /// Language of messages.
+    /// Language of SMS messages to the subscriber.
     pub language: Language,
-    /// The new password, or the present one when the subscriber has one.
+    /// The new password, or the current one if the subscriber has one.
     pub password: PaymentPassword,
-    /// Limit for one payment.
+    /// Limit per payment.
     pub per_payment_limit: Option<Money>,
-    /// Limit for one day.
+    /// Limit per day.
     pub daily_limit: Option<Money>,
 }
 
-/// Change of password or limits.
+/// A request to change the password or the limits.
 #[derive(Debug, Clone)]
 pub struct ChangeAccount {
     /// Id of the account.
     pub account: AccountId,
-    /// The present password.
+    /// The current password.
     pub password: PaymentPassword,
-    /// A new one.
+    /// The new password, if it is to change.
     pub new_password: Option<PaymentPassword>,
-    /// New limit for one payment.
+    /// New limit per payment.
     pub per_payment_limit: Option<Money>,
-    /// New limit for one day.
+    /// New limit per day.
     pub daily_limit: Option<Money>,
 }
 
-/// A subscriber's word for a card.
+/// A subscriber's confirmation of a card binding.
 #[derive(Debug, Clone)]
 pub struct ConfirmBinding {
     /// The subscriber's number.
     pub msisdn: Msisdn,
-    /// The code of the text.
+    /// The code that was sent by SMS.
     pub code: u32,
-    /// The new payment password, or the present one.
+    /// The new password, or the current one if the subscriber has one.
     pub password: PaymentPassword,
-    /// Limit for one payment.
+    /// Limit per payment.
     pub per_payment_limit: Option<Money>,
-    /// Limit for one day.
+    /// Limit per day.
     pub daily_limit: Option<Money>,
 }
 
 impl Home {
-    /// The home side of a node.
+    /// Creates the service.
     #[must_use]
     pub fn new(context: Context) -> Self {
         Self { context }
     }
 
-    /// Opens an account. The password becomes the subscriber's when there is none yet; otherwise it
-    /// has to be the subscriber's.
+    /// Opens an account. For a new subscriber this sets the password; otherwise the password must match.
     ///
     /// # Errors
-    /// See [`RequestError`]; the same for every other request here.
-    pub async fn open_account(&self, request: CallerRequest, ask: OpenAccount) -> Result<Reply, RequestError> {
-        let OpenAccount { msisdn, kind, tier, language, password, per_payment_limit, daily_limit } = ask;
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn open_account(&self, request: CallerRequest, params: OpenAccount) -> Result<Reply, RequestError> {
+        let OpenAccount { msisdn, kind, tier, language, password, per_payment_limit, daily_limit } = params;
         self.home_of(msisdn)?;
         let is_new = self.context.replica.read(|state| state.subscriber(msisdn).is_none());
         if is_new && password.is_trivial(msisdn) {
@@ -128,7 +127,7 @@ impl Home {
             }
             AccountKind::StoredValue | AccountKind::Bank => None,
         };
-        let verb = |verdict| {
+        let build = |verdict| {
             Verb::OpenAccount(command::OpenAccount {
                 msisdn,
                 kind,
@@ -141,11 +140,11 @@ impl Home {
                 funding: funding.clone(),
             })
         };
-        propose_judged(&self.context, &request, Owner::Number(msisdn), password, verb).await
+        propose_judged(&self.context, &request, Owner::Number(msisdn), password, build).await
     }
 
-    /// How a line is billed, by the ISMP: only one in service can have an account on its bill (product §5,
-    /// 6.1.1).
+    /// Queries the ISMP for a number's billing type. Only a number in service can have a communication account (product
+    /// §5, 6.1.1).
     async fn billing_of(&self, msisdn: Msisdn) -> Result<Billing, RequestError> {
         let Some(ismp) = &self.context.rails.ismp else {
             return Err(RequestError::refused(Refusal::AccountKindUnsupported));
@@ -157,7 +156,7 @@ impl Home {
         }
     }
 
-    /// The UPP keeps virtual accounts: only who has one there can have it opened here.
+    /// Checks that the subscriber has a virtual account at the UPP, which is required to open one here.
     async fn check_at_upp(&self, msisdn: Msisdn) -> Result<(), RequestError> {
         let Some(upp) = &self.context.rails.upp else {
             return Err(RequestError::refused(Refusal::AccountKindUnsupported));
@@ -169,12 +168,12 @@ impl Home {
         }
     }
 
-    /// Changes password or limits.
+    /// Changes the password or the limits.
     ///
     /// # Errors
-    /// See [`RequestError`].
-    pub async fn change_account(&self, request: CallerRequest, ask: ChangeAccount) -> Result<Reply, RequestError> {
-        let ChangeAccount { account, password, new_password, per_payment_limit, daily_limit } = ask;
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn change_account(&self, request: CallerRequest, params: ChangeAccount) -> Result<Reply, RequestError> {
+        let ChangeAccount { account, password, new_password, per_payment_limit, daily_limit } = params;
         let verifier = match new_password {
             None => None,
             Some(new) => {
@@ -185,7 +184,7 @@ impl Home {
                 Some(self.context.judge.verifier(msisdn, &new, &*self.context.seams.random))
             }
         };
-        let verb = |verdict| {
+        let build = |verdict| {
             Verb::ChangeAccount(command::ChangeAccount {
                 account,
                 verdict,
@@ -194,13 +193,13 @@ impl Home {
                 daily_limit,
             })
         };
-        propose_judged(&self.context, &request, Owner::Account(account), password, verb).await
+        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
     }
 
-    /// Closes an account; `pay_out_agent` pays a remaining balance out in cash.
+    /// Closes an account. `pay_out_agent` is the agent that pays out any remaining balance in cash.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn close_account(
         &self,
         request: CallerRequest,
@@ -208,16 +207,16 @@ impl Home {
         password: PaymentPassword,
         pay_out_agent: Option<String>,
     ) -> Result<Reply, RequestError> {
-        let verb = |verdict| {
+        let build = |verdict| {
             Verb::CloseAccount(command::CloseAccount { account, verdict, pay_out_agent: pay_out_agent.clone() })
         };
-        propose_judged(&self.context, &request, Owner::Account(account), password, verb).await
+        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
     }
 
-    /// Freezes an account, until a time when one is given.
+    /// Freezes an account, indefinitely or until `until`.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn freeze(
         &self,
         request: CallerRequest,
@@ -225,28 +224,28 @@ impl Home {
         password: PaymentPassword,
         until: Option<LogTime>,
     ) -> Result<Reply, RequestError> {
-        let verb = |verdict| Verb::FreezeAccount(command::FreezeAccount { account, verdict, until });
-        propose_judged(&self.context, &request, Owner::Account(account), password, verb).await
+        let build = |verdict| Verb::FreezeAccount(command::FreezeAccount { account, verdict, until });
+        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
     }
 
-    /// Thaws an account.
+    /// Unfreezes an account.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn unfreeze(
         &self,
         request: CallerRequest,
         account: AccountId,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        let verb = |verdict| Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict });
-        propose_judged(&self.context, &request, Owner::Account(account), password, verb).await
+        let build = |verdict| Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict });
+        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
     }
 
-    /// Takes in cash that an agent took.
+    /// Credits cash that an agent has collected.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn top_up_cash(
         &self,
         request: CallerRequest,
@@ -257,21 +256,21 @@ impl Home {
         self.propose(request, Verb::TopUpCash(command::TopUpCash { account, amount, agent })).await
     }
 
-    /// A bank asks for a card to be bound.
+    /// Starts a card binding at the bank's request.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn bind_card(&self, request: CallerRequest, msisdn: Msisdn, card: Card) -> Result<Reply, RequestError> {
         let code = self.six_digits();
         self.propose(request, Verb::BindCard(command::BindCard { msisdn, card, code })).await
     }
 
-    /// The subscriber confirms a card with the code of the text.
+    /// Confirms a card binding with the code that the subscriber received by SMS.
     ///
     /// # Errors
-    /// See [`RequestError`].
-    pub async fn confirm_binding(&self, request: CallerRequest, ask: ConfirmBinding) -> Result<Reply, RequestError> {
-        let ConfirmBinding { msisdn, code, password, per_payment_limit, daily_limit } = ask;
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn confirm_binding(&self, request: CallerRequest, params: ConfirmBinding) -> Result<Reply, RequestError> {
+        let ConfirmBinding { msisdn, code, password, per_payment_limit, daily_limit } = params;
         let is_new = self.context.replica.read(|state| state.subscriber(msisdn).is_none());
         if is_new && password.is_trivial(msisdn) {
             return Err(RequestError::weak_password("payment_password"));
@@ -282,7 +281,7 @@ impl Home {
             .replica
             .read(|state| state.subscriber(msisdn).map(|subscriber| (subscriber.language, subscriber.tier)));
         let (language, tier) = known.unwrap_or_default();
-        let verb = |verdict| {
+        let build = |verdict| {
             Verb::ConfirmBinding(command::ConfirmBinding {
                 msisdn,
                 code,
@@ -294,13 +293,13 @@ impl Home {
                 daily_limit,
             })
         };
-        propose_judged(&self.context, &request, Owner::Number(msisdn), password, verb).await
+        propose_judged(&self.context, &request, Owner::Number(msisdn), password, build).await
     }
 
-    /// A bank puts another card in the place of a bound one.
+    /// Replaces a bound card at the bank's request.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn change_card(
         &self,
         request: CallerRequest,
@@ -311,23 +310,23 @@ impl Home {
         self.propose(request, Verb::ChangeCard(command::ChangeCard { binding, card, code })).await
     }
 
-    /// Six digits that nobody can guess, for a text to the subscriber.
+    /// Returns an unpredictable six-digit code for an SMS to the subscriber.
     pub(crate) fn six_digits(&self) -> u32 {
         u32::try_from(self.context.seams.random.below(1_000_000)).expect("six digits")
     }
 
-    /// A bank ends a binding.
+    /// Removes a binding at the bank's request.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn unbind_card(&self, request: CallerRequest, binding: BindingId) -> Result<Reply, RequestError> {
         self.propose(request, Verb::UnbindCard(command::UnbindCard { binding })).await
     }
 
-    /// A bank pushes money in (划账充值), under its own number when it gives one.
+    /// Credits a top-up pushed by the bank (划账充值). `reference` is the bank's own transaction number, if any.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn push_top_up(
         &self,
         request: CallerRequest,
@@ -339,10 +338,10 @@ impl Home {
         self.propose(request, verb).await
     }
 
-    /// Customer service or a bank freezes an account.
+    /// Freezes an account on behalf of customer service or a bank.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn freeze_by_office(
         &self,
         request: CallerRequest,
@@ -353,10 +352,10 @@ impl Home {
         self.propose(request, Verb::FreezeByOffice(command::FreezeByOffice { account, until, by: by.to_owned() })).await
     }
 
-    /// Customer service or a bank ends its own freeze.
+    /// Lifts a freeze on behalf of the party that imposed it: customer service or a bank.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn unfreeze_by_office(
         &self,
         request: CallerRequest,
@@ -366,10 +365,10 @@ impl Home {
         self.propose(request, Verb::UnfreezeByOffice(command::UnfreezeByOffice { account, by: by.to_owned() })).await
     }
 
-    /// Sends money to another subscriber, of this province or another.
+    /// Transfers money to another subscriber of any province.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn transfer(
         &self,
         request: CallerRequest,
@@ -379,35 +378,37 @@ impl Home {
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
         let (payee_home, epoch) = self.home_of(payee)?;
-        let verb =
+        let build =
             |verdict| Verb::Transfer(command::TransferOrder { payer, payee, payee_home, epoch, amount, verdict });
-        propose_judged(&self.context, &request, Owner::Number(payer), password, verb).await
+        propose_judged(&self.context, &request, Owner::Number(payer), password, build).await
     }
 
-    /// Debits for an order of the UPP. `ask.verdict` is set here.
+    /// Debits an order of the UPP. Overwrites `params.verdict` with the result of verifying `password`.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn pay_upp(
         &self,
         request: CallerRequest,
-        ask: PayUpp,
+        params: PayUpp,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        let verb = |verdict: PasswordVerdict| Verb::PayUpp(Box::new(PayUpp { verdict, ..ask.clone() }));
-        propose_judged(&self.context, &request, Owner::Number(ask.msisdn), password, verb).await
+        let build = |verdict: PasswordVerdict| Verb::PayUpp(Box::new(PayUpp { verdict, ..params.clone() }));
+        propose_judged(&self.context, &request, Owner::Number(params.msisdn), password, build).await
     }
 
-    /// Waits a while for the system that holds the money; without an answer the payment is pending still, and goes on.
+    /// Waits briefly for the rail to decide a payment. On timeout returns the pending `reply`; the payment continues.
     ///
     /// # Errors
-    /// What was refused.
-    async fn rail_answer(&self, payment: PaymentId, account: AccountId, reply: Reply) -> Result<Reply, RequestError> {
+    /// [`RequestError::Refused`] if the payment was declined or reversed.
+    async fn await_rail(&self, payment: PaymentId, account: AccountId, reply: Reply) -> Result<Reply, RequestError> {
         let decided = |state: &State| {
             let payment = state.payment(payment)?;
             (payment.status != PaymentStatus::Pending).then_some((payment.status, payment.index))
         };
-        let Some((status, index)) = wait_for_state(&self.context, RAIL_WAIT, decided).await else { return Ok(reply) };
+        let Some((status, index)) = wait_for_state(&self.context, RAIL_TIMEOUT, decided).await else {
+            return Ok(reply);
+        };
         match status {
             PaymentStatus::Declined(refusal) => Err(RequestError::refused(refusal)),
             PaymentStatus::Reserved => Ok(Reply { outcome: Outcome::Held(account), index, ..reply }),
@@ -418,12 +419,11 @@ impl Home {
         }
     }
 
-    /// Where a number belongs by this replica's number plan, and the plan's epoch. For a number that
-    /// the plan does not hold this province is named: `apply` looks again and refuses by name, so
-    /// that the same request gets the same refusal.
+    /// Returns a number's home province according to this replica's number plan, and the plan's epoch. For an unknown
+    /// number it returns this province, so that `apply` makes the refusal and a retry gets the same one.
     ///
     /// # Errors
-    /// [`RequestError::Unavailable`] before the first number plan is in force.
+    /// [`RequestError::Unavailable`] until the first number plan is active.
     fn home_of(&self, msisdn: Msisdn) -> Result<(ProvinceId, u64), RequestError> {
         let wall = LogTime(self.context.seams.clock.wall_ms());
         self.context.replica.read(|state| {
@@ -437,10 +437,10 @@ impl Home {
     }
 
     async fn owner_of(&self, account: AccountId) -> Result<Msisdn, RequestError> {
-        let look = |state: &mpss_domain::State| state.account(account).map(|account| account.msisdn);
-        let found = match self.context.replica.read(look) {
+        let query = |state: &mpss_domain::State| state.account(account).map(|account| account.msisdn);
+        let found = match self.context.replica.read(query) {
             Some(msisdn) => Some(msisdn),
-            None => self.context.replica.read_linearizable(look).await?,
+            None => self.context.replica.read_linearizable(query).await?,
         };
         found.ok_or(RequestError::refused(Refusal::AccountNotFound))
     }

@@ -1,4 +1,4 @@
-//! One-time payment codes (product §3 付费): drawn here for a subscriber, and looked up here for whoever presents one.
+//! Issuing and redeeming one-time payment codes (product §3 付费).
 
 use mpss_domain::command;
 use mpss_domain::fulfilment::payment_codes;
@@ -17,55 +17,55 @@ use crate::request_error::RequestError;
 /// A request for a payment code.
 #[derive(Debug, Clone)]
 pub struct IssueCode {
-    /// The account it debits.
+    /// The account to debit.
     pub account: AccountId,
-    /// Largest amount it pays.
+    /// The maximum amount that the code can pay.
     pub amount: Money,
     /// The payment password.
     pub password: PaymentPassword,
 }
 
 impl Home {
-    /// Draws a code. Its digits are sealed here, before anything is written.
+    /// Issues a random payment code. Its digits are encrypted before anything is written.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn issue_code(
         &self,
         request: CallerRequest,
-        safe: &CardCipher,
-        ask: IssueCode,
+        cipher: &CardCipher,
+        params: IssueCode,
     ) -> Result<Reply, RequestError> {
-        let IssueCode { account, amount, password } = ask;
+        let IssueCode { account, amount, password } = params;
         let random = &*self.context.seams.random;
         let digits = CodeDigits::draw(self.context.province, random);
-        let (code, sealed) = (safe.payment_code(&digits), safe.seal_code(account, &digits, random));
+        let (code, sealed) = (cipher.payment_code(&digits), cipher.seal_code(account, &digits, random));
         drop(digits);
-        let verb = |verdict: PasswordVerdict| {
-            let ask = payment_codes::IssueCode { account, verdict, amount, code, sealed: sealed.clone() };
-            Verb::IssueCode(Box::new(ask))
+        let build = |verdict: PasswordVerdict| {
+            let issue = payment_codes::IssueCode { account, verdict, amount, code, sealed: sealed.clone() };
+            Verb::IssueCode(Box::new(issue))
         };
-        propose_judged(&self.context, &request, Owner::Account(account), password, verb).await
+        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
     }
 
-    /// Whose code somebody presents: one that may still pay. A guess is counted before it is answered.
+    /// Looks up a presented code that is still usable. A wrong guess is counted before the error is returned.
     ///
     /// # Errors
     /// [`Refusal::PaymentCodesLocked`], [`Refusal::PaymentCodeUnknown`], [`Refusal::PaymentCodeUsed`],
-    /// [`Refusal::PaymentCodeExpired`]; and see [`RequestError`].
+    /// [`Refusal::PaymentCodeExpired`]; any other [`RequestError`] if the read or the proposal fails.
     pub async fn whose_code(
         &self,
         caller: &Caller,
         by: Presenter,
         digits: &CodeDigits,
     ) -> Result<IssuedCode, RequestError> {
-        let safe = self.context.pins.as_ref().ok_or(RequestError::refused(Refusal::PaymentCodeUnknown))?;
-        let code = safe.payment_code(digits);
-        let look = |state: &State| {
+        let cipher = self.context.pins.as_ref().ok_or(RequestError::refused(Refusal::PaymentCodeUnknown))?;
+        let code = cipher.payment_code(digits);
+        let query = |state: &State| {
             state.check_presenter(by)?;
             Ok(state.payment_code(code).map(|row| (row.clone(), state.now())))
         };
-        let found: Result<_, Refusal> = self.context.replica.read_linearizable(look).await?;
+        let found: Result<_, Refusal> = self.context.replica.read_linearizable(query).await?;
         match found.map_err(RequestError::refused)? {
             Some((row, _)) if row.used.is_some() => Err(RequestError::refused(Refusal::PaymentCodeUsed)),
             Some((row, now)) if now >= row.until => Err(RequestError::refused(Refusal::PaymentCodeExpired)),
@@ -78,28 +78,28 @@ impl Home {
         }
     }
 
-    /// Debits for an order taken by another province and paid by a code.
+    /// Debits an order that another province took and that is paid with a code.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn pay_by_code(
         &self,
         caller: Caller,
-        ask: PayRequest,
+        pay_request: PayRequest,
         digits: CodeDigits,
     ) -> Result<Reply, RequestError> {
-        let safe = self.context.pins.as_ref().ok_or(RequestError::refused(Refusal::PaymentCodeUnknown))?;
-        let code = safe.payment_code(&digits);
+        let cipher = self.context.pins.as_ref().ok_or(RequestError::refused(Refusal::PaymentCodeUnknown))?;
+        let code = cipher.payment_code(&digits);
         drop(digits);
-        let payment = ask.payment;
+        let payment = pay_request.payment;
         let reply = self
             .propose(
                 CallerRequest::without_id(caller),
-                Verb::Pay(Box::new(PayRequest { kind: PaymentKind::Code(code), ..ask })),
+                Verb::Pay(Box::new(PayRequest { kind: PaymentKind::Code(code), ..pay_request })),
             )
             .await?;
         match reply.outcome {
-            Outcome::PaymentPending(account) => self.rail_answer(payment, account, reply).await,
+            Outcome::PaymentPending(account) => self.await_rail(payment, account, reply).await,
             _ => Ok(reply),
         }
     }

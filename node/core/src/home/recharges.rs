@@ -1,4 +1,4 @@
-//! Top-ups by recharge card (product §2): the PIN is sealed here, before anything is written.
+//! Top-ups by recharge card (product §2).
 
 use mpss_domain::command;
 use mpss_domain::{AccountId, Reply, Verb};
@@ -9,19 +9,19 @@ use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 
 impl Home {
-    /// Takes a top-up by recharge card.
+    /// Tops up an account with a recharge card. The PIN is encrypted before anything is written.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn top_up_by_card(
         &self,
         request: CallerRequest,
-        safe: &CardCipher,
+        cipher: &CardCipher,
         account: AccountId,
         pin: &CardPin,
     ) -> Result<Reply, RequestError> {
-        let card = safe.recharge_card(pin);
-        let pin = safe.seal_recharge(account, pin, &*self.context.seams.random);
+        let card = cipher.recharge_card(pin);
+        let pin = cipher.seal_recharge(account, pin, &*self.context.seams.random);
         self.propose(request, Verb::TopUpByCard(command::TopUpByCard { account, card, pin })).await
     }
 }

@@ -1,4 +1,4 @@
-//! An account's records on the read side, from the newest back.
+//! Reads an account's journal records, newest first.
 
 use std::time::Duration;
 
@@ -8,25 +8,25 @@ use mpss_domain::{JournalRecord, RecordPosition};
 use super::Home;
 use crate::request_error::RequestError;
 
-/// Time to wait for records that are decided but not in this node's history yet.
-const HISTORY_WAIT: Duration = Duration::from_secs(3);
+/// Timeout for records that are committed but not yet in this node's journal.
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Home {
-    /// A piece of an account's chain of records, newest first. What is decided reaches this node's history a moment
-    /// later: that moment is waited for.
+    /// Returns up to `records_max` records of an account's chain, from `newest` backwards. Waits briefly for committed
+    /// records that have not reached this node's journal yet.
     ///
     /// # Errors
-    /// [`RequestError::Unavailable`].
+    /// [`RequestError::Unavailable`] if the journal is unreadable or a record does not arrive in time.
     pub async fn records_back_from(
         &self,
         newest: RecordPosition,
         records_max: usize,
     ) -> Result<Vec<JournalRecord>, RequestError> {
         let history = self.context.replica.history();
-        let mut fed = history.watch();
-        let mut over = self.context.seams.clock.sleep(HISTORY_WAIT);
+        let mut growth = history.watch();
+        let mut timeout = self.context.seams.clock.sleep(JOURNAL_TIMEOUT);
         loop {
-            fed.borrow_and_update();
+            growth.borrow_and_update();
             match history.chain(Some(newest), records_max) {
                 Ok(records) => return Ok(records),
                 Err(HistoryError::Missing(_)) => {}
@@ -35,11 +35,11 @@ impl Home {
                     return Err(RequestError::Unavailable("the history cannot be read here".into()));
                 }
             }
-            let later = || RequestError::Unavailable("this node's history is being rebuilt".into());
+            let unavailable = || RequestError::Unavailable("this node's history is being rebuilt".into());
             tokio::select! {
                 biased;
-                changed = fed.changed() => changed.map_err(|_| later())?,
-                () = &mut over => return Err(later()),
+                changed = growth.changed() => changed.map_err(|_| unavailable())?,
+                () = &mut timeout => return Err(unavailable()),
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Signing in by the payment password: judged here and counted in the log, like whatever else it is given for.
+//! Sign-in with the payment password. Failed attempts are counted in the log, as for any other use of the password.
 
 use mpss_domain::command;
 use mpss_domain::{Msisdn, Verb};
@@ -10,20 +10,20 @@ use crate::caller::{Caller, CallerRequest};
 use crate::request_error::RequestError;
 
 impl Home {
-    /// Proves that whoever asks has the password of `msisdn`. It has no request id: a repetition is another attempt.
-    /// Gives the version of the password that was right, so that a session can end with it.
+    /// Authenticates a caller with the password of `msisdn`. There is no request id, so every call counts as an
+    /// attempt. Returns the password's version, so that the session can be revoked when the password changes.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn sign_in(
         &self,
         caller: Caller,
         msisdn: Msisdn,
         password: PaymentPassword,
     ) -> Result<u32, RequestError> {
-        let verb = |verdict| Verb::CheckPassword(command::CheckPassword { msisdn, verdict });
+        let build = |verdict| Verb::CheckPassword(command::CheckPassword { msisdn, verdict });
         let reply =
-            propose_judged(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, verb)
+            propose_judged(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, build)
                 .await?;
         let version = |state: &mpss_domain::State| state.subscriber(msisdn).map(|row| row.credential.version);
         Ok(self.context.replica.read_at(reply.index, version).await?.unwrap_or_default())

@@ -1,4 +1,4 @@
-//! A province and a national platform that is published to, cut off, and restored.
+//! Tests of a province against a national platform that publishes products, is partitioned and is restored.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use super::*;
 use crate::test_province::Trial;
 
-/// The national platform: its rules without its nodes.
+/// The national platform's state machine, without any nodes.
 struct National {
     state: Mutex<State>,
     cut_off: AtomicBool,
@@ -28,19 +28,19 @@ impl National {
         Arc::new(national)
     }
 
-    fn does(&self, verb: Verb) -> Outcome {
+    fn execute(&self, command: Verb) -> Outcome {
         let mut state = self.state.lock();
         let (index, at) = (state.index() + 1, LogTime(1_795_437_296_789));
-        state.apply(index, &Batch { at, commands: vec![Command::internal(verb)] }).replies.remove(0).outcome
+        state.apply(index, &Batch { at, commands: vec![Command::internal(command)] }).replies.remove(0).outcome
     }
 
-    fn admits(&self, name: &str) -> SpId {
+    fn admit_sp(&self, name: &str) -> SpId {
         let admit = Verb::AdmitSp(command::AdmitSp { name: name.into(), notice_url: "http://sp".into() });
-        let Outcome::Sp(sp) = self.does(admit) else { panic!("no SP") };
+        let Outcome::Sp(sp) = self.execute(admit) else { panic!("no SP") };
         sp
     }
 
-    fn publishes(&self, sp: SpId, title: &str, product: Option<ProductId>) -> ProductId {
+    fn publish(&self, sp: SpId, title: &str, product: Option<ProductId>) -> ProductId {
         let terms = Terms {
             sp,
             title: title.into(),
@@ -50,9 +50,9 @@ impl National {
             delivery_deadline_ms: 60_000,
         };
         let upload = Verb::UploadProduct(command::UploadProduct { target: product.into(), terms, by: "lucy".into() });
-        let Outcome::Product(product) = self.does(upload) else { panic!("no product") };
-        self.does(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() }));
-        self.does(Verb::PublishProduct(command::PublishProduct { product }));
+        let Outcome::Product(product) = self.execute(upload) else { panic!("no product") };
+        self.execute(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() }));
+        self.execute(Verb::PublishProduct(command::PublishProduct { product }));
         product
     }
 }
@@ -76,10 +76,10 @@ impl PeerTransport for National {
     }
 }
 
-/// Province 44 with the newest rules, connected to a national platform.
+/// Starts province 44, connected to `national`.
 async fn province(national: &Arc<National>) -> (Trial, Context, LeadershipTerm) {
-    let trial = Trial::start().await;
-    let mut context = trial.context.clone();
+    let node = Trial::start().await;
+    let mut context = node.context.clone();
     let options = DispatchOptions {
         here: context.province,
         try_deadline: Duration::from_millis(500),
@@ -92,21 +92,21 @@ async fn province(national: &Arc<National>) -> (Trial, Context, LeadershipTerm) 
     let random = context.seams.random.fork("national");
     context.dispatch = Dispatch::new(national.clone(), context.seams.clock.clone(), random, options);
     let leadership = LeadershipTerm::of(&context.replica, &context.replica.watch().borrow().clone()).unwrap();
-    (trial, context, leadership)
+    (node, context, leadership)
 }
 
-/// One question after the other until nothing is new; how many there were.
+/// Pulls until there are no more changes, and returns the number of requests.
 async fn catch_up(context: &Context, leadership: &LeadershipTerm) -> usize {
-    for asked in 1.. {
+    for requests in 1.. {
         let known = context.replica.read(State::national_goods_upto);
         if !pull(context, leadership, known).await.unwrap() {
-            return asked;
+            return requests;
         }
     }
     unreachable!("it ends")
 }
 
-/// What a catalogue would show: title and version, in the order of the titles.
+/// Returns the title and version of each listed product, sorted by title.
 fn shown(context: &Context) -> Vec<String> {
     let mut shown: Vec<_> = context.replica.read(|state| {
         state.national_goods().map(|(product, _)| format!("{} {}", product.terms.title, product.version)).collect()
@@ -116,75 +116,75 @@ fn shown(context: &Context) -> Vec<String> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_province_shows_what_it_knew_and_catches_up() {
+async fn partitioned_province_keeps_its_products_and_catches_up() {
     let national = National::new();
-    let (trial, context, leadership) = province(&national).await;
+    let (node, context, leadership) = province(&national).await;
     assert_eq!(catch_up(&context, &leadership).await, 1);
     assert_eq!(context.replica.read(State::national_goods_upto), 0);
 
-    let airline = national.admits("airline");
-    let (flight, train) = (national.publishes(airline, "flight", None), national.publishes(airline, "train", None));
+    let airline = national.admit_sp("airline");
+    let (flight, train) = (national.publish(airline, "flight", None), national.publish(airline, "train", None));
     catch_up(&context, &leadership).await;
     assert_eq!(shown(&context), ["flight 1", "train 1"]);
 
-    // Nothing new costs no place in the log.
-    let before = trial.commands();
+    // A poll without changes writes no log entry.
+    let before = node.commands();
     catch_up(&context, &leadership).await;
-    assert_eq!(trial.commands(), before);
+    assert_eq!(node.commands(), before);
 
     national.cut_off.store(true, Ordering::Relaxed);
-    national.does(Verb::WithdrawProduct(command::WithdrawProduct { product: train }));
-    national.publishes(airline, "flight", Some(flight));
+    national.execute(Verb::WithdrawProduct(command::WithdrawProduct { product: train }));
+    national.publish(airline, "flight", Some(flight));
     let known = context.replica.read(State::national_goods_upto);
-    assert!(matches!(pull(&context, &leadership, known).await, Err(NotPulled::Peer(_))));
+    assert!(matches!(pull(&context, &leadership, known).await, Err(PullError::Peer(_))));
     assert_eq!(shown(&context), ["flight 1", "train 1"]);
     national.cut_off.store(false, Ordering::Relaxed);
     catch_up(&context, &leadership).await;
     assert_eq!(shown(&context), ["flight 2"]);
 
-    national.does(Verb::SetSpSuspended(command::SetSpSuspended { sp: airline, suspended: true }));
+    national.execute(Verb::SetSpSuspended(command::SetSpSuspended { sp: airline, suspended: true }));
     catch_up(&context, &leadership).await;
     assert_eq!(shown(&context), [""; 0]);
-    national.does(Verb::SetSpSuspended(command::SetSpSuspended { sp: airline, suspended: false }));
+    national.execute(Verb::SetSpSuspended(command::SetSpSuspended { sp: airline, suspended: false }));
     catch_up(&context, &leadership).await;
     assert_eq!(shown(&context), ["flight 2"]);
-    trial.stop().await;
+    node.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_new_comes_in_pieces_and_anew_after_a_restoration() {
+async fn changes_are_paged_and_reloaded_after_a_restore() {
     let national = National::new();
-    let (trial, context, leadership) = province(&national).await;
-    let airline = national.admits("airline");
+    let (node, context, leadership) = province(&national).await;
+    let airline = national.admit_sp("airline");
     for number in 0..1_200 {
-        national.publishes(airline, &format!("{number:04}"), None);
+        national.publish(airline, &format!("{number:04}"), None);
     }
-    let asked = catch_up(&context, &leadership).await;
-    assert_eq!((asked, shown(&context).len()), (3, 1_200));
+    let requests = catch_up(&context, &leadership).await;
+    assert_eq!((requests, shown(&context).len()), (3, 1_200));
 
-    // The platform's books are restored from a copy that knew less.
+    // Restore the platform from an older backup.
     *national.state.lock() = State::new(ProvinceId::NATIONAL);
-    let airline = national.admits("airline");
-    national.publishes(airline, "ferry", None);
+    let airline = national.admit_sp("airline");
+    national.publish(airline, "ferry", None);
     catch_up(&context, &leadership).await;
     assert_eq!(shown(&context), ["ferry 1"]);
-    trial.stop().await;
+    node.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_keeps_its_copies_by_itself() {
+async fn puller_actor_replicates_changes() {
     let national = National::new();
-    let (trial, mut context, leadership) = province(&national).await;
+    let (node, mut context, leadership) = province(&national).await;
     let mut settings = (*context.settings).clone();
     settings.dispatch.national_goods_ms = 10;
     context.settings = Arc::new(settings);
-    let airline = national.admits("airline");
-    let flight = national.publishes(airline, "flight", None);
+    let airline = national.admit_sp("airline");
+    let flight = national.publish(airline, "flight", None);
     let (puller, running) = Actor::spawn(None, GoodsPuller, (context.clone(), leadership)).await.unwrap();
-    trial.until("the flight is known", |state| (state.national_goods().count() == 1).then_some(())).await;
-    national.does(Verb::WithdrawProduct(command::WithdrawProduct { product: flight }));
-    trial.until("the flight is gone", |state| (state.national_goods().count() == 0).then_some(())).await;
+    node.until("the flight is known", |state| (state.national_goods().count() == 1).then_some(())).await;
+    national.execute(Verb::WithdrawProduct(command::WithdrawProduct { product: flight }));
+    node.until("the flight is gone", |state| (state.national_goods().count() == 0).then_some(())).await;
     puller.stop(None);
     running.await.unwrap();
-    trial.stop().await;
+    node.stop().await;
 }

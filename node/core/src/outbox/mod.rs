@@ -1,8 +1,8 @@
-//! The transactional outbox: delivers notices and SMS that the replicated state holds.
+//! The transactional outbox: delivers the webhooks and SMS messages queued in the replicated state.
 //!
-//! Nothing is told before it is committed: only rows of applied entries are read. Nothing is lost: a
-//! row goes only when its end is recorded through the log, so whoever leads next finds it. Everything
-//! is told in batches, because at full load a request for each order would cost more than the order.
+//! Only rows of applied entries are read, so nothing is sent before it is committed. A row is removed only when its
+//! result is recorded in the log, so a new leader loses nothing. Delivery is batched, because at full load one request
+//! per order would cost more than the order itself.
 
 mod notice_pace;
 pub(crate) mod sms_dispatcher;

@@ -1,54 +1,55 @@
-//! How often an SP is told while its batches are not full. A request costs a leader as much as two purchases, whatever is in it
-//! (decision 0105).
+//! Rate limit for webhook requests whose batch is not full. A request costs the leader as much as two purchases,
+//! regardless of its size (decision 0105).
 
 use std::ops::Range;
 use std::time::Duration;
 
 use mpss_runtime::Random;
 
-/// Requests a second to all SPs together.
+/// Target maximum of requests per second to all SPs together.
 const REQUESTS_PER_SECOND_MAX: u32 = 500;
-/// The longest that is waited for that.
+/// Maximum interval that the rate limit may impose.
 const PACE_MAX: Duration = Duration::from_millis(200);
-/// Notices a second from which on the province is at a peak.
+/// Notifications per second at which the province is at peak load.
 const PEAK_PER_SECOND: usize = 1_000;
-/// At a peak the pace is stretched to a percentage in this range. It is drawn, since SPs that are told in step make buyers wait in step.
+/// At peak load the interval is stretched to a random percentage in this range. Without jitter, synchronized webhooks
+/// would cause latency spikes for buyers.
 const PEAK_PERCENT: Range<u32> = 200..400;
-/// But no notice waits longer for that than this part of the time that its SP has left.
-const PATIENCE_PART: u64 = 16;
+/// Stretching delays a notification by at most the SP's remaining time divided by this.
+const DELAY_DIVISOR: u64 = 16;
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Time between two requests to one of so many SPs.
-pub(super) fn pace(told: u32) -> Duration {
-    (SECOND * told / REQUESTS_PER_SECOND_MAX).min(PACE_MAX)
+/// Returns the interval between two requests to one SP when `active_sps` SPs are being notified.
+pub(super) fn pace(active_sps: u32) -> Duration {
+    (SECOND * active_sps / REQUESTS_PER_SECOND_MAX).min(PACE_MAX)
 }
 
-/// How long a notice may wait for others at a peak, when its SP has `left_ms` to answer it.
+/// Returns the longest batching delay at peak load for a notification that the SP must answer within `left_ms`.
 pub(super) const fn patience(left_ms: u64) -> Duration {
-    Duration::from_millis(left_ms / PATIENCE_PART)
+    Duration::from_millis(left_ms / DELAY_DIVISOR)
 }
 
-/// How far the pace is stretched for the next request at a peak, in percent.
+/// Returns a random stretch factor for the next request at peak load, in percent.
 pub(super) fn peak_percent(random: &dyn Random) -> u32 {
     PEAK_PERCENT.start + random.below(PEAK_PERCENT.len() as u64) as u32
 }
 
-/// `pace` stretched to `percent`, as far as the notices that wait have `patience`, from the last request on.
-pub(super) fn stretched(pace: Duration, percent: u32, patience: Duration) -> Duration {
-    patience.min(pace * percent / 100).max(pace)
+/// Stretches `pace` to `percent`, but not beyond `max_delay`, which counts from the last request.
+pub(super) fn stretched(pace: Duration, percent: u32, max_delay: Duration) -> Duration {
+    max_delay.min(pace * percent / 100).max(pace)
 }
 
-/// Counts notices, to know a peak.
+/// A notification counter that detects peak load.
 #[derive(Debug, Default)]
 pub(super) struct Flow {
-    /// The second that is being counted, of monotonic time.
+    /// The second being counted, in monotonic time.
     second: u64,
     in_this: usize,
     in_last: usize,
 }
 
 impl Flow {
-    /// Counts `notices` that are handed out `now`; true at a peak.
+    /// Counts `notices` dispatched at `now`. Returns `true` at peak load.
     pub(super) fn is_peak_with(&mut self, notices: usize, now: Duration) -> bool {
         if now.as_secs() != self.second {
             let in_last = if now.as_secs() == self.second + 1 { self.in_this } else { 0 };
@@ -68,18 +69,18 @@ mod tests {
     }
 
     #[test]
-    fn many_sps_are_told_less_often_each_but_never_late() {
+    fn interval_grows_with_the_number_of_sps_up_to_the_maximum() {
         assert_eq!([1, 50, 10_000].map(pace), [ms(2), ms(100), ms(200)]);
     }
 
     #[test]
-    fn a_peak_delays_only_notices_that_have_the_time() {
+    fn peak_load_delays_only_notifications_with_time_to_spare() {
         let waits = [0, 300, 3_200, 6_400, 60_000].map(|left_ms| stretched(pace(100), 300, patience(left_ms)));
         assert_eq!(waits, [ms(200), ms(200), ms(200), ms(400), ms(600)]);
     }
 
     #[test]
-    fn a_peak_begins_with_its_thousandth_notice_and_ends_after_a_quiet_second() {
+    fn peak_starts_at_1000_per_second_and_ends_after_a_quiet_second() {
         let mut flow = Flow::default();
         let counted = [(999, 100), (999, 1_100), (1, 1_900), (1, 2_500), (1, 3_000), (1_000, 3_100), (1, 5_000)];
         let peaks = counted.map(|(notices, at)| flow.is_peak_with(notices, ms(at)));

@@ -1,12 +1,12 @@
-//! SMS dispatcher for centres without delivery receipts: in the order of the log, one batch at a time.
+//! SMS dispatcher for SMSCs without delivery receipts. Sends in log order, one batch at a time.
 //!
 //! ```text
-//!  rows ─▶ batch (full, or a moment has passed) ─▶ SMS centre ─accepted─▶ AcknowledgeEffects
-//!                                                       └─ not accepted, no answer ─▶ again, after a pause
+//!  rows ─▶ batch (full, or linger time elapsed) ─▶ SMSC ─accepted─▶ AcknowledgeEffects
+//!                                                    └─ not accepted, no response ─▶ retried with backoff
 //! ```
 //!
-//! One batch at a time keeps a subscriber's texts in order and leaves the machine to purchases: under
-//! load batches are full, so that a text costs next to nothing.
+//! Sending one batch at a time preserves each subscriber's message order and leaves the CPU to purchases. Under load
+//! batches are full, so the cost per message is negligible.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,23 +24,23 @@ use crate::actors::tasks::{Alarm, Report, Task};
 use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
 
-/// How long a batch that is not full waits for more.
+/// Time that an incomplete batch waits for more messages.
 const LINGER: Duration = Duration::from_millis(20);
 
-/// The relay. Without a gateway texts stay in the outbox.
+/// The actor that relays SMS to the gateway. Without a gateway, messages stay in the outbox.
 pub(crate) struct SmsRelay;
 
 /// Message to the relay.
 pub(crate) enum SmsMessage {
     /// There may be new rows.
     Wakeup,
-    /// A moment that was waited for has come.
+    /// The timer has fired.
     Alarm,
-    /// A batch came back: what was not accepted or not acknowledged, and whether the centre answered.
+    /// A batch has completed.
     Sent {
-        /// To be sent again.
+        /// Messages to resend, because they were not accepted or not recorded.
         left: Vec<EffectId>,
-        /// The centre took something.
+        /// `true` if the SMSC accepted at least one message and that was recorded.
         answered: bool,
     },
 }
@@ -50,14 +50,14 @@ pub(crate) struct Relay {
     context: Context,
     gateway: Option<Arc<dyn SmsGateway>>,
     leadership: LeadershipTerm,
-    bell: Option<Wakeup>,
+    wakeup: Option<Wakeup>,
     alarm: Alarm,
-    /// Rows before this one are sent or in hand.
+    /// Rows before this one are sent or in flight.
     cursor: EffectId,
-    /// To be sent again, oldest first.
-    again: Vec<EffectId>,
+    /// Messages to resend, oldest first.
+    retries: Vec<EffectId>,
     batch: Vec<EffectRow>,
-    /// When the batch goes even if it is not full.
+    /// Time at which the batch is sent even if it is not full.
     send_by: Option<Duration>,
     sending: Option<Task>,
     backoff: Backoff,
@@ -76,7 +76,8 @@ impl Actor for SmsRelay {
         (context, gateway, leadership): Self::Arguments,
     ) -> Result<Relay, ActorProcessingErr> {
         let effects = context.replica.effects();
-        let bell = gateway.is_some().then(|| Wakeup::subscribe(&context.seams, effects, myself, || SmsMessage::Wakeup));
+        let wakeup =
+            gateway.is_some().then(|| Wakeup::subscribe(&context.seams, effects, myself, || SmsMessage::Wakeup));
         let outbox = &context.settings.outbox;
         let backoff = Backoff {
             min: Duration::from_millis(outbox.pause_min_ms),
@@ -86,10 +87,10 @@ impl Actor for SmsRelay {
             context,
             gateway,
             leadership,
-            bell,
+            wakeup,
             alarm: Alarm::default(),
             cursor: EffectId(0),
-            again: Vec::new(),
+            retries: Vec::new(),
             batch: Vec::new(),
             send_by: None,
             sending: None,
@@ -107,12 +108,12 @@ impl Actor for SmsRelay {
     ) -> Result<(), ActorProcessingErr> {
         match message {
             SmsMessage::Wakeup => {
-                if let Some(bell) = &relay.bell {
-                    bell.answered();
+                if let Some(wakeup) = &relay.wakeup {
+                    wakeup.answered();
                 }
             }
             SmsMessage::Alarm => relay.alarm.rang(),
-            SmsMessage::Sent { left, answered } => relay.came_back(left, answered),
+            SmsMessage::Sent { left, answered } => relay.on_sent(left, answered),
         }
         relay.pump(&myself);
         Ok(())
@@ -120,7 +121,7 @@ impl Actor for SmsRelay {
 }
 
 impl Relay {
-    fn came_back(&mut self, left: Vec<EffectId>, answered: bool) {
+    fn on_sent(&mut self, left: Vec<EffectId>, answered: bool) {
         self.sending = None;
         if answered && left.is_empty() {
             self.failures = 0;
@@ -129,10 +130,10 @@ impl Relay {
             let pause = self.backoff.pause(self.failures, &*self.context.seams.random);
             self.paused_until = self.context.seams.clock.monotonic() + pause;
         }
-        self.again = left;
+        self.retries = left;
     }
 
-    /// Sends a batch when there is one, nobody is sending, and it is time.
+    /// Sends a batch if one is due and none is in flight.
     fn pump(&mut self, myself: &ActorRef<SmsMessage>) {
         let seams = &self.context.seams;
         let now = seams.clock.monotonic();
@@ -143,13 +144,13 @@ impl Relay {
             self.alarm.set(seams, self.paused_until, myself, SmsMessage::Alarm);
             return;
         }
-        let full = self.context.settings.outbox.sms_batch_max.max(1);
-        self.fill(full);
+        let batch_max = self.context.settings.outbox.sms_batch_max.max(1);
+        self.fill(batch_max);
         if self.batch.is_empty() {
             return;
         }
         let send_by = *self.send_by.get_or_insert(now + LINGER);
-        if self.batch.len() < full && now < send_by {
+        if self.batch.len() < batch_max && now < send_by {
             self.alarm.set(&self.context.seams, send_by, myself, SmsMessage::Alarm);
             return;
         }
@@ -157,14 +158,14 @@ impl Relay {
         self.send(myself);
     }
 
-    /// Adds rows to the batch: first what comes again, then what is new.
-    fn fill(&mut self, full: usize) {
-        let again = std::mem::take(&mut self.again);
+    /// Adds rows to the batch: first retries, then new rows.
+    fn fill(&mut self, batch_max: usize) {
+        let retries = std::mem::take(&mut self.retries);
         let (replica, batch, cursor) = (&self.context.replica, &mut self.batch, &mut self.cursor);
-        if !again.is_empty() {
-            replica.read(|state| batch.extend(again.iter().filter_map(|id| state.effect(*id)).cloned()));
+        if !retries.is_empty() {
+            replica.read(|state| batch.extend(retries.iter().filter_map(|id| state.effect(*id)).cloned()));
         }
-        while batch.len() < full && replica.read(|state| take_texts(state, cursor, batch, full)) {}
+        while batch.len() < batch_max && replica.read(|state| collect_sms(state, cursor, batch, batch_max)) {}
     }
 
     fn send(&mut self, myself: &ActorRef<SmsMessage>) {
@@ -183,11 +184,11 @@ impl Relay {
     }
 }
 
-/// Takes texts from the cursor on until the batch is full; true when there may be more.
-fn take_texts(state: &State, cursor: &mut EffectId, batch: &mut Vec<EffectRow>, full: usize) -> bool {
+/// Adds SMS rows from the cursor until the batch is full. Returns `true` if the scan should continue.
+fn collect_sms(state: &State, cursor: &mut EffectId, batch: &mut Vec<EffectRow>, batch_max: usize) -> bool {
     let mut read = 0;
     for row in state.effects_from(*cursor).take(ROWS_PER_READ_MAX) {
-        if batch.len() == full {
+        if batch.len() == batch_max {
             return false;
         }
         read += 1;
@@ -199,8 +200,7 @@ fn take_texts(state: &State, cursor: &mut EffectId, batch: &mut Vec<EffectRow>, 
     read == ROWS_PER_READ_MAX
 }
 
-/// Sends one batch and records what was accepted; what has to be sent again, and whether the centre
-/// answered.
+/// Sends one batch and records the accepted messages. Returns the messages to resend, and whether any were recorded.
 async fn send(
     gateway: &dyn SmsGateway,
     leadership: &LeadershipTerm,
@@ -231,18 +231,21 @@ async fn send(
     };
     let mut accepted: Vec<&str> = accepted.iter().map(String::as_str).collect();
     accepted.sort_unstable();
-    let (taken, left): (Vec<_>, Vec<_>) =
+    let (accepted_ids, left): (Vec<_>, Vec<_>) =
         ids.into_iter().partition(|id| accepted.binary_search(&message_id(province, *id).as_str()).is_ok());
-    metrics::counter!("mpss_sms_total", "result" => "accepted").increment(taken.len() as u64);
-    if taken.is_empty() {
+    metrics::counter!("mpss_sms_total", "result" => "accepted").increment(accepted_ids.len() as u64);
+    if accepted_ids.is_empty() {
         return (left, false);
     }
-    match leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: taken.clone() })).await {
+    match leadership
+        .record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: accepted_ids.clone() }))
+        .await
+    {
         Ok(_) => (left, true),
         Err(error) => {
-            // They are sent once more with the same message ids, and the centre drops them.
-            tracing::warn!(%error, texts = taken.len(), "sent texts are not recorded yet");
-            ([taken, left].concat(), false)
+            // They are resent with the same message ids, and the SMSC drops the duplicates.
+            tracing::warn!(%error, texts = accepted_ids.len(), "sent texts are not recorded yet");
+            ([accepted_ids, left].concat(), false)
         }
     }
 }

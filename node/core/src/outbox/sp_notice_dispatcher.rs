@@ -1,5 +1,5 @@
-//! Dispatcher of SP notices: sorts delivery and cancel notices by SP, and keeps one [`SpNotice`] for each SP that has
-//! any. An SP that is slow, dead or full of trouble fills its own line and nobody else's.
+//! Webhook dispatcher: queues delivery and cancellation notifications by SP, and runs one [`SpNotice`] actor for each
+//! SP that has any. A slow or failing SP fills only its own queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,48 +19,48 @@ use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
 use crate::supervision::ended;
 
-/// Notices one SP's actor has in hand, in batches of the largest size: twice what it sends at once,
-/// so that it never waits for the desk.
-const HANDED_BATCHES_MAX: usize = 2 * super::sp_notice_sender::REQUESTS_MAX;
+/// Maximum notifications in flight to one SP's actor, in full batches. Twice its concurrency, so that it never waits
+/// for the dispatcher.
+const IN_FLIGHT_BATCHES_MAX: usize = 2 * super::sp_notice_sender::REQUESTS_MAX;
 
-/// Reads of the state for one message; after them others are heard.
+/// Maximum state reads per message, after which other messages are handled.
 const READS_MAX: usize = 4;
 
-/// Pause before an SP's actor that failed is started again.
-const RESTART_PAUSE: Duration = Duration::from_secs(5);
+/// Delay before an SP's failed actor is restarted.
+const RESTART_DELAY: Duration = Duration::from_secs(5);
 
-/// The desk.
+/// The actor that distributes notifications to the per-SP actors.
 pub(crate) struct SpNoticeDispatcher;
 
-/// Message to the dispatcher of SP notices.
+/// A message to the [`SpNoticeDispatcher`].
 pub(crate) enum DeskMessage {
     /// There may be new rows.
     Wakeup,
-    /// There is more to read.
+    /// The last read did not reach the end of the outbox.
     More,
-    /// These are gone from the state.
+    /// These rows have been removed from the state.
     Done(SpId, Vec<EffectId>),
-    /// An SP's actor has had nothing to do for a while.
+    /// An SP's actor has been idle for a while.
     Idle(SpId),
-    /// The pause of an SP's actor that failed is over.
+    /// The restart delay of a failed actor has elapsed.
     Alarm,
 }
 
-/// State of the dispatcher of SP notices.
+/// State of the [`SpNoticeDispatcher`].
 pub(crate) struct Desk {
     context: Context,
     gateway: Arc<dyn SpGateway>,
     leadership: LeadershipTerm,
-    bell: Wakeup,
-    lines: KeyedQueues<SpId>,
+    wakeup: Wakeup,
+    queues: KeyedQueues<SpId>,
     actors: BTreeMap<SpId, ActorRef<SpMessage>>,
     /// Number of SPs being notified, for their rate limits.
     told: Arc<AtomicU32>,
     flow: Flow,
-    /// SPs whose actor failed, and when it is started again.
-    resting: BTreeMap<SpId, Duration>,
+    /// Restart time for each SP whose actor has failed.
+    restart_at: BTreeMap<SpId, Duration>,
     alarm: Alarm,
-    /// A [`DeskMessage::More`] is on its way.
+    /// `true` while a [`DeskMessage::More`] is in the mailbox.
     more: bool,
 }
 
@@ -74,17 +74,17 @@ impl Actor for SpNoticeDispatcher {
         myself: ActorRef<DeskMessage>,
         (context, gateway, leadership): Self::Arguments,
     ) -> Result<Desk, ActorProcessingErr> {
-        let bell = Wakeup::subscribe(&context.seams, context.replica.effects(), myself, || DeskMessage::Wakeup);
+        let wakeup = Wakeup::subscribe(&context.seams, context.replica.effects(), myself, || DeskMessage::Wakeup);
         Ok(Desk {
             context,
             gateway,
             leadership,
-            bell,
-            lines: KeyedQueues::new(),
+            wakeup,
+            queues: KeyedQueues::new(),
             actors: BTreeMap::new(),
             told: Arc::new(AtomicU32::new(0)),
             flow: Flow::default(),
-            resting: BTreeMap::new(),
+            restart_at: BTreeMap::new(),
             alarm: Alarm::default(),
             more: false,
         })
@@ -94,25 +94,25 @@ impl Actor for SpNoticeDispatcher {
         &self,
         myself: ActorRef<DeskMessage>,
         message: DeskMessage,
-        desk: &mut Desk,
+        dispatcher: &mut Desk,
     ) -> Result<(), ActorProcessingErr> {
         match message {
             DeskMessage::Wakeup => {
-                desk.bell.answered();
-                desk.read(&myself).await?;
+                dispatcher.wakeup.answered();
+                dispatcher.read(&myself).await?;
             }
             DeskMessage::More => {
-                desk.more = false;
-                desk.read(&myself).await?;
+                dispatcher.more = false;
+                dispatcher.read(&myself).await?;
             }
             DeskMessage::Done(sp, ids) => {
-                desk.lines.done(sp, ids);
-                desk.feed(&myself, sp).await?;
+                dispatcher.queues.done(sp, ids);
+                dispatcher.feed(&myself, sp).await?;
             }
-            DeskMessage::Idle(sp) => desk.let_go(sp),
+            DeskMessage::Idle(sp) => dispatcher.stop_idle(sp),
             DeskMessage::Alarm => {
-                desk.alarm.rang();
-                desk.wake(&myself).await?;
+                dispatcher.alarm.rang();
+                dispatcher.wake(&myself).await?;
             }
         }
         Ok(())
@@ -122,25 +122,25 @@ impl Actor for SpNoticeDispatcher {
         &self,
         myself: ActorRef<DeskMessage>,
         event: SupervisionEvent,
-        desk: &mut Desk,
+        dispatcher: &mut Desk,
     ) -> Result<(), ActorProcessingErr> {
-        if let Some((who, why)) = ended(&event) {
-            desk.ended(&myself, who, &why);
+        if let Some((actor_id, why)) = ended(&event) {
+            dispatcher.ended(&myself, actor_id, &why);
         }
         Ok(())
     }
 }
 
 impl Desk {
-    /// Sorts new rows and gives each SP that got some what it can take.
+    /// Queues new rows and feeds the actors of the affected SPs.
     async fn read(&mut self, myself: &ActorRef<DeskMessage>) -> Result<(), ActorProcessingErr> {
         let mut touched = BTreeSet::new();
         let mut more = true;
         for _ in 0..READS_MAX {
-            let lines = &mut self.lines;
+            let queues = &mut self.queues;
             more = self.context.replica.read(|state| {
-                let rows = state.effects_from(lines.cursor()).map(|row| (row.id, sp_of(row)));
-                lines.read(rows.inspect(|(_, sp)| touched.extend(*sp)))
+                let rows = state.effects_from(queues.cursor()).map(|row| (row.id, sp_of(row)));
+                queues.read(rows.inspect(|(_, sp)| touched.extend(*sp)))
             });
             if !more {
                 break;
@@ -156,25 +156,25 @@ impl Desk {
         Ok(())
     }
 
-    /// Gives an SP's actor as much as it may have in hand.
+    /// Sends notifications to an SP's actor up to its in-flight limit.
     async fn feed(&mut self, myself: &ActorRef<DeskMessage>, sp: SpId) -> Result<(), ActorProcessingErr> {
-        if self.resting.contains_key(&sp) {
+        if self.restart_at.contains_key(&sp) {
             return Ok(());
         }
-        let in_hand_max = HANDED_BATCHES_MAX * self.context.settings.outbox.notice_batch_max.max(1);
+        let in_flight_max = IN_FLIGHT_BATCHES_MAX * self.context.settings.outbox.notice_batch_max.max(1);
         loop {
-            let room = in_hand_max.saturating_sub(self.lines.handed(sp));
-            let ids = self.lines.hand_out(sp, room);
+            let capacity = in_flight_max.saturating_sub(self.queues.handed(sp));
+            let ids = self.queues.hand_out(sp, capacity);
             if !ids.is_empty() {
                 let actor = self.actor(myself, sp).await?;
                 let is_peak = self.flow.is_peak_with(ids.len(), self.context.seams.clock.monotonic());
-                // One that has just died is noticed, and its line is read again.
+                // If the actor has just died, the supervision event rewinds its queue.
                 let _ = actor.send_message(SpMessage::Notices { ids, is_peak });
             }
-            let Some(behind) = self.lines.behind(sp).filter(|_| room > 0) else { return Ok(()) };
-            let lines = &mut self.lines;
+            let Some(behind) = self.queues.behind(sp).filter(|_| capacity > 0) else { return Ok(()) };
+            let queues = &mut self.queues;
             self.context.replica.read(|state: &State| {
-                lines.catch_up(sp, state.effects_from(behind).map(|row| (row.id, sp_of(row))));
+                queues.catch_up(sp, state.effects_from(behind).map(|row| (row.id, sp_of(row))));
             });
         }
     }
@@ -207,9 +207,9 @@ impl Desk {
         metrics::gauge!("mpss_sps_being_told").set(told);
     }
 
-    fn let_go(&mut self, sp: SpId) {
-        if self.lines.is_empty(sp) {
-            self.lines.forget(sp);
+    fn stop_idle(&mut self, sp: SpId) {
+        if self.queues.is_empty(sp) {
+            self.queues.forget(sp);
             if let Some(actor) = self.actors.remove(&sp) {
                 actor.stop(None);
             }
@@ -217,34 +217,36 @@ impl Desk {
         }
     }
 
-    /// An SP's actor that fails rests and is started again; its line is read again. That is never the
-    /// end of the desk: what troubles one SP's actor must not stop the others.
-    fn ended(&mut self, myself: &ActorRef<DeskMessage>, who: ActorId, why: &str) {
-        let Some(sp) = self.actors.iter().find(|(_, actor)| actor.get_id() == who).map(|(sp, _)| *sp) else { return };
+    /// Rewinds the queue of a failed actor and schedules its restart. The dispatcher itself never fails for this
+    /// reason, so that one SP cannot stop the others.
+    fn ended(&mut self, myself: &ActorRef<DeskMessage>, actor_id: ActorId, why: &str) {
+        let Some(sp) = self.actors.iter().find(|(_, actor)| actor.get_id() == actor_id).map(|(sp, _)| *sp) else {
+            return;
+        };
         tracing::error!(%sp, %why, "an SP's actor ended; it rests and is started again");
         self.actors.remove(&sp);
         self.count();
-        self.lines.lost(sp);
-        let until = self.context.seams.clock.monotonic() + RESTART_PAUSE;
-        self.resting.insert(sp, until);
+        self.queues.lost(sp);
+        let until = self.context.seams.clock.monotonic() + RESTART_DELAY;
+        self.restart_at.insert(sp, until);
         self.alarm.set(&self.context.seams, until, myself, DeskMessage::Alarm);
     }
 
     async fn wake(&mut self, myself: &ActorRef<DeskMessage>) -> Result<(), ActorProcessingErr> {
         let now = self.context.seams.clock.monotonic();
-        let rested: Vec<_> = self.resting.iter().filter(|(_, until)| **until <= now).map(|(sp, _)| *sp).collect();
-        for sp in rested {
-            self.resting.remove(&sp);
+        let due: Vec<_> = self.restart_at.iter().filter(|(_, until)| **until <= now).map(|(sp, _)| *sp).collect();
+        for sp in due {
+            self.restart_at.remove(&sp);
             self.feed(myself, sp).await?;
         }
-        if let Some(next) = self.resting.values().min() {
+        if let Some(next) = self.restart_at.values().min() {
             self.alarm.set(&self.context.seams, *next, myself, DeskMessage::Alarm);
         }
         Ok(())
     }
 }
 
-/// Whom a row has to be told to, when it is a notice.
+/// Returns the SP that a row is addressed to, if it is a webhook notification.
 fn sp_of(row: &EffectRow) -> Option<SpId> {
     match row.effect {
         Effect::DeliveryNotice { sp, .. } | Effect::CancelNotice { sp, .. } => Some(sp),

@@ -1,13 +1,13 @@
-//! Webhook delivery to one SP: in batches, several at once, until each order is answered or its row is gone.
+//! Webhook delivery to one SP, in concurrent batches, until each order has a response or its row is removed.
 //!
 //! ```text
-//!  in hand ─▶ batch ─▶ SP ─answers─▶ RecordDeliveries, AcknowledgeEffects ─▶ row gone ─▶ done
-//!     ▲                 └─ order not among the answers ─▶ again, after a pause
-//!     └── the whole request unanswered: the SP rests, then one request probes it
+//!  pending ─▶ batch ─▶ SP ─responds─▶ RecordDeliveries, AcknowledgeEffects ─▶ row removed ─▶ done
+//!     ▲                 └─ order missing from the response ─▶ retried with backoff
+//!     └── no response at all: back off, then probe the SP with a single request
 //! ```
 //!
-//! When the order's deadline passes, a tick of the log ends the notice and reverses the order; here
-//! that is seen as a row that is gone.
+//! When an order's deadline passes, a log tick removes the notification and reverses the order. This actor sees only
+//! that the row is gone.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -27,16 +27,16 @@ use crate::context::Context;
 use crate::outbox::notice_pace::{pace, patience, peak_percent, stretched};
 use crate::outbox::sp_notice_dispatcher::DeskMessage;
 
-/// Requests to one SP at the same time.
+/// Maximum concurrent requests to one SP.
 pub(super) const REQUESTS_MAX: usize = 4;
 
-/// How long a batch that is not full waits for more while another request is under way.
+/// Time that an incomplete batch waits for more while another request is in flight.
 const LINGER: Duration = Duration::from_millis(5);
 
-/// An actor without work ends after this time.
+/// Idle time after which the actor is stopped.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// Tells one SP.
+/// The actor that delivers webhooks to one SP.
 pub(super) struct SpNotice;
 
 /// Configuration of an SP's actor.
@@ -52,21 +52,21 @@ pub(super) struct SpNoticeArguments {
 
 /// Message to an SP's actor.
 pub(crate) enum SpMessage {
-    /// More to tell.
+    /// New notifications to send.
     Notices { ids: Vec<EffectId>, is_peak: bool },
-    /// A request came back.
+    /// A request has completed.
     CameBack(u64, Told),
-    /// A moment that was waited for has come.
+    /// The timer has fired.
     Alarm,
 }
 
-/// Results of the notices of one request.
+/// The result of one webhook request.
 pub(crate) struct Told {
-    /// Their rows are gone.
+    /// Notifications whose rows have been removed.
     gone: Vec<EffectId>,
-    /// Their rows are there.
+    /// Notifications whose rows still exist.
     open: Vec<EffectId>,
-    /// The SP gave a usable answer.
+    /// `true` if the SP gave a usable response.
     answered: bool,
 }
 
@@ -77,22 +77,22 @@ pub(super) struct Telling {
     gateway: Arc<dyn SpGateway>,
     leadership: LeadershipTerm,
     desk: ActorRef<DeskMessage>,
-    /// To be told now.
+    /// Notifications that are due.
     pending: VecDeque<EffectId>,
-    /// At a peak, those that are to be told now may wait for others until then.
-    patient_until: Duration,
-    /// How far the pace is stretched for them at most.
+    /// At peak load, the time until which due notifications may wait for a fuller batch.
+    batch_until: Duration,
+    /// Maximum stretch of the request interval, in percent.
     stretch_percent: u32,
-    /// To be told again at a later moment.
+    /// Notifications to retry, by due time.
     later: VecDeque<(Duration, EffectId)>,
     requests: BTreeMap<u64, Task>,
     next_request: u64,
     told: Arc<AtomicU32>,
     /// Time of the last request; `None` before the first.
     sent_at: Option<Duration>,
-    /// Requests in a row without a usable answer.
+    /// Number of consecutive requests without a usable response.
     failures: u32,
-    resting_until: Duration,
+    backoff_until: Duration,
     idle_since: Duration,
     backoff: Backoff,
     alarm: Alarm,
@@ -119,7 +119,7 @@ impl Actor for SpNotice {
             leadership,
             desk,
             pending: VecDeque::new(),
-            patient_until: Duration::ZERO,
+            batch_until: Duration::ZERO,
             stretch_percent: 100,
             later: VecDeque::new(),
             requests: BTreeMap::new(),
@@ -127,7 +127,7 @@ impl Actor for SpNotice {
             told,
             sent_at: None,
             failures: 0,
-            resting_until: Duration::ZERO,
+            backoff_until: Duration::ZERO,
             idle_since: context.seams.clock.monotonic(),
             context,
             backoff,
@@ -139,20 +139,20 @@ impl Actor for SpNotice {
         &self,
         myself: ActorRef<SpMessage>,
         message: SpMessage,
-        telling: &mut Telling,
+        sender: &mut Telling,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            SpMessage::Notices { ids, is_peak } => telling.take(ids, is_peak),
-            SpMessage::CameBack(request, told) => telling.came_back(request, told),
-            SpMessage::Alarm => telling.alarm.rang(),
+            SpMessage::Notices { ids, is_peak } => sender.enqueue(ids, is_peak),
+            SpMessage::CameBack(request, result) => sender.on_result(request, result),
+            SpMessage::Alarm => sender.alarm.rang(),
         }
-        telling.pump(&myself);
+        sender.pump(&myself);
         Ok(())
     }
 }
 
 impl Telling {
-    fn take(&mut self, ids: Vec<EffectId>, is_peak: bool) {
+    fn enqueue(&mut self, ids: Vec<EffectId>, is_peak: bool) {
         let mut until = Duration::ZERO;
         if is_peak {
             let left_ms = self.context.replica.read(|state| least_left_ms(state, &ids));
@@ -161,11 +161,11 @@ impl Telling {
                 self.stretch_percent = peak_percent(&*self.context.seams.random);
             }
         }
-        self.patient_until = if self.pending.is_empty() { until } else { until.min(self.patient_until) };
+        self.batch_until = if self.pending.is_empty() { until } else { until.min(self.batch_until) };
         self.pending.extend(ids);
     }
 
-    fn came_back(&mut self, request: u64, Told { gone, open, answered }: Told) {
+    fn on_result(&mut self, request: u64, Told { gone, open, answered }: Told) {
         self.requests.remove(&request);
         let now = self.context.seams.clock.monotonic();
         let random = &*self.context.seams.random;
@@ -173,54 +173,53 @@ impl Telling {
             self.failures = 0;
         } else {
             self.failures = self.failures.saturating_add(1);
-            self.resting_until = now + self.backoff.pause(self.failures, random);
+            self.backoff_until = now + self.backoff.pause(self.failures, random);
         }
         if !open.is_empty() {
-            // Orders that an SP left out of an answer rest by themselves; the others go on.
-            let again_at = now + self.backoff.pause(self.failures.max(1), random);
-            let place = self.later.partition_point(|(at, _)| *at <= again_at);
-            let mut after = self.later.split_off(place);
-            self.later.extend(open.into_iter().map(|id| (again_at, id)));
+            // Orders missing from a response back off individually, without delaying the others.
+            let retry_at = now + self.backoff.pause(self.failures.max(1), random);
+            let index = self.later.partition_point(|(at, _)| *at <= retry_at);
+            let mut after = self.later.split_off(index);
+            self.later.extend(open.into_iter().map(|id| (retry_at, id)));
             self.later.append(&mut after);
         }
         if !gone.is_empty() {
-            // A desk that is gone takes this actor with it.
+            // If the dispatcher has stopped, this actor is stopped with it.
             let _ = self.desk.send_message(DeskMessage::Done(self.sp, gone));
         }
     }
 
-    /// Sends as many batches as may go now, and sets the alarm for the next moment of interest.
+    /// Sends all batches that are due, and sets the timer for the next event.
     fn pump(&mut self, myself: &ActorRef<SpMessage>) {
         let now = self.context.seams.clock.monotonic();
         while self.later.front().is_some_and(|(at, _)| *at <= now) {
             self.pending.extend(self.later.pop_front().map(|(_, id)| id));
-            self.patient_until = Duration::ZERO;
+            self.batch_until = Duration::ZERO;
         }
-        let full = self.context.settings.outbox.notice_batch_max.max(1);
-        while self.may_send(now, full) {
-            let ids: Vec<_> = self.pending.drain(..full.min(self.pending.len())).collect();
+        let batch_max = self.context.settings.outbox.notice_batch_max.max(1);
+        while self.may_send(now, batch_max) {
+            let ids: Vec<_> = self.pending.drain(..batch_max.min(self.pending.len())).collect();
             self.sent_at = Some(now);
             self.send(myself, ids);
         }
         self.set_alarm(myself, now);
     }
 
-    fn may_send(&self, now: Duration, full: usize) -> bool {
-        // One request probes an SP that did not answer the last.
+    fn may_send(&self, now: Duration, batch_max: usize) -> bool {
+        // After a failure, probe the SP with a single request.
         let requests_max = if self.failures == 0 { REQUESTS_MAX } else { 1 };
-        if self.pending.is_empty() || now < self.resting_until || self.requests.len() >= requests_max {
+        if self.pending.is_empty() || now < self.backoff_until || self.requests.len() >= requests_max {
             return false;
         }
-        self.pending.len() >= full || now >= self.send_at()
+        self.pending.len() >= batch_max || now >= self.send_at()
     }
 
-    /// When a batch goes even if it is not full. An SP that was told nothing for a while is told at
-    /// once.
+    /// Returns the time at which an incomplete batch is sent. After an idle period that time has already passed.
     fn send_at(&self) -> Duration {
         let Some(sent_at) = self.sent_at else { return Duration::ZERO };
         let linger = if self.requests.is_empty() { Duration::ZERO } else { LINGER };
         let pace = pace(self.told.load(Ordering::Relaxed));
-        sent_at + stretched(pace, self.stretch_percent, self.patient_until.saturating_sub(sent_at)).max(linger)
+        sent_at + stretched(pace, self.stretch_percent, self.batch_until.saturating_sub(sent_at)).max(linger)
     }
 
     fn set_alarm(&mut self, myself: &ActorRef<SpMessage>, now: Duration) {
@@ -231,10 +230,10 @@ impl Telling {
             let _ = self.desk.send_message(DeskMessage::Idle(self.sp));
             self.idle_since = now;
         }
-        let resting = (!self.pending.is_empty() && now < self.resting_until).then_some(self.resting_until);
+        let backing_off = (!self.pending.is_empty() && now < self.backoff_until).then_some(self.backoff_until);
         let lingering = Some(self.send_at()).filter(|at| !self.pending.is_empty() && *at > now);
         let later = self.later.front().map(|(at, _)| *at);
-        let next = [resting, lingering, later].into_iter().flatten().min();
+        let next = [backing_off, lingering, later].into_iter().flatten().min();
         let next = next.unwrap_or(self.idle_since + IDLE);
         self.alarm.set(&self.context.seams, next, myself, SpMessage::Alarm);
     }
@@ -247,14 +246,14 @@ impl Telling {
         let (context, gateway, leadership, sp) =
             (self.context.clone(), self.gateway.clone(), self.leadership.clone(), self.sp);
         let work = async move {
-            let told = tell(&context, &*gateway, &leadership, sp, ids).await;
-            report.say(SpMessage::CameBack(request, told));
+            let result = deliver(&context, &*gateway, &leadership, sp, ids).await;
+            report.say(SpMessage::CameBack(request, result));
         };
         self.requests.insert(request, Task::start(&self.context.seams, "sp notices", Box::pin(work)));
     }
 }
 
-/// Time that the SP has left for the most pressing of these notices, in ms; none for what is no delivery notice.
+/// Returns the time until the earliest delivery deadline, in ms. Any other kind of notification counts as 0.
 fn least_left_ms(state: &State, ids: &[EffectId]) -> u64 {
     let left_ms = |id: &EffectId| match state.effect(*id)?.effect {
         Effect::DeliveryNotice { order, .. } => Some(state.order(order)?.deliver_by.ms_since(state.now())),
@@ -263,16 +262,16 @@ fn least_left_ms(state: &State, ids: &[EffectId]) -> u64 {
     ids.iter().map(|id| left_ms(id).unwrap_or(0)).min().unwrap_or(0)
 }
 
-/// Notices of one request, as the state has them now.
+/// The notifications of one request, built from the current state.
 struct Batch {
     url: String,
     notices: Vec<Notice>,
-    /// Order and type of each notice.
+    /// Order and kind of each notification.
     about: BTreeMap<EffectId, (OrderId, NoticeKind)>,
 }
 
-/// Tells an SP once and records its answers.
-async fn tell(
+/// Sends one webhook request and records the SP's responses.
+async fn deliver(
     context: &Context,
     gateway: &dyn SpGateway,
     leadership: &LeadershipTerm,
@@ -293,7 +292,7 @@ async fn tell(
             return Told { gone, open, answered: false };
         }
     };
-    let answers = answers_to(&batch.about, &answers);
+    let answers = results_for(&batch.about, &answers);
     metrics::counter!("mpss_notices_total", "result" => "answered").increment(answers.len() as u64);
     let answered = !answers.is_empty();
     if !answered {
@@ -303,13 +302,13 @@ async fn tell(
     if let Err(error) = recorded {
         tracing::warn!(%sp, %error, "an SP's answers are not recorded yet");
     }
-    // The state says what is done, whatever was answered here or elsewhere meanwhile.
+    // The state is authoritative: a row may also have been completed elsewhere in the meantime.
     let (open, ended) =
         context.replica.read(|state| open.into_iter().partition::<Vec<_>, _>(|id| state.effect(*id).is_some()));
     Told { gone: [gone, ended].concat(), open, answered }
 }
 
-/// Records answers: deliveries by order, cancel notices by row.
+/// Records the responses: deliveries by order, cancellations by effect row.
 async fn record(
     leadership: &LeadershipTerm,
     about: &BTreeMap<EffectId, (OrderId, NoticeKind)>,
@@ -320,7 +319,7 @@ async fn record(
     for (id, (order, kind)) in about {
         match (kind, answers.get(order)) {
             (NoticeKind::Deliver, Some(accepted)) => deliveries.push((*order, *accepted)),
-            // Whatever an SP says of a void order, it knows of it now.
+            // Any response to a cancellation shows that the SP has received it.
             (NoticeKind::Cancel, Some(_)) => cancelled.push(*id),
             (_, None) => {}
         }
@@ -345,9 +344,9 @@ async fn record(
     deliveries.and(cancelled)
 }
 
-/// The answers that are about orders that were asked about. The first answer about an order counts.
-fn answers_to(about: &BTreeMap<EffectId, (OrderId, NoticeKind)>, answers: &[Answer]) -> BTreeMap<OrderId, bool> {
-    let asked: std::collections::BTreeSet<OrderId> = about.values().map(|(order, _)| *order).collect();
+/// Returns the results for the orders that were in the request. The first result for an order counts.
+fn results_for(about: &BTreeMap<EffectId, (OrderId, NoticeKind)>, answers: &[Answer]) -> BTreeMap<OrderId, bool> {
+    let requested: std::collections::BTreeSet<OrderId> = about.values().map(|(order, _)| *order).collect();
     let mut known = BTreeMap::new();
     for answer in answers {
         let accepted = match answer.result.as_str() {
@@ -355,7 +354,7 @@ fn answers_to(about: &BTreeMap<EffectId, (OrderId, NoticeKind)>, answers: &[Answ
             "refused" => false,
             _ => continue,
         };
-        if let Some(order) = answer.order_id.parse::<OrderId>().ok().filter(|order| asked.contains(order)) {
+        if let Some(order) = answer.order_id.parse::<OrderId>().ok().filter(|order| requested.contains(order)) {
             known.entry(order).or_insert(accepted);
         }
     }
@@ -417,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn only_answers_about_what_was_asked_count_and_of_two_the_first() {
+    fn only_the_first_result_for_a_requested_order_counts() {
         let about = BTreeMap::from([
             (EffectId(1), (order(1), NoticeKind::Deliver)),
             (EffectId(2), (order(2), NoticeKind::Cancel)),
@@ -432,6 +431,6 @@ mod tests {
             answer(order(3).to_string(), "perhaps"),
             answer(order(2).to_string(), "refused"),
         ];
-        assert_eq!(answers_to(&about, &answers), BTreeMap::from([(order(1), true), (order(2), false)]));
+        assert_eq!(results_for(&about, &answers), BTreeMap::from([(order(1), true), (order(2), false)]));
     }
 }

@@ -1,4 +1,4 @@
-//! The outbox against a real replica, an SMS centre and SPs that behave as they are told.
+//! Tests of the outbox against a real replica, a scripted SMSC and scripted SPs.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -17,27 +17,27 @@ fn texts(state: &State) -> usize {
     rows(state, |effect| matches!(effect, Effect::Sms { .. }))
 }
 
-async fn all_texts_told(trial: &Trial) {
-    trial.until("every text is acknowledged", |state| (texts(state) == 0).then_some(())).await;
+async fn wait_until_all_sms_sent(node: &Trial) {
+    node.until("every SMS is acknowledged", |state| (texts(state) == 0).then_some(())).await;
 }
 
-/// Ten subscribers, two texts each.
-async fn twenty_texts(trial: &Trial) {
+/// Queues two SMS for each of ten subscribers.
+async fn queue_twenty_sms(node: &Trial) {
     for last in 1..=10 {
-        trial.open(local(last), Money::yuan(10)).await;
+        node.open(local(last), Money::yuan(10)).await;
     }
-    assert_eq!(trial.context.replica.read(texts), 20);
+    assert_eq!(node.context.replica.read(texts), 20);
 }
 
 #[tokio::test(start_paused = true)]
-async fn every_text_is_sent_once_in_order_and_in_batches() {
-    let trial = Trial::start().await;
-    twenty_texts(&trial).await;
-    let _actors = trial.actors().await;
-    all_texts_told(&trial).await;
-    let sent = trial.smsc.texts.lock().clone();
+async fn every_sms_is_sent_once_in_order_and_in_batches() {
+    let node = Trial::start().await;
+    queue_twenty_sms(&node).await;
+    let _actors = node.actors().await;
+    wait_until_all_sms_sent(&node).await;
+    let sent = node.smsc.texts.lock().clone();
     assert_eq!(sent.len(), 20);
-    assert!(*trial.smsc.tries.lock() <= 6, "four at a time");
+    assert!(*node.smsc.tries.lock() <= 6, "four at a time");
     let numbers: Vec<u64> =
         sent.iter().map(|text| text.message_id.strip_prefix("44-").unwrap().parse().unwrap()).collect();
     assert!(numbers.windows(2).all(|pair| pair[0] < pair[1]), "{numbers:?}");
@@ -45,146 +45,146 @@ async fn every_text_is_sent_once_in_order_and_in_batches() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_text_is_acknowledged_before_the_centre_accepted_it_and_none_is_lost() {
-    let trial = Trial::start().await;
-    twenty_texts(&trial).await;
-    *trial.smsc.manner.lock() = Centre::Down;
-    let actors = trial.actors().await;
-    eventually("the centre is asked again and again", || *trial.smsc.tries.lock() >= 3).await;
-    assert_eq!(trial.context.replica.read(texts), 20);
-    *trial.smsc.manner.lock() = Centre::LosesAnswers;
-    eventually("texts came, their answer was lost", || trial.smsc.texts.lock().len() >= 8).await;
-    assert_eq!(trial.context.replica.read(texts), 20, "without an answer nothing is acknowledged");
+async fn sms_is_acknowledged_only_after_the_smsc_accepts_it() {
+    let node = Trial::start().await;
+    queue_twenty_sms(&node).await;
+    *node.smsc.manner.lock() = Centre::Down;
+    let actors = node.actors().await;
+    eventually("the batch is retried", || *node.smsc.tries.lock() >= 3).await;
+    assert_eq!(node.context.replica.read(texts), 20);
+    *node.smsc.manner.lock() = Centre::LosesAnswers;
+    eventually("messages arrived, but the responses were lost", || node.smsc.texts.lock().len() >= 8).await;
+    assert_eq!(node.context.replica.read(texts), 20, "nothing is acknowledged without a response");
     actors.kill();
-    *trial.smsc.manner.lock() = Centre::Half;
-    let _successors = trial.actors().await;
-    all_texts_told(&trial).await;
+    *node.smsc.manner.lock() = Centre::Half;
+    let _successors = node.actors().await;
+    wait_until_all_sms_sent(&node).await;
     let mut by_id: BTreeMap<String, usize> = BTreeMap::new();
-    for text in trial.smsc.texts.lock().iter() {
+    for text in node.smsc.texts.lock().iter() {
         *by_id.entry(text.message_id.clone()).or_default() += 1;
     }
     assert_eq!(by_id.len(), 20, "each came at least once, always under the same id");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_gateway_that_breaks_loses_nothing() {
-    let trial = Trial::start().await;
-    twenty_texts(&trial).await;
-    *trial.smsc.manner.lock() = Centre::Panics;
-    let _actors = trial.actors().await;
-    eventually("it broke twice", || *trial.smsc.tries.lock() >= 2).await;
-    *trial.smsc.manner.lock() = Centre::Accepts;
-    all_texts_told(&trial).await;
-    assert_eq!(trial.smsc.texts.lock().len(), 20);
+async fn gateway_panic_loses_no_sms() {
+    let node = Trial::start().await;
+    queue_twenty_sms(&node).await;
+    *node.smsc.manner.lock() = Centre::Panics;
+    let _actors = node.actors().await;
+    eventually("the gateway panicked twice", || *node.smsc.tries.lock() >= 2).await;
+    *node.smsc.manner.lock() = Centre::Accepts;
+    wait_until_all_sms_sent(&node).await;
+    assert_eq!(node.smsc.texts.lock().len(), 20);
 }
 
-async fn buy(trial: &Trial, product: ProductId) -> OrderId {
-    let reply = trial.serving.place_order(trial.request(), purchase(local(1), product, RIGHT)).await.unwrap();
+async fn buy(node: &Trial, product: ProductId) -> OrderId {
+    let reply = node.serving.place_order(node.request(), purchase(local(1), product, RIGHT)).await.unwrap();
     match reply.outcome {
         Outcome::Order(order) => order,
         outcome => panic!("{outcome:?}"),
     }
 }
 
-async fn until(trial: &Trial, id: OrderId, status: OrderStatus) {
+async fn until(node: &Trial, id: OrderId, status: OrderStatus) {
     let is = |state: &State| state.order(id).filter(|order| order.status == status).map(|_| ());
-    trial.until(status.name(), is).await;
+    node.until(status.name(), is).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_that_accepts_delivers_and_one_that_refuses_has_the_order_reversed() {
-    let trial = Trial::start().await;
-    trial.open(local(1), Money::yuan(100)).await;
-    let yes = trial.product_of("yes", Scope::Local, 60_000).await;
-    let no = trial.product_of("no", Scope::Local, 60_000).await;
-    let twice = trial.product_of("twice", Scope::Local, 60_000).await;
-    trial.sps.behave("no", SpManner::Refuses);
-    trial.sps.behave("twice", SpManner::Duplicates);
-    let _actors = trial.actors().await;
-    until(&trial, buy(&trial, yes).await, OrderStatus::Delivered).await;
-    until(&trial, buy(&trial, no).await, OrderStatus::Reversed).await;
-    until(&trial, buy(&trial, twice).await, OrderStatus::Delivered).await;
-    let notices = trial.sps.notices.lock().clone();
-    assert_eq!(notices.len(), 3, "answered at once, told once; a refused order needs no cancelling");
+async fn accepted_order_is_delivered_and_refused_order_is_reversed() {
+    let node = Trial::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    let yes = node.product_of("yes", Scope::Local, 60_000).await;
+    let no = node.product_of("no", Scope::Local, 60_000).await;
+    let twice = node.product_of("twice", Scope::Local, 60_000).await;
+    node.sps.behave("no", SpManner::Refuses);
+    node.sps.behave("twice", SpManner::Duplicates);
+    let _actors = node.actors().await;
+    until(&node, buy(&node, yes).await, OrderStatus::Delivered).await;
+    until(&node, buy(&node, no).await, OrderStatus::Reversed).await;
+    until(&node, buy(&node, twice).await, OrderStatus::Delivered).await;
+    let notices = node.sps.notices.lock().clone();
+    assert_eq!(notices.len(), 3, "one notification per order; a refused order needs no cancellation");
     assert_eq!(notices[0].amount, "1.00");
     assert_eq!(notices[0].msisdn_masked, "189****0001");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_that_does_not_answer_by_the_deadline_has_its_orders_reversed_and_delays_nobody() {
-    let trial = Trial::start().await;
-    trial.open(local(1), Money::yuan(100)).await;
-    let silent = trial.product_of("silent", Scope::Local, 300).await;
-    let garbage = trial.product_of("garbage", Scope::Local, 300).await;
-    let good = trial.product_of("good", Scope::Local, 60_000).await;
-    trial.sps.behave("silent", SpManner::Silent);
-    trial.sps.behave("garbage", SpManner::Garbage);
-    let _actors = trial.actors().await;
+async fn unresponsive_sp_has_its_orders_reversed_without_delaying_others() {
+    let node = Trial::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    let silent = node.product_of("silent", Scope::Local, 300).await;
+    let garbage = node.product_of("garbage", Scope::Local, 300).await;
+    let good = node.product_of("good", Scope::Local, 60_000).await;
+    node.sps.behave("silent", SpManner::Silent);
+    node.sps.behave("garbage", SpManner::Garbage);
+    let _actors = node.actors().await;
     let mut late = Vec::new();
     for product in [silent, garbage] {
         for _ in 0..6 {
-            late.push((buy(&trial, product).await, product));
+            late.push((buy(&node, product).await, product));
         }
     }
-    until(&trial, buy(&trial, good).await, OrderStatus::Delivered).await;
+    until(&node, buy(&node, good).await, OrderStatus::Delivered).await;
     for (order, _) in &late {
-        until(&trial, *order, OrderStatus::Reversed).await;
+        until(&node, *order, OrderStatus::Reversed).await;
     }
-    // The one that talks garbage comes to its senses: it is still to be told what was cancelled.
-    trial.sps.behave("garbage", SpManner::Accepts);
-    let told = |state: &State| {
+    // The SP that returned garbage recovers, and must still receive its cancellations.
+    node.sps.behave("garbage", SpManner::Accepts);
+    let all_acknowledged = |state: &State| {
         let open = state.effects_from(EffectId(0)).any(|row| match row.effect {
             Effect::CancelNotice { order, .. } => late.iter().any(|(id, product)| *id == order && *product == garbage),
             _ => false,
         });
         (!open).then_some(())
     };
-    trial.until("every cancel notice is acknowledged", told).await;
-    let cancelled = trial.sps.notices.lock().iter().filter(|notice| notice.kind == NoticeKind::Cancel).count();
+    node.until("every cancellation is acknowledged", all_acknowledged).await;
+    let cancelled = node.sps.notices.lock().iter().filter(|notice| notice.kind == NoticeKind::Cancel).count();
     assert!(cancelled >= 6);
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_an_sp_leaves_out_is_asked_again_under_the_same_notice_id() {
-    let trial = Trial::start().await;
-    trial.open(local(1), Money::yuan(100)).await;
-    let product = trial.product_of("half", Scope::Local, 60_000).await;
-    trial.sps.behave("half", SpManner::Half);
+async fn order_missing_from_the_response_is_resent_with_the_same_id() {
+    let node = Trial::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    let product = node.product_of("half", Scope::Local, 60_000).await;
+    node.sps.behave("half", SpManner::Half);
     let mut orders = Vec::new();
     for _ in 0..16 {
-        orders.push(buy(&trial, product).await);
+        orders.push(buy(&node, product).await);
     }
-    let actors = trial.actors().await;
-    until(&trial, orders[0], OrderStatus::Delivered).await;
+    let actors = node.actors().await;
+    until(&node, orders[0], OrderStatus::Delivered).await;
     actors.kill();
-    let _successors = trial.actors().await;
+    let _successors = node.actors().await;
     for order in &orders {
-        until(&trial, *order, OrderStatus::Delivered).await;
+        until(&node, *order, OrderStatus::Delivered).await;
     }
-    let notices = trial.sps.notices.lock().clone();
+    let notices = node.sps.notices.lock().clone();
     let mut ids: BTreeMap<&str, &str> = BTreeMap::new();
     for notice in &notices {
         let known = ids.insert(&notice.order_id, &notice.notice_id);
         assert!(known.is_none_or(|known| known == notice.notice_id), "one notice id for each order");
     }
-    assert!(notices.len() > orders.len(), "some were asked again");
-    assert!(trial.sps.sizes.lock().iter().all(|size| *size <= 4));
+    assert!(notices.len() > orders.len(), "some were resent");
+    assert!(node.sps.sizes.lock().iter().all(|size| *size <= 4));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_hot_sp_is_told_in_full_batches() {
-    let trial = Trial::start().await;
-    trial.open(local(1), Money::yuan(500)).await;
-    let product = trial.product_of("hot", Scope::Local, 60_000).await;
+async fn busy_sp_receives_full_batches() {
+    let node = Trial::start().await;
+    node.open(local(1), Money::yuan(500)).await;
+    let product = node.product_of("hot", Scope::Local, 60_000).await;
     let mut orders = Vec::new();
     for _ in 0..100 {
-        orders.push(buy(&trial, product).await);
+        orders.push(buy(&node, product).await);
     }
-    let _actors = trial.actors().await;
+    let _actors = node.actors().await;
     for order in &orders {
-        until(&trial, *order, OrderStatus::Delivered).await;
+        until(&node, *order, OrderStatus::Delivered).await;
     }
-    let sizes = trial.sps.sizes.lock().clone();
+    let sizes = node.sps.sizes.lock().clone();
     assert_eq!(sizes.iter().sum::<usize>(), 100);
     assert!(sizes.len() <= 30, "four at a time: {sizes:?}");
 }

@@ -1,13 +1,13 @@
-//! Bill enquiry (缴费) at the bill's SP, before anything moves (product specification §3).
+//! Bill enquiry (缴费) at the bill's SP, before any money moves (product specification §3).
 //!
 //! ```text
-//!  query   number ─▶ SP ─▶ due, how much │ paid │ unknown
-//!  pay     number, amount as the payer saw it ─▶ SP: still due, the same? ─▶ PlaceOrder
-//!                                                  └─ no ─▶ refused, nothing moved
+//!  query   number ─▶ SP ─▶ due, with amount │ paid │ unknown
+//!  pay     number, amount as the payer saw it ─▶ SP: still due, same amount? ─▶ PlaceOrder
+//!                                                  └─ no ─▶ refused, no money moved
 //! ```
 //!
-//! The SP has the last word with the delivery notice, which names the bill: a bill that was paid somewhere
-//! else between question and notice is refused there and reversed.
+//! The SP makes the final decision on the delivery notification, which names the bill. If the bill was paid elsewhere
+//! after the query, the SP refuses the order and it is reversed.
 
 use mpss_domain::base::ids::BillNumber;
 use mpss_domain::fulfilment::bills::{Bill, BillCustomer};
@@ -20,58 +20,58 @@ use super::Serving;
 use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 
-/// Bytes of an SP's number of a customer at most.
+/// Maximum length of an SP's customer number, in bytes.
 const CUSTOMER_BYTES_MAX: usize = 64;
 
-/// A bill as it stands.
+/// The current status of a bill.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BillStanding {
-    /// Whether it is due, paid or unknown.
+    /// Whether the bill is due, paid or unknown.
     pub status: BillStatus,
     /// Amount due, in fen; `None` when nothing is due.
     pub amount: Option<Money>,
     /// Name of the customer, as the SP shows it to payers.
     pub payer: Option<String>,
-    /// Billing period, as its SP writes it.
+    /// Billing period, in the SP's format.
     pub period: Option<String>,
-    /// Whose bills these are, the same from bill to bill; `None` when the SP does not say.
+    /// The customer, which is stable from bill to bill. `None` if the SP does not identify one.
     pub customer: Option<BillCustomer>,
-    /// An order here is paying it.
+    /// `true` while an order in this province is paying the bill.
     pub being_paid: bool,
 }
 
-/// A bill query, and the SP it goes to.
-struct Asked {
+/// A prepared bill query and the SP that it goes to.
+struct Enquiry {
     sp: SpId,
     url: String,
     query: BillQuery,
-    /// The order here that has it, and whether it has paid it.
+    /// The local order that is paying or has paid the bill, with its status.
     held: Option<(OrderId, OrderStatus)>,
-    /// Why its product is not sold at present.
+    /// The reason why the product is currently not on sale.
     off_sale: Option<Refusal>,
 }
 
 impl Serving {
-    /// Asks the SP of a product about a bill.
+    /// Queries the SP of `product` about a bill.
     ///
     /// # Errors
-    /// [`RequestError::Refused`] when the product is not sold or is no bill payment; [`RequestError::Unavailable`] when
-    /// the SP gives no usable answer.
+    /// [`RequestError::Refused`] if the product is not on sale or is not a bill payment; [`RequestError::Unavailable`]
+    /// if the SP gives no usable response.
     pub async fn query_bill(&self, product: ProductId, number: BillNumber) -> Result<BillStanding, RequestError> {
-        let look = |state: &State| asked(state, product, number);
-        let asked = self.context.replica.read_linearizable(look).await??;
-        asked.off_sale.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal)))?;
-        self.standing(asked).await
+        let query = |state: &State| prepare_enquiry(state, product, number);
+        let enquiry = self.context.replica.read_linearizable(query).await??;
+        enquiry.off_sale.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal)))?;
+        self.standing(enquiry).await
     }
 
-    /// The bill, when it is still as the payer saw it, with the customer that its SP names. A request that was answered
-    /// before is not looked at again: it gets its first answer.
+    /// Checks that the bill is still as the payer saw it, and returns it with the customer that the SP names. A retried
+    /// request is not checked again, because it gets its original reply.
     ///
-    /// What the rules are going to refuse is for them to refuse, so that it is remembered with the request. Its amount is
-    /// checked all the same: by the time of the log entry the obstacle may be gone.
+    /// Refusals that `apply` will make are left to it, so that they are stored with the request id. The amount is
+    /// checked regardless, because the cause of the refusal may be gone by the time the command is applied.
     ///
     /// # Errors
-    /// Those of [`Serving::query_bill`] that the log would not give itself, and [`Refusal::BillPaid`],
+    /// Those errors of [`Serving::query_bill`] that `apply` would not report itself, and [`Refusal::BillPaid`],
     /// [`Refusal::PriceChanged`], `bill_not_found`.
     pub(super) async fn check_bill(
         &self,
@@ -79,18 +79,19 @@ impl Serving {
         product: ProductId,
         bill: Bill,
     ) -> Result<Bill, RequestError> {
-        let look = |state: &State| {
-            (!request.id.is_some_and(|id| state.knows_request(id))).then(|| asked(state, product, bill.number))
+        let query = |state: &State| {
+            (!request.id.is_some_and(|id| state.knows_request(id)))
+                .then(|| prepare_enquiry(state, product, bill.number))
         };
         self.context.replica.recall_answer(request.id).await?;
-        let Some(Ok(asked)) = self.context.replica.read(look) else { return Ok(bill) };
-        let off_sale = asked.off_sale;
-        self.confirmed(asked, bill).await.map_err(|error| off_sale.map_or(error, RequestError::refused))
+        let Some(Ok(enquiry)) = self.context.replica.read(query) else { return Ok(bill) };
+        let off_sale = enquiry.off_sale;
+        self.verify_bill(enquiry, bill).await.map_err(|error| off_sale.map_or(error, RequestError::refused))
     }
 
-    /// The bill as its SP has named it: to the order here that has it, or else now.
-    async fn confirmed(&self, asked: Asked, bill: Bill) -> Result<Bill, RequestError> {
-        if let Some((order, _)) = asked.held
+    /// Verifies `bill` against the local order that already has it, or else by querying the SP.
+    async fn verify_bill(&self, enquiry: Enquiry, bill: Bill) -> Result<Bill, RequestError> {
+        if let Some((order, _)) = enquiry.held
             && let Some(known) = self.context.replica.read_about(&[order.into()], |state| state.bill_of(order)).await?
         {
             return if known.amount == bill.amount {
@@ -99,7 +100,7 @@ impl Serving {
                 Err(RequestError::refused(Refusal::PriceChanged))
             };
         }
-        let standing = self.standing(asked).await?;
+        let standing = self.standing(enquiry).await?;
         match (standing.status, standing.amount) {
             (BillStatus::Due, Some(amount)) if amount == bill.amount => {
                 Ok(Bill { customer: standing.customer, ..bill })
@@ -114,31 +115,31 @@ impl Serving {
         }
     }
 
-    async fn standing(&self, asked: Asked) -> Result<BillStanding, RequestError> {
-        let answer = self.context.sps.bill(&asked.url, asked.query).await.map_err(|error| {
+    async fn standing(&self, enquiry: Enquiry) -> Result<BillStanding, RequestError> {
+        let response = self.context.sps.bill(&enquiry.url, enquiry.query).await.map_err(|error| {
             tracing::warn!(%error, "an SP did not say what a bill comes to");
             RequestError::Unavailable("the SP of this bill does not answer".into())
         })?;
-        let BillAnswer { status, amount, payer, period, customer } = answer;
+        let BillAnswer { status, amount, payer, period, customer } = response;
         let amount = amount.filter(|_| status == BillStatus::Due);
         let amount = amount.map(|text| crate::amount::parse_amount(&text)).transpose();
-        // An amount that is none is no answer.
+        // A response with an invalid amount counts as no response.
         let amount =
             amount.map_err(|_| RequestError::Unavailable("the SP of this bill gives no usable amount".into()))?;
         if status == BillStatus::Due && !amount.is_some_and(Money::is_positive) {
             return Err(RequestError::Unavailable("the SP of this bill gives no amount".into()));
         }
-        let held = asked.held.map(|(_, status)| status);
+        let held = enquiry.held.map(|(_, status)| status);
         let status = if held == Some(OrderStatus::Delivered) { BillStatus::Paid } else { status };
         let being_paid = held.is_some_and(|held| held != OrderStatus::Delivered);
-        // Too long or empty it names nobody.
-        let customer = customer.filter(|word| (1..=CUSTOMER_BYTES_MAX).contains(&word.len()));
-        let customer = customer.map(|word| BillCustomer::new(sp_digest("mpss-bill-customer", asked.sp, &word)));
+        // An empty or overlong customer number is ignored.
+        let customer = customer.filter(|number| (1..=CUSTOMER_BYTES_MAX).contains(&number.len()));
+        let customer = customer.map(|number| BillCustomer::new(sp_digest("mpss-bill-customer", enquiry.sp, &number)));
         Ok(BillStanding { status, amount, payer, period, customer, being_paid })
     }
 }
 
-fn asked(state: &State, product: ProductId, number: BillNumber) -> Result<Asked, RequestError> {
+fn prepare_enquiry(state: &State, product: ProductId, number: BillNumber) -> Result<Enquiry, RequestError> {
     let row = state.product(product).ok_or(RequestError::refused(Refusal::ProductNotFound))?;
     let terms = row.terms();
     let sp = state.sp(terms.sp).ok_or(RequestError::refused(Refusal::SpSuspended))?;
@@ -150,5 +151,5 @@ fn asked(state: &State, product: ProductId, number: BillNumber) -> Result<Asked,
     let held = state.bill_payer(sp.id, number).zip(state.bill_standing(sp.id, number));
     let query =
         BillQuery { sp_id: sp.id.to_string(), product_id: product.to_string(), bill_number: number.to_string() };
-    Ok(Asked { sp: sp.id, url: sp.notice_url.clone(), query, held, off_sale })
+    Ok(Enquiry { sp: sp.id, url: sp.notice_url.clone(), query, held, off_sale })
 }

@@ -1,12 +1,12 @@
-//! Payment by one-time code (product §3 付费): the payer is asked at the province that the code names; from there on it
-//! goes as any order.
+//! Payment by one-time code (product §3 付费). The payer is looked up in the province that the code identifies; the
+//! rest is an ordinary order.
 //!
 //! ```text
-//!  code ─▶ home by its digits ─▶ whose, from which account ─┬─ here: PlaceOrder, order and payment in one step
-//!                                                           └─ elsewhere: PlaceOrder ─▶ home is asked, with the code
+//!  code ─▶ home by its digits ─▶ owner and account ─┬─ local: PlaceOrder, order and payment in one step
+//!                                                   └─ remote: PlaceOrder ─▶ payment request to home, with the code
 //! ```
 //!
-//! The same request again is answered before the code is looked at: by then it is used.
+//! A retried request is recognized before the code is looked up, because by then the code is used.
 
 use mpss_domain::fulfilment::payment_codes::Presenter;
 use mpss_domain::{AccountSelector, Channel, Outcome, ProductId, ProvinceId, Purchase, Refusal, Reply, State, Verb};
@@ -25,62 +25,62 @@ pub struct OrderByCode {
     pub product: ProductId,
     /// Quantity.
     pub quantity: u32,
-    /// The code.
+    /// The payment code.
     pub code: CodeDigits,
-    /// The province the buyer is in now.
+    /// The buyer's current province.
     pub location: ProvinceId,
 }
 
 impl Serving {
-    /// Takes an order that is paid by a code; as [`Serving::place_order`].
+    /// Places an order that is paid by a code. Otherwise like [`Serving::place_order`].
     ///
     /// # Errors
-    /// See [`RequestError`].
-    pub async fn place_by_code(&self, request: CallerRequest, ask: OrderByCode) -> Result<Reply, RequestError> {
-        let result = self.take_by_code(request, ask).await;
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn place_by_code(&self, request: CallerRequest, params: OrderByCode) -> Result<Reply, RequestError> {
+        let result = self.try_place_by_code(request, params).await;
         metrics::counter!("mpss_purchases_total", "way" => "code", "result" => result_name(&result)).increment(1);
         result
     }
 
-    async fn take_by_code(&self, request: CallerRequest, ask: OrderByCode) -> Result<Reply, RequestError> {
-        let look = |state: &State| {
-            let sp = state.product(ask.product).map(|product| product.terms().sp);
+    async fn try_place_by_code(&self, request: CallerRequest, params: OrderByCode) -> Result<Reply, RequestError> {
+        let query = |state: &State| {
+            let sp = state.product(params.product).map(|product| product.terms().sp);
             (request.id.and_then(|id| state.first_answer(id)), sp)
         };
         self.context.replica.recall_answer(request.id).await?;
-        let (first, sp) = self.context.replica.read(look);
+        let (first, sp) = self.context.replica.read(query);
         if let Some(first) = first {
-            return self.seen_to(accepted(first)?, ask.code).await;
+            return self.complete_payment(accepted(first)?, params.code).await;
         }
         let sp = sp.ok_or(RequestError::refused(Refusal::ProductNotFound))?;
-        let owner = self.owner_of(&request.caller, &ask.code, Presenter::Sp(sp)).await?;
+        let owner = self.owner_of(&request.caller, &params.code, Presenter::Sp(sp)).await?;
         let here = self.context.province;
-        let home = ask.code.home();
+        let home = params.code.home();
         let epoch = self.context.replica.read(|state| state.plan().epoch);
-        let code = (home == here).then(|| self.context.pins.as_ref().map(|safe| safe.payment_code(&ask.code)));
+        let code = (home == here).then(|| self.context.pins.as_ref().map(|cipher| cipher.payment_code(&params.code)));
         let purchase = Purchase {
             msisdn: owner.msisdn,
             home,
             epoch,
-            location: ask.location,
-            product: ask.product,
-            quantity: ask.quantity,
+            location: params.location,
+            product: params.product,
+            quantity: params.quantity,
             account: AccountSelector::Id(owner.account),
             channel: Channel::Pos,
             verdict: None,
             kind: mpss_domain::PurchaseKind::Code(code.flatten()),
         };
-        let verb = Verb::PlaceOrder(purchase);
-        let taken = self.context.propose(&request, verb).await?;
-        self.seen_to(accepted(taken)?, ask.code).await
+        let command = Verb::PlaceOrder(purchase);
+        let placed = self.context.propose(&request, command).await?;
+        self.complete_payment(accepted(placed)?, params.code).await
     }
 
-    /// Waits for the payment of an order that is taken.
-    async fn seen_to(&self, taken: Reply, code: CodeDigits) -> Result<Reply, RequestError> {
-        match taken.outcome {
-            Outcome::Order(_) if code.home() == self.context.province => self.paid_here(taken).await,
-            Outcome::Order(order) => self.ask_home_to_pay(order, taken, Proof::Code(code)).await,
-            _ => Ok(taken),
+    /// Completes the payment of a placed order.
+    async fn complete_payment(&self, placed: Reply, code: CodeDigits) -> Result<Reply, RequestError> {
+        match placed.outcome {
+            Outcome::Order(_) if code.home() == self.context.province => self.paid_here(placed).await,
+            Outcome::Order(order) => self.ask_home_to_pay(order, placed, Proof::Code(code)).await,
+            _ => Ok(placed),
         }
     }
 
@@ -95,7 +95,7 @@ impl Serving {
         }
         match self.context.dispatch.whose_code(home, code.reveal()).await {
             Ok(owner) => owner.map_err(RequestError::refused),
-            // It was a question: nothing can have happened.
+            // This was only a lookup, so it cannot have had an effect.
             Err(error) => {
                 tracing::warn!(%home, %error, "whose code it is could not be asked");
                 Err(RequestError::Unavailable(format!("province {home} does not say whose code it is")))

@@ -1,9 +1,9 @@
-//! SP-initiated purchases, and purchases without the password (product §5, 6.3.1). The payer is asked by text at home,
-//! and the code pays.
+//! SP-initiated purchases and purchases without a password (product §5, 6.3.1). The home province sends the payer an
+//! SMS with a code, and the payer's reply authorizes the payment.
 //!
 //! ```text
-//!  home here       PlaceOrder ─▶ awaiting_confirmation, the text is sent ─▶ Confirm pays
-//!  home elsewhere  PlaceOrder ─▶ awaiting_confirmation ─▶ the effect worker has home ask, and finds out what came of it
+//!  local home   PlaceOrder ─▶ awaiting_confirmation, the SMS is sent ─▶ Confirm pays
+//!  remote home  PlaceOrder ─▶ awaiting_confirmation ─▶ the effect worker requests the confirmation and polls for it
 //! ```
 
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 use crate::wait_for_state::wait_for_state;
 
-/// A charge that an SP asks for.
+/// An SP's request to charge a subscriber.
 #[derive(Debug, Clone)]
 pub struct AskCharge {
     /// Id of the SP.
@@ -32,23 +32,23 @@ pub struct AskCharge {
     pub quantity: u32,
     /// The account to debit.
     pub account: AccountSelector,
-    /// The door.
+    /// The channel of the request.
     pub channel: Channel,
-    /// The province the subscriber is in now.
+    /// The subscriber's current province.
     pub location: ProvinceId,
-    /// The money is only set aside, until [`Serving::charge_reservation`] takes it.
+    /// If `true`, the money is only held until [`Serving::charge_reservation`] captures it.
     pub reserve: bool,
 }
 
 impl Serving {
-    /// Has a subscriber asked to pay an SP. The order waits for the subscriber's word when this returns.
+    /// Requests a subscriber's confirmation of a charge by an SP. Returns while the order awaits that confirmation.
     ///
     /// # Errors
-    /// [`Refusal::ProductNotFound`] also for another SP's product; and see [`RequestError`].
-    pub async fn ask_charge(&self, request: CallerRequest, ask: AskCharge) -> Result<Reply, RequestError> {
-        let AskCharge { sp, product, msisdn, quantity, account, channel, location, reserve } = ask;
-        let look = |state: &State| state.product(product).map(|product| product.terms().sp);
-        if self.context.replica.read_linearizable(look).await? != Some(sp) {
+    /// [`Refusal::ProductNotFound`] also for another SP's product; otherwise as [`Serving::place_order`].
+    pub async fn ask_charge(&self, request: CallerRequest, params: AskCharge) -> Result<Reply, RequestError> {
+        let AskCharge { sp, product, msisdn, quantity, account, channel, location, reserve } = params;
+        let query = |state: &State| state.product(product).map(|product| product.terms().sp);
+        if self.context.replica.read_linearizable(query).await? != Some(sp) {
             return Err(RequestError::refused(Refusal::ProductNotFound));
         }
         let with = PurchaseKind::Consent { reserve };
@@ -56,35 +56,35 @@ impl Serving {
         self.place_order(request, order).await
     }
 
-    /// Where an order stands once its subscriber has said yes or no and the system that holds the money has answered;
-    /// `None` when that takes longer.
-    pub async fn until_decided(&self, order: OrderId, patience: Duration) -> Option<OrderStatus> {
+    /// Waits until the subscriber has replied and the payment is decided, and returns the order's status. Returns
+    /// `None` after `timeout`.
+    pub async fn until_decided(&self, order: OrderId, timeout: Duration) -> Option<OrderStatus> {
         let decided = |state: &State| {
             let status = state.order(order)?.status;
             let open = matches!(status, OrderStatus::Created | OrderStatus::AwaitingConfirmation | OrderStatus::Paying);
             (!open).then_some(status)
         };
-        wait_for_state(&self.context, patience, decided).await
+        wait_for_state(&self.context, timeout, decided).await
     }
 
-    /// Charges so many pieces of what is reserved; the others are given up.
+    /// Charges `quantity` units of a reservation and releases the rest.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn charge_reservation(
         &self,
         request: CallerRequest,
         order: OrderId,
         quantity: u32,
     ) -> Result<Reply, RequestError> {
-        let verb = Verb::ChargeReservation(command::ChargeReservation { order, quantity });
-        self.propose(&request, verb).await
+        let charge = Verb::ChargeReservation(command::ChargeReservation { order, quantity });
+        self.propose(&request, charge).await
     }
 
-    /// Gives up what is reserved.
+    /// Releases a reservation.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn release_reservation(&self, request: CallerRequest, order: OrderId) -> Result<Reply, RequestError> {
         self.reverse_order(request, order, ReversalReason::SpAsked, String::new()).await
     }

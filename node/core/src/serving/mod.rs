@@ -1,14 +1,14 @@
-//! The serving side: takes orders, whoever's subscriber buys.
+//! Operations of the serving province, which takes orders from subscribers of any province.
 //!
 //! ```text
-//!  local      PlaceOrder with the password's verdict: order and payment in one step
-//!  elsewhere  PlaceOrder ─▶ order `paying`, payment id issued ─▶ home is asked ─▶ RecordPayment
-//!                                 └─ whatever happens to this node or the answer: the leader's
-//!                                    effect worker finds the order and resolves it
+//!  local   PlaceOrder with the password's verification result: order and payment in one step
+//!  remote  PlaceOrder ─▶ order `paying`, payment id issued ─▶ request to home ─▶ RecordPayment
+//!                              └─ if this node crashes or the response is lost, the leader's
+//!                                 effect worker finds the order and resolves it
 //! ```
 //!
-//! Whether the order may be taken at all is decided by `apply`, so that the same request gets the
-//! same refusal; what is looked up here only says whom to ask.
+//! `apply` decides whether an order is allowed, so that a retry gets the same refusal. The lookups here only determine
+//! the route.
 
 use std::time::Duration;
 
@@ -43,22 +43,20 @@ pub use charges::AskCharge;
 use payment::Proof;
 pub(crate) use payment::{confirmation_message, goods_note};
 
-/// How long the answer to a reversal or refund waits for the home province's acknowledgement, so that
-/// the usual answer is final.
+/// Time that a reversal or refund waits for the home province's acknowledgement, so that the response is usually final.
 const SETTLING_WAIT: Duration = Duration::from_secs(2);
 
-/// How long the answer to an order waits for whoever has the buyer's money, so that the usual answer says
-/// whether it is paid.
+/// Time that an order waits for the rail, so that the response usually states whether it is paid.
 const RAIL_WAIT: Duration = Duration::from_secs(5);
 
-/// The serving side of a node.
+/// The serving-province service of a node.
 #[derive(Clone)]
 pub struct Serving {
     context: Context,
     home: Home,
 }
 
-/// A purchase.
+/// A request to place an order.
 #[derive(Debug, Clone)]
 pub struct PlaceOrder {
     /// The buyer's number.
@@ -69,11 +67,11 @@ pub struct PlaceOrder {
     pub quantity: u32,
     /// The account to debit.
     pub account: AccountSelector,
-    /// The buyer's payment password; `None` for a bill that is to go without, and when the buyer is asked by text.
+    /// The buyer's payment password. `None` for a bill paid without one, and for a purchase confirmed by SMS.
     pub password: Option<PaymentPassword>,
-    /// The door.
+    /// The channel of the request.
     pub channel: Channel,
-    /// The province the buyer is in now.
+    /// The buyer's current province.
     pub location: ProvinceId,
     /// Kind of purchase, and its data.
     pub with: PurchaseKind,
@@ -82,83 +80,83 @@ pub struct PlaceOrder {
 /// Kind of purchase, and its data.
 #[derive(Debug, Clone)]
 pub enum PurchaseKind {
-    /// Nothing.
+    /// A plain purchase without further data.
     Nothing,
-    /// The bill it pays, as the payer saw it.
+    /// The bill to pay, as the payer saw it.
     Bill(Bill),
-    /// Recipient of the goods.
+    /// The recipient of a shipped product.
     Recipient(Recipient),
-    /// The payer is asked by text; there is no password.
+    /// The payer confirms by SMS instead of giving a password.
     Consent {
-        /// The money is only set aside.
+        /// If `true`, the money is only held.
         reserve: bool,
     },
 }
 
-/// The buyer's password or code, as typed.
-struct Typed {
-    /// Nothing: a bill that is to go without, or the buyer is asked by text.
-    without: bool,
-    /// The payment password, until it is on its way.
+/// The buyer's password input.
+struct PasswordInput {
+    /// `true` if no password was given: a bill paid without one, or a purchase confirmed by SMS.
+    is_absent: bool,
+    /// The payment password, until it is sent to the home province.
     password: Option<PaymentPassword>,
 }
 
 /// Route of a purchase by this replica's number plan.
 #[derive(Debug, Clone, Copy)]
-struct Way {
+struct OrderRoute {
     home: ProvinceId,
     epoch: u64,
-    /// `local`, `roaming`, `national`, or `refused` when `apply` is going to refuse it.
+    /// `local`, `roaming`, `national`, or `refused` if `apply` will refuse the order.
     name: &'static str,
 }
 
 impl Serving {
-    /// The serving side of a node.
+    /// Creates the service.
     #[must_use]
     pub fn new(context: Context, home: Home) -> Self {
         Self { context, home }
     }
 
-    /// Takes an order and sees to its payment: in one step when this is also home, else by asking the
-    /// home province while the caller waits. The order may still be `paying` when this returns; it is
-    /// then driven on by the leader. When the home province can not be reached the order is
-    /// `reversing`: the reversal is stored and forwarded, so the payment can never be made later.
+    /// Places an order and pays it: in one step for a local subscriber, otherwise by a request to the home province
+    /// while the caller waits. The order may still be `paying` on return, in which case the leader resolves it. If the
+    /// home province is unreachable, the order is `reversing`: a reversal is queued, which prevents a late debit.
     ///
     /// # Errors
-    /// See [`RequestError`].
-    pub async fn place_order(&self, request: CallerRequest, mut ask: PlaceOrder) -> Result<Reply, RequestError> {
-        if let PurchaseKind::Bill(bill) = ask.with {
-            ask.with = PurchaseKind::Bill(self.check_bill(&request, ask.product, bill).await?);
+    /// [`RequestError`] if the request is refused or cannot be committed.
+    pub async fn place_order(&self, request: CallerRequest, mut params: PlaceOrder) -> Result<Reply, RequestError> {
+        if let PurchaseKind::Bill(bill) = params.with {
+            params.with = PurchaseKind::Bill(self.check_bill(&request, params.product, bill).await?);
         }
-        // Kept apart, so that it is wiped once it is judged or sealed and not when the buyer is answered.
-        let mut typed = Typed { without: ask.password.is_none(), password: ask.password.take() };
-        let way = self.way(&ask)?;
-        let first = self.take(&request, &ask, &mut typed, way).await;
+        // Moved out, so that it is zeroized once it is verified or encrypted, not only when the response is sent.
+        let mut input = PasswordInput { is_absent: params.password.is_none(), password: params.password.take() };
+        let order_route = self.resolve_route(&params)?;
+        let first = self.try_place(&request, &params, &mut input, order_route).await;
         let result = match first {
-            // The number plan changed between look and log: this replica's was the old one.
+            // This replica's number plan was outdated when the route was chosen.
             Err(RequestError::Refused { refusal: Refusal::NotHome, .. }) => {
                 self.context.replica.read_linearizable(|_| ()).await?;
-                self.take(&request, &ask, &mut typed, self.way(&ask)?).await
+                self.try_place(&request, &params, &mut input, self.resolve_route(&params)?).await
             }
             result => result,
         };
-        metrics::counter!("mpss_purchases_total", "way" => way.name, "result" => result_name(&result)).increment(1);
+        metrics::counter!("mpss_purchases_total", "way" => order_route.name, "result" => result_name(&result))
+            .increment(1);
         result
     }
 
-    async fn take(
+    async fn try_place(
         &self,
         request: &CallerRequest,
-        ask: &PlaceOrder,
-        typed: &mut Typed,
-        way: Way,
+        params: &PlaceOrder,
+        input: &mut PasswordInput,
+        order_route: OrderRoute,
     ) -> Result<Reply, RequestError> {
-        let &PlaceOrder { msisdn, product, quantity, account, channel, location, .. } = ask;
-        let Way { home, epoch, .. } = way;
+        let &PlaceOrder { msisdn, product, quantity, account, channel, location, .. } = params;
+        let OrderRoute { home, epoch, .. } = order_route;
         let code = self.home.six_digits();
-        let without_password = typed.without;
-        let verb = |verdict: Option<PasswordVerdict>| {
-            let kind = match &ask.with {
+        let without_password = input.is_absent;
+        let build = |verdict: Option<PasswordVerdict>| {
+            let kind = match &params.with {
                 PurchaseKind::Nothing => command::PurchaseKind::Plain,
                 &PurchaseKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
                 PurchaseKind::Recipient(to) => command::PurchaseKind::Shipped(Box::new(to.clone())),
@@ -179,40 +177,40 @@ impl Serving {
                 kind,
             })
         };
-        if matches!(ask.with, PurchaseKind::Consent { .. })
+        if matches!(params.with, PurchaseKind::Consent { .. })
             && (home == self.context.province || self.is_connected(home))
         {
-            // The subscriber has minutes: nobody waits for the answer here.
-            return self.propose(request, verb(None)).await;
+            // The subscriber has minutes to reply, so do not wait here.
+            return self.propose(request, build(None)).await;
         }
         if home == self.context.province {
-            let taken = match &typed.password {
+            let placed = match &input.password {
                 Some(password) => {
-                    let verb = |verdict| verb(Some(verdict));
+                    let build = |verdict| build(Some(verdict));
                     let owner = Owner::Number(msisdn);
-                    propose_judged(&self.context, request, owner, password.clone(), verb).await?
+                    propose_judged(&self.context, request, owner, password.clone(), build).await?
                 }
-                None => self.propose(request, verb(None)).await?,
+                None => self.propose(request, build(None)).await?,
             };
-            return self.paid_here(taken).await;
+            return self.paid_here(placed).await;
         }
         if !self.is_connected(home) {
-            // Nothing is recorded that could only wait for ever.
+            // Do not record an order that could never complete.
             return Err(RequestError::not_connected(home));
         }
-        // Before anything is recorded: without the key nothing could be sent.
-        let home_key = match typed.without {
+        // Fetch the key before recording anything: without it the payment could not be sent.
+        let home_key = match input.is_absent {
             true => None,
             false => Some(self.key_for_request(request, home).await?),
         };
-        let taken = self.propose(request, verb(None)).await?;
-        let proof = match (typed.password.take(), home_key) {
+        let placed = self.propose(request, build(None)).await?;
+        let proof = match (input.password.take(), home_key) {
             (Some(password), Some(key)) => Proof::Password(password, key, home),
             _ => Proof::Bill,
         };
-        match taken.outcome {
-            Outcome::Order(order) => self.ask_home_to_pay(order, taken, proof).await,
-            _ => Ok(taken),
+        match placed.outcome {
+            Outcome::Order(order) => self.ask_home_to_pay(order, placed, proof).await,
+            _ => Ok(placed),
         }
     }
 
@@ -221,7 +219,7 @@ impl Serving {
     }
 
     /// Finds the buyer's home province by this replica's number plan.
-    fn way(&self, ask: &PlaceOrder) -> Result<Way, RequestError> {
+    fn resolve_route(&self, params: &PlaceOrder) -> Result<OrderRoute, RequestError> {
         let here = self.context.province;
         let wall = LogTime(self.context.seams.clock.wall_ms());
         self.context.replica.read(|state| {
@@ -229,25 +227,25 @@ impl Serving {
             if plan.epoch == 0 {
                 return Err(RequestError::Unavailable("no number plan is in force yet".into()));
             }
-            let scope = state.product(ask.product).map(|product| product.terms().scope);
-            let route = scope.map(|scope| mpss_routing::route(plan, at, ask.msisdn, here, scope, ask.location));
+            let scope = state.product(params.product).map(|product| product.terms().scope);
+            let route = scope.map(|scope| mpss_routing::route(plan, at, params.msisdn, here, scope, params.location));
             Ok(match route {
-                Some(Ok(Route::Local { epoch })) => Way { home: here, epoch, name: "local" },
-                Some(Ok(Route::Roaming { home, epoch })) => Way { home, epoch, name: "roaming" },
-                Some(Ok(Route::National { home, epoch })) => Way { home, epoch, name: "national" },
+                Some(Ok(Route::Local { epoch })) => OrderRoute { home: here, epoch, name: "local" },
+                Some(Ok(Route::Roaming { home, epoch })) => OrderRoute { home, epoch, name: "roaming" },
+                Some(Ok(Route::National { home, epoch })) => OrderRoute { home, epoch, name: "national" },
                 Some(Err(_)) | None => {
-                    let home = plan.home_of(ask.msisdn, at).map_or(here, |belonging| belonging.home);
-                    Way { home, epoch: plan.epoch, name: "refused" }
+                    let home = plan.home_of(params.msisdn, at).map_or(here, |belonging| belonging.home);
+                    OrderRoute { home, epoch: plan.epoch, name: "refused" }
                 }
             })
         })
     }
 
-    /// Reverses an order. Answers when the money is back, or after a bounded wait while the reversal
-    /// is still on its way: it is stored and forwarded until the home province acknowledges it.
+    /// Reverses an order. Returns when the money is back, or after a timeout while the reversal is still in flight. The
+    /// reversal is retried until the home province acknowledges it.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn reverse_order(
         &self,
         request: CallerRequest,
@@ -259,11 +257,11 @@ impl Serving {
         Ok(self.settled_reversal(order, reply).await)
     }
 
-    /// Refunds an order, whole or in part. Answers when the money is back or the home province has
-    /// refused, or after a bounded wait.
+    /// Refunds `amount` of an order. Returns when the money is back or the home province has refused, or after a
+    /// timeout.
     ///
     /// # Errors
-    /// See [`RequestError`].
+    /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn refund_order(
         &self,
         request: CallerRequest,
@@ -282,14 +280,14 @@ impl Serving {
         accepted(self.context.propose(request, verb).await?)
     }
 
-    /// The home side of the same node.
+    /// Returns the home-province service of the same node.
     #[must_use]
     pub fn home(&self) -> &Home {
         &self.home
     }
 }
 
-/// The word for a result, for metrics.
+/// Returns the metric label for a result.
 fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
     match result {
         Ok(_) => "taken",

@@ -1,5 +1,5 @@
-//! Encryption of a payment password to the home province's key. The key is had before anything is recorded, so that a
-//! purchase without one is refused while nothing has moved.
+//! Encryption of a payment password to the home province's key. The key is fetched before anything is recorded, so that
+//! a purchase without one fails before any money moves.
 
 use mpss_domain::{Order, ProvinceId, State};
 use mpss_routing::PeerError;
@@ -28,10 +28,10 @@ impl Serving {
             Ok(key) => return Ok(Some(key)),
             Err(error) => error,
         };
-        let taken = |state: &State| request.id.is_some_and(|id| state.first_answer(id).is_some());
+        let is_retry = |state: &State| request.id.is_some_and(|id| state.first_answer(id).is_some());
         self.context.replica.recall_answer(request.id).await?;
-        let taken = self.context.replica.read(taken);
-        if taken { Ok(None) } else { Err(RequestError::SealKey(format!("province {home} gives no key: {error}"))) }
+        let is_retry = self.context.replica.read(is_retry);
+        if is_retry { Ok(None) } else { Err(RequestError::SealKey(format!("province {home} gives no key: {error}"))) }
     }
 
     /// Returns the key of the province that an existing order was placed for. The payer may have moved since.
@@ -60,7 +60,7 @@ pub(super) fn encrypt(
     sealed
 }
 
-/// Associated data that binds a sealed password to an order's payment.
+/// Returns the associated data that binds an encrypted password to an order's payment.
 fn binding(serving: ProvinceId, order: &Order) -> Binding {
     Binding {
         home: order.home,

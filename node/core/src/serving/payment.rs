@@ -1,15 +1,14 @@
-//! Payment by the home province for an order that was taken here, while the caller waits.
+//! Synchronous payment by the home province for an order placed here.
 //!
-//! The password, or the one-time code, lives in this request alone, so only this request can have the payment made; whoever
-//! comes after it (the effect worker) can find out what became of it, or forbid it. What is certain
-//! decides what is recorded:
+//! The password or one-time code exists only in this request, so only this request can make the payment. The effect
+//! worker can later only query its outcome or reverse it. The response determines what is recorded:
 //!
 //! ```text
-//!  captured             RecordPayment(Ok)     the order goes on to delivery
+//!  captured             RecordPayment(Ok)     the order proceeds to delivery
 //!  declined             RecordPayment(Err)    the home province never debits under this id
-//!  refused for now      RecordPayment(Err)    a try that was lost on the way must not debit later, so
-//!  never reached home   GiveUpPayment         the reversal is stored and forwarded
-//!  no answer            nothing               the effect worker asks what became of it
+//!  transient refusal,   GiveUpPayment         a delayed attempt must not debit later,
+//!  never reached home                         so a reversal is queued
+//!  no response          nothing               the effect worker queries the outcome
 //! ```
 
 use std::time::Duration;
@@ -32,49 +31,50 @@ use crate::context::Context;
 use crate::request_error::RequestError;
 use crate::wait_for_state::wait_for_state;
 
-/// Tries to record what the home province answered; after them the effect worker finds out again.
-const RECORD_TRIES_MAX: u32 = 4;
+/// Maximum attempts to record the home province's response. After that the effect worker queries the outcome.
+const RECORD_ATTEMPTS_MAX: u32 = 4;
 
-/// Pause between these tries; a new leader is elected in less than all of them.
-const RECORD_PAUSE: Duration = Duration::from_millis(250);
+/// Delay between these attempts. Together they outlast a leader election.
+const RECORD_RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// The payer's authorisation: password, code, or a confirmation to ask for.
+/// The payer's credential for a payment.
 #[derive(Debug)]
 pub(super) enum Proof {
     /// The payment password, the key of the home province if it is available, and that province.
     Password(PaymentPassword, Option<HomeKey>, ProvinceId),
     /// A one-time code.
     Code(CodeDigits),
-    /// None is needed: it is a bill that is paid.
+    /// No credential: a bill paid without a password.
     Bill,
 }
 
 /// Progress of a payment, as this replica knows it.
-enum Standing {
-    /// The home province may be asked.
+enum PaymentProgress {
+    /// Undecided: the payment request can be sent.
     Open(Box<Order>, Box<PaymentMessage>),
-    /// Decided by this log entry; why, when it was declined.
+    /// Decided at this log index, with the refusal if it was declined.
     Decided(u64, Option<Refusal>),
 }
 
 impl Serving {
-    /// Asks for the payment of `order`, which was `taken` by this request or by an earlier one with
-    /// the same id.
+    /// Requests the payment of `order`, which was `placed` by this request or by an earlier one with the same id.
     pub(super) async fn ask_home_to_pay(
         &self,
         order: OrderId,
-        taken: Reply,
+        placed: Reply,
         proof: Proof,
     ) -> Result<Reply, RequestError> {
-        let find = |state: &State| state.order(order).and_then(|order| standing(state, order));
-        // A replica too far behind to see its own order leaves it to the driver.
-        let found = self.context.replica.read_at_about(taken.index, order, find).await.ok().flatten();
+        let find = |state: &State| state.order(order).and_then(|order| progress(state, order));
+        // If this replica is too far behind to see the order, the effect worker resolves it.
+        let found = self.context.replica.read_at_about(placed.index, order, find).await.ok().flatten();
         let decided = match found {
-            Some(Standing::Decided(index, declined)) => Some((index, declined)),
-            // Who pays was at home here when it was ordered, and has moved since: nobody else is asked.
-            Some(Standing::Open(open, _)) if open.home == self.context.province => return self.paid_here(taken).await,
-            Some(Standing::Open(open, mut message)) => {
-                let goes = match &proof {
+            Some(PaymentProgress::Decided(index, declined)) => Some((index, declined)),
+            // The payer was local when the order was placed and has moved since, so no other province is involved.
+            Some(PaymentProgress::Open(open, _)) if open.home == self.context.province => {
+                return self.paid_here(placed).await;
+            }
+            Some(PaymentProgress::Open(open, mut message)) => {
+                let can_send = match &proof {
                     Proof::Password(password, key, home) => {
                         let key =
                             if *home == open.home { key.clone() } else { self.key_for_existing_order(open.home).await };
@@ -89,58 +89,58 @@ impl Serving {
                     Proof::Bill => true,
                 };
                 drop(proof);
-                // What can not go is left to the driver, as if whoever asked had died.
-                if goes { self.ask_detached(order, open.home, *message).await } else { None }
+                // A request that cannot be sent is left to the effect worker, as if the caller had died.
+                if can_send { self.pay_detached(order, open.home, *message).await } else { None }
             }
             None => None,
         };
         match decided {
             Some((_, Some(refusal))) => {
-                Err(RequestError::Refused { refusal, order: Some(order), replayed: taken.replayed })
+                Err(RequestError::Refused { refusal, order: Some(order), replayed: placed.replayed })
             }
-            Some((index, None)) => Ok(Reply { outcome: Outcome::Order(order), index, ..taken }),
-            None => Ok(taken),
+            Some((index, None)) => Ok(Reply { outcome: Outcome::Order(order), index, ..placed }),
+            None => Ok(placed),
         }
     }
 
-    /// Waits a while for whoever has the buyer's money, when this is also home and the money is outside.
+    /// Waits briefly for the rail to decide a local payment whose money is in an external system.
     ///
     /// # Errors
-    /// [`RequestError::Refused`] when it was refused.
-    pub(super) async fn paid_here(&self, taken: Reply) -> Result<Reply, RequestError> {
-        let Outcome::Order(order) = taken.outcome else { return Ok(taken) };
+    /// [`RequestError::Refused`] if the payment was declined.
+    pub(super) async fn paid_here(&self, placed: Reply) -> Result<Reply, RequestError> {
+        let Outcome::Order(order) = placed.outcome else { return Ok(placed) };
         let find = |state: &State| state.order(order).and_then(decided);
         match wait_for_state(&self.context, RAIL_WAIT, find).await {
             Some((_, Some(refusal))) => {
-                Err(RequestError::Refused { refusal, order: Some(order), replayed: taken.replayed })
+                Err(RequestError::Refused { refusal, order: Some(order), replayed: placed.replayed })
             }
-            Some((index, None)) => Ok(Reply { index: index.max(taken.index), ..taken }),
-            None => Ok(taken),
+            Some((index, None)) => Ok(Reply { index: index.max(placed.index), ..placed }),
+            None => Ok(placed),
         }
     }
 
-    /// In a task of its own: a caller who hangs up must not cut the payment off from its record.
-    async fn ask_detached(
+    /// Sends the request in a detached task, so that its result is recorded even if the caller disconnects.
+    async fn pay_detached(
         &self,
         order: OrderId,
         home: ProvinceId,
         message: PaymentMessage,
     ) -> Option<(u64, Option<Refusal>)> {
-        let (done, answered) = oneshot::channel();
+        let (done, result_receiver) = oneshot::channel();
         let span = tracing::info_span!("payment", order_id = %order, payment_id = %message.payment_id, %home);
         let context = self.context.clone();
         let task = async move {
-            let decided = ask_and_record(&context, order, home, message).await;
+            let decided = pay_and_record(&context, order, home, message).await;
             // The caller may be gone.
             let _ = done.send(decided);
         };
         self.context.seams.spawner.spawn("payment", Box::pin(task.instrument(span)));
-        answered.await.ok().flatten()
+        result_receiver.await.ok().flatten()
     }
 }
 
-/// Asks, records, and says which entry decided; `None` while it is open.
-async fn ask_and_record(
+/// Sends the payment request and records the response. Returns the deciding log index, or `None` if still undecided.
+async fn pay_and_record(
     context: &Context,
     order: OrderId,
     home: ProvinceId,
@@ -156,14 +156,14 @@ async fn ask_and_record(
         }
         Err(error) => {
             tracing::warn!(%error, "the home province did nothing; the payment is given up");
-            // Perhaps it no longer opens what is sealed to the key that is known.
+            // The home province may no longer accept the cached key.
             context.home_keys.doubt(home);
             Verb::GiveUpPayment(command::GiveUpPayment { order })
         }
     };
     let command = exchange.dated(verb);
-    for _ in 0..RECORD_TRIES_MAX {
-        // Recording twice does no harm: the order's status decides.
+    for _ in 0..RECORD_ATTEMPTS_MAX {
+        // Recording is idempotent: the order's status guards it.
         match context.replica.propose(command.clone()).await {
             Ok(reply) => {
                 let find = |state: &State| state.order(order).and_then(decided);
@@ -171,21 +171,21 @@ async fn ask_and_record(
             }
             Err(error) => tracing::warn!(%error, "the payment's answer is not recorded yet"),
         }
-        context.seams.clock.sleep(RECORD_PAUSE).await;
+        context.seams.clock.sleep(RECORD_RETRY_DELAY).await;
     }
     None
 }
 
-fn standing(state: &State, order: &Order) -> Option<Standing> {
+fn progress(state: &State, order: &Order) -> Option<PaymentProgress> {
     if let Some((index, declined)) = decided(order) {
-        return Some(Standing::Decided(index, declined));
+        return Some(PaymentProgress::Decided(index, declined));
     }
     let open = order.status == OrderStatus::Paying;
-    open.then(|| Some(Standing::Open(Box::new(order.clone()), Box::new(message(state, order)?)))).flatten()
+    open.then(|| Some(PaymentProgress::Open(Box::new(order.clone()), Box::new(message(state, order)?)))).flatten()
 }
 
-/// The entry that decided an order's payment, and why it was declined. The same for ever after, so
-/// that a repeated request gets the same answer.
+/// Returns the log index that decided an order's payment, and the refusal if it was declined. The result never changes,
+/// so a retry gets the same response.
 fn decided(order: &Order) -> Option<(u64, Option<Refusal>)> {
     order.timeline.iter().find_map(|entry| match entry.event {
         OrderEvent::Paid | OrderEvent::ReversalAsked(..) => Some((entry.index, None)),
@@ -194,7 +194,7 @@ fn decided(order: &Order) -> Option<(u64, Option<Refusal>)> {
     })
 }
 
-/// The payment message to the home province, without the password or the code.
+/// Builds the payment request to the home province, without the password or the code.
 fn message(state: &State, order: &Order) -> Option<PaymentMessage> {
     let (account_id, account_kind) = match order.account {
         AccountSelector::Id(id) => (Some(id.to_string()), None),
@@ -219,7 +219,7 @@ fn message(state: &State, order: &Order) -> Option<PaymentMessage> {
     })
 }
 
-/// What the home province is asked whose subscriber is to be asked; `None` when nobody waits for that any more.
+/// Builds the confirmation request to the home province. Returns `None` if the order no longer awaits confirmation.
 pub(crate) fn confirmation_message(state: &State, id: OrderId) -> Option<PaymentMessage> {
     let order = state.order(id).filter(|order| order.status == OrderStatus::AwaitingConfirmation)?;
     let confirmation =
@@ -227,7 +227,7 @@ pub(crate) fn confirmation_message(state: &State, id: OrderId) -> Option<Payment
     Some(PaymentMessage { confirmation: Some(confirmation), ..message(state, order)? })
 }
 
-/// What the home province is told of the goods of an order, for its charging records (accounting 1.1).
+/// Returns the product details that the home province needs for its CDRs (accounting 1.1).
 pub(crate) fn goods_note(state: &State, id: OrderId) -> Option<Note> {
     let order = state.order(id)?;
     Some(Note::Goods(order.payment, state.goods_of(order)?))

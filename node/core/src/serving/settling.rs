@@ -1,5 +1,5 @@
-//! Waits a short while for the home province to acknowledge a reversal or refund. The leader's effect worker does the
-//! asking; here only the order's row is watched.
+//! Waits briefly for the home province to acknowledge a reversal or refund. The leader's effect worker sends the
+//! request; this module only watches the order.
 
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{OrderId, RefundId, Reply, State};
@@ -9,7 +9,7 @@ use crate::request_error::RequestError;
 use crate::wait_for_state::wait_for_state;
 
 impl Serving {
-    /// `reply` as of the entry that ended the reversal, or as it is when that takes too long.
+    /// Returns `reply` with the log index that completed the reversal, or unchanged on timeout.
     pub(super) async fn settled_reversal(&self, order: OrderId, reply: Reply) -> Reply {
         let ended = |state: &State| {
             let mut timeline = state.order(order)?.timeline.iter();
@@ -21,10 +21,10 @@ impl Serving {
         }
     }
 
-    /// `reply` as of the entry that ended the refund, or as it is when that takes too long.
+    /// Returns `reply` with the log index that completed the refund, or unchanged on timeout.
     ///
     /// # Errors
-    /// [`RequestError::Refused`] when the home province refused the refund.
+    /// [`RequestError::Refused`] if the home province refused the refund.
     pub(super) async fn settled_refund(
         &self,
         order: OrderId,

@@ -1,14 +1,14 @@
-//! SMS commands (product §2: operations by SMS): each is received once, parsed, executed, answered.
+//! SMS commands (product §2: operations by SMS): deduplication, parsing, execution and reply.
 //!
 //! ```text
-//!  words ─▶ home here? ─▶ RecordInboundSms: a number of their own ─▶ understood ─▶ Home ─▶ told by its own text
-//!             └─no: says where                                          └─not, or refused ─▶ ReplyBySms
+//!  inbound SMS ─▶ RecordInboundSms: assigns a number ─▶ local? ─▶ parsed ─▶ Home ─▶ the operation's own SMS
+//!                                                         │          └─ invalid or refused ─▶ ReplyBySms
+//!                                                         └─ no: reply with the home province
 //! ```
 //!
-//! Whatever is done because of some words is done under the number they were heard by, so that words which come again,
-//! because our answer to the centre was lost, do nothing and answer nothing again. That a subscriber has the handset is
-//! one factor; whatever moves money or changes an account needs the payment password in the text as well, as on the
-//! web. No answer repeats it.
+//! All request ids are derived from the number assigned to the SMS, so a redelivery after a lost acknowledgement
+//! executes and sends nothing again. Possession of the handset is one factor. Commands that move money or change an
+//! account also need the payment password, as on the web. No reply repeats the password.
 
 use mpss_domain::accounts::Language;
 use mpss_domain::command::SmsOrder;
@@ -33,12 +33,12 @@ mod show;
 #[cfg(test)]
 mod tests;
 
-/// For searching with damaged bytes: true when they are a complete command of a subscriber.
+/// Fuzzing entry point for the command parser.
 pub use command_parser::is_command;
 
 use command_parser::{Spoken, understand};
 
-/// Who is sent help again within this time is sent none: words that nobody understands may be a machine's.
+/// Help is sent at most once in each period of this length, in ms: unrecognized messages may come from a machine.
 const HELP_EVERY_MS: u64 = 3_600_000;
 
 /// The SMS command processor. Cheap to share.
@@ -47,43 +47,43 @@ pub struct Words {
     home: Home,
 }
 
-/// The operation that carries the request id of an SMS.
+/// The steps of handling an SMS, each of which has its own request id.
 #[derive(Debug, Clone, Copy)]
 enum Step {
     /// The operation itself.
     Act,
-    /// The answer.
+    /// The reply.
     Answer,
-    /// The answer to the same words later.
+    /// The reply to a later repetition of the same SMS.
     Again,
 }
 
 impl Words {
-    /// Carries out commands at this node.
+    /// Creates the processor.
     #[must_use]
     pub fn new(context: Context) -> Self {
         Self { home: Home::new(context.clone()), context }
     }
 
-    /// Words of a subscriber, brought by `request.caller`. When this is done everything that follows from them is in the
-    /// log. With a request id they are the same words for as long as request ids are remembered, without one for minutes.
+    /// Processes an inbound SMS delivered by `request.caller`. On return, all of its effects are in the log. Duplicates
+    /// are detected for as long as request ids are retained if the request has one, and otherwise for a few minutes.
     ///
     /// # Errors
-    /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: they are to come again, and are the same then.
-    /// [`RequestError::Refused`] when the request has an id that other words had.
+    /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: redeliver the SMS, which is
+    /// safe. [`RequestError::Refused`] if the request id was used for a different SMS.
     pub async fn hear(&self, request: CallerRequest, from: Msisdn, words: &str) -> Result<Reply, RequestError> {
-        self.hear_after(None, request, from, words).await
+        self.process(None, request, from, words).await
     }
 
-    /// As [`Self::hear`]; after a refusal the same words are known by the number of those that were refused.
-    async fn hear_after(
+    /// Like [`Self::hear`]. `refused` is the number of an identical, refused SMS, and makes this one count as new.
+    async fn process(
         &self,
         refused: Option<u64>,
         request: CallerRequest,
         from: Msisdn,
         words: &str,
     ) -> Result<Reply, RequestError> {
-        let verb = self.heard(refused, from, words).await?;
+        let verb = self.record_command(refused, from, words).await?;
         let payment = match &verb {
             Verb::RecordInboundSms(command::RecordInboundSms { words, order: SmsOrder::Payment, .. }) => Some(*words),
             _ => None,
@@ -94,7 +94,7 @@ impl Words {
             belonging.filter(|found| found.operator == Operator::ChinaTelecom).map(|found| found.home)
         });
         let Some(home) = home else {
-            // Whoever it is, it is no subscriber of ours.
+            // The sender is not a subscriber of this operator.
             metrics::counter!("mpss_sms_words_total", "result" => "stranger").increment(1);
             let index = self.context.replica.read(State::index);
             return Ok(Reply { outcome: Outcome::Done, index, replayed: false });
@@ -104,60 +104,62 @@ impl Words {
             return Err(RequestError::refused(refusal));
         }
         let Outcome::Heard { number, again } = reply.outcome else {
-            // An answer would be one more text to whoever sends too many.
+            // Rate limited. A reply would only add to the traffic.
             metrics::counter!("mpss_sms_words_total", "result" => "too_many").increment(1);
             return Ok(reply);
         };
-        let is_typed_again = again && !reply.replayed && home == self.context.province && {
+        let is_resent_by_user = again && !reply.replayed && home == self.context.province && {
             let since = |digest| self.context.replica.read(|state| state.heard_since(from, digest));
             payment.and_then(since).is_some_and(|ms| ms > REPEATED_MS)
         };
         let again = again || reply.replayed;
         let result = if again { "again" } else { "heard" };
         metrics::counter!("mpss_sms_words_total", "result" => result).increment(1);
-        if is_typed_again {
-            return self.paid_again(reply, number, request.caller, from, words).await;
+        if is_resent_by_user {
+            return self.repeat_payment(reply, number, request.caller, from, words).await;
         }
-        self.follow(from, number, home, words).await?;
+        self.execute_and_reply(from, number, home, words).await?;
         reply.replayed = again;
         Ok(reply)
     }
 
-    /// A payment that is ordered again after a while, and before the same words are a new order by themselves. When it was
-    /// refused nothing has moved, so this is another order; else its sender is told that it was not done again.
-    async fn paid_again(
+    /// Handles a payment SMS that the subscriber has resent within the deduplication window. If the original was
+    /// refused, no money moved and this is a new order. Otherwise the sender is notified that it was not executed
+    /// again.
+    async fn repeat_payment(
         &self,
-        heard: Reply,
+        recorded: Reply,
         number: u64,
         caller: Caller,
         from: Msisdn,
         words: &str,
     ) -> Result<Reply, RequestError> {
-        let (language, Some(Ok(spoken))) = understand(words) else { return Ok(heard) };
-        let keyword = spoken.keyword();
-        match self.act(from, request(from, number, Step::Act), language, spoken).await {
+        let (language, Some(Ok(parsed_command))) = understand(words) else { return Ok(recorded) };
+        let keyword = parsed_command.keyword();
+        match self.execute(from, request(from, number, Step::Act), language, parsed_command).await {
             Err(RequestError::Refused { .. }) => {
-                Box::pin(self.hear_after(Some(number), CallerRequest::without_id(caller), from, words)).await
+                Box::pin(self.process(Some(number), CallerRequest::without_id(caller), from, words)).await
             }
             Err(error) => Err(error),
             Ok(_) => {
                 let answer = SmsAnswer::DoneBefore(keyword);
                 let verb = Verb::ReplyBySms(command::ReplyBySms { to: from, language, answer });
                 accepted(self.context.propose(&request(from, number, Step::Again), verb).await?)?;
-                Ok(Reply { replayed: true, ..heard })
+                Ok(Reply { replayed: true, ..recorded })
             }
         }
     }
 
-    /// The words as the log hears them.
-    async fn heard(&self, refused: Option<u64>, from: Msisdn, words: &str) -> Result<Verb, RequestError> {
+    /// Builds the command that records an inbound SMS.
+    async fn record_command(&self, refused: Option<u64>, from: Msisdn, words: &str) -> Result<Verb, RequestError> {
         let digest = match refused {
             None => self.context.judge.words_digest(from, words),
             Some(number) => self.context.judge.words_digest(from, &Zeroizing::new(format!("{words}\0{number}"))),
         };
         let order = match understand(words).1 {
             Some(Ok(Spoken::Pay { .. } | Spoken::TopUp { .. })) => SmsOrder::Payment,
-            // Limits may have been changed elsewhere, as an answer may be another; but twice at once they would be told twice.
+            // Limits may have been changed elsewhere, so they are deduplicated like queries: only immediate repeats are
+            // dropped.
             Some(Ok(Spoken::Balance | Spoken::Mine | Spoken::Statement | Spoken::Limits { .. })) => SmsOrder::Question,
             Some(Ok(Spoken::Freeze { .. })) => SmsOrder::Idempotent,
             _ => SmsOrder::Setting,
@@ -165,16 +167,22 @@ impl Words {
         Ok(Verb::RecordInboundSms(command::RecordInboundSms { from, words: digest, order }))
     }
 
-    /// Does and answers what follows from words that were heard.
-    async fn follow(&self, from: Msisdn, number: u64, home: ProvinceId, words: &str) -> Result<(), RequestError> {
-        let (language, understood) = understand(words);
+    /// Executes a recorded SMS and sends the reply.
+    async fn execute_and_reply(
+        &self,
+        from: Msisdn,
+        number: u64,
+        home: ProvinceId,
+        words: &str,
+    ) -> Result<(), RequestError> {
+        let (language, parsed) = understand(words);
         if home != self.context.province {
             return self.answer(from, number, language, SmsAnswer::HomeElsewhere(home)).await;
         }
-        match understood {
-            Some(Ok(spoken)) => {
-                let keyword = spoken.keyword();
-                match self.act(from, request(from, number, Step::Act), language, spoken).await {
+        match parsed {
+            Some(Ok(parsed_command)) => {
+                let keyword = parsed_command.keyword();
+                match self.execute(from, request(from, number, Step::Act), language, parsed_command).await {
                     Ok(None) => Ok(()),
                     Ok(Some(answer)) => self.answer(from, number, language, answer).await,
                     Err(RequestError::Refused { refusal, .. }) => {
@@ -199,7 +207,7 @@ impl Words {
         accepted(self.context.propose(&request(to, number, Step::Answer), verb).await?).map(drop)
     }
 
-    /// Help, once in a while.
+    /// Sends the help message, at most once an hour.
     async fn help(&self, to: Msisdn, language: Language) -> Result<(), RequestError> {
         let hour = self.context.replica.read(|state| state.now().0) / HELP_EVERY_MS;
         let key = digest(&[b"mpss-sms-help", &to.number().to_be_bytes(), &hour.to_be_bytes()]);
@@ -208,15 +216,15 @@ impl Words {
         accepted(self.context.propose(&request, verb).await?).map(drop)
     }
 
-    /// Does what was said; gives what is answered, when no text that belongs to it tells.
-    async fn act(
+    /// Executes a command. Returns the reply, or `None` if the operation sends its own SMS.
+    async fn execute(
         &self,
         from: Msisdn,
         request: CallerRequest,
         language: Language,
-        spoken: Spoken,
+        parsed_command: Spoken,
     ) -> Result<Option<SmsAnswer>, RequestError> {
-        match spoken {
+        match parsed_command {
             Spoken::Help => Ok(Some(SmsAnswer::Help)),
             Spoken::Balance | Spoken::Mine => self.own_accounts(from).await.map(Some),
             Spoken::Statement => self.moves(from).await.map(Some),
@@ -239,12 +247,12 @@ impl Words {
     }
 }
 
-/// The sender of some words: the network says whose number it is. What moves money asks for the password besides.
+/// Returns the caller for an SMS, authenticated by its calling number. Moving money also requires the password.
 const fn sender(of: Msisdn) -> Caller {
     Caller::new(Who::Subscriber(of), Proof::CallingNumber)
 }
 
-/// The request for what is done because of some words.
+/// Returns the request for one step of handling SMS `number`.
 fn request(from: Msisdn, number: u64, step: Step) -> CallerRequest {
     let step: &[u8] = match step {
         Step::Act => b"act",
@@ -264,7 +272,7 @@ fn digest(parts: &[&[u8]]) -> u128 {
     u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"))
 }
 
-/// The refusal of an account that is not there.
+/// Returns the refusal for a missing account.
 fn no_account() -> RequestError {
     RequestError::refused(Refusal::AccountNotFound)
 }

@@ -19,12 +19,12 @@ use crate::test_province::{Trial, local, visitor};
 
 fn command(words: &str) -> Spoken {
     match understand(words).1 {
-        Some(Ok(spoken)) => spoken,
+        Some(Ok(parsed)) => parsed,
         other => panic!("{words}: {other:?}"),
     }
 }
 
-fn answered(words: &str) -> SmsAnswer {
+fn error_reply(words: &str) -> SmsAnswer {
     match understand(words).1 {
         Some(Err(answer)) => answer,
         other => panic!("{words}: {other:?}"),
@@ -32,7 +32,7 @@ fn answered(words: &str) -> SmsAnswer {
 }
 
 #[test]
-fn one_thing_may_be_written_in_many_ways() {
+fn command_is_parsed_in_all_spellings() {
     for words in [
         "ZF 18900000002 12.5 739164",
         "zf18900000002#12.50*739164",
@@ -96,7 +96,7 @@ fn one_thing_may_be_written_in_many_ways() {
 }
 
 #[test]
-fn a_recharge_card_may_stand_behind_a_number() {
+fn recharge_pin_may_follow_a_phone_number() {
     let cards = [
         ("CZ123456789012345678", None, "123456789012345678"),
         ("CZ 18900000002 123456789012345678", Some(18_900_000_002), "123456789012345678"),
@@ -106,21 +106,21 @@ fn a_recharge_card_may_stand_behind_a_number() {
         ("CZ 1234 5678 9012 345678", None, "123456789012345678"),
         ("CZ 1234-5678-9012-345678", None, "123456789012345678"),
         ("CZ 18900000002 1234 5678 9012 345678", Some(18_900_000_002), "123456789012345678"),
-        // Alone they are PINs, whatever numbers look like.
+        // On their own these are PINs, even though they resemble phone numbers.
         ("CZ 18900000002", None, "18900000002"),
         ("CZ 8618900000002", None, "8618900000002"),
-        // 29 digits that begin with no number of a subscriber are one PIN.
+        // 29 digits that do not start with a phone number are one PIN.
         ("CZ28900000002123456789012345678", None, "28900000002123456789012345678"),
     ];
     for (words, number, digits) in cards {
         let Spoken::TopUp { whose, pin } = command(words) else { panic!("{words}") };
         assert_eq!((whose.map(Msisdn::number), pin.reveal()), (number, digits), "{words}");
     }
-    assert_eq!(answered("CZ 1234567"), SmsAnswer::HowToUse(Keyword::TopUp));
+    assert_eq!(error_reply("CZ 1234567"), SmsAnswer::HowToUse(Keyword::TopUp));
 }
 
 #[test]
-fn what_is_not_whole_is_explained_and_what_is_no_command_is_not_guessed() {
+fn incomplete_command_gets_usage_and_other_input_is_not_guessed() {
     for (words, answer) in [
         ("Y", SmsAnswer::CodeNeeded(Keyword::Yes)),
         ("否", SmsAnswer::CodeNeeded(Keyword::No)),
@@ -131,7 +131,7 @@ fn what_is_not_whole_is_explained_and_what_is_no_command_is_not_guessed() {
         ("GM 739164 591837 591838", SmsAnswer::PasswordsDiffer),
         ("ZF 18900000002 1.234 739164", SmsAnswer::HowToUse(Keyword::Pay)),
         ("YE 1", SmsAnswer::HowToUse(Keyword::Balance)),
-        // Whoever says more than thanks may mean something else.
+        // Anything beyond a polite ending may change the meaning.
         ("Y123456 不同意", SmsAnswer::HowToUse(Keyword::Yes)),
         ("Y123456？", SmsAnswer::HowToUse(Keyword::Yes)),
         ("Y123456 👎", SmsAnswer::HowToUse(Keyword::Yes)),
@@ -141,7 +141,7 @@ fn what_is_not_whole_is_explained_and_what_is_no_command_is_not_guessed() {
         ("ZF 18900000002 -5 739164", SmsAnswer::HowToUse(Keyword::Pay)),
         ("ZF 18900000002 5% 739164", SmsAnswer::HowToUse(Keyword::Pay)),
     ] {
-        assert_eq!(answered(words), answer, "{words}");
+        assert_eq!(error_reply(words), answer, "{words}");
     }
     for words in ["", "   ", "你好", "YEAH", "KTV", "ZFB 1", "000000", "是的", "余额宝", "\u{0}"] {
         assert!(understand(words).1.is_none(), "{words}");
@@ -159,7 +159,7 @@ fn what_is_not_whole_is_explained_and_what_is_no_command_is_not_guessed() {
 }
 
 #[test]
-fn no_word_stands_for_two_commands() {
+fn keywords_are_unambiguous() {
     let mut words: Vec<&str> = TABLE.iter().flat_map(|usage| usage.words).copied().collect();
     let all = words.len();
     words.sort_unstable();
@@ -167,9 +167,9 @@ fn no_word_stands_for_two_commands() {
     assert_eq!(words.len(), all);
     for usage in TABLE {
         for word in usage.words {
-            // Each is found by its own word, whatever it is the beginning of.
+            // Each keyword matches itself, even if it is a prefix of another.
             let keyword = match understand(word).1 {
-                Some(Ok(spoken)) => spoken.keyword(),
+                Some(Ok(parsed)) => parsed.keyword(),
                 Some(Err(SmsAnswer::HowToUse(keyword) | SmsAnswer::CodeNeeded(keyword))) => keyword,
                 other => panic!("{word}: {other:?}"),
             };
@@ -179,7 +179,7 @@ fn no_word_stands_for_two_commands() {
 }
 
 #[test]
-fn nothing_that_was_said_shows_a_password() {
+fn debug_output_hides_passwords() {
     for words in ["KT 739164", "ZF 18900000002 5 739164", "GM 739164 739165", "CZ 739164739164", "XE 5 6 739164"] {
         let shown = format!("{:?}", understand(words).1);
         assert!(!shown.contains("739164"), "{shown}");
@@ -188,23 +188,23 @@ fn nothing_that_was_said_shows_a_password() {
 
 proptest! {
     #[test]
-    fn anything_may_be_sent(words in any::<String>()) {
+    fn parser_never_panics(words in any::<String>()) {
         let _ = is_command(words.as_bytes());
     }
 }
 
-/// The texts to a number that wait, in words.
+/// Returns the rendered SMS messages queued for a number.
 fn texts(state: &State, to: Msisdn) -> Vec<String> {
     let rows = state.effects_from(EffectId(0));
     rows.filter_map(|row| match &row.effect {
-        Effect::Sms { to: whom, language, text } if *whom == to => Some(text.render(*language)),
+        Effect::Sms { to: recipient, language, text } if *recipient == to => Some(text.render(*language)),
         _ => None,
     })
     .collect()
 }
 
 impl Trial {
-    async fn says(&self, from: Msisdn, words: &str) -> Vec<String> {
+    async fn send_sms(&self, from: Msisdn, words: &str) -> Vec<String> {
         let before = self.context.replica.read(|state| texts(state, from)).len();
         Words::new(self.context.clone()).hear(CallerRequest::without_id(Caller::ANYBODY), from, words).await.unwrap();
         self.context.replica.read(|state| texts(state, from)).split_off(before)
@@ -219,88 +219,88 @@ impl Trial {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_subscriber_does_everything_by_text() {
-    let trial = Trial::start().await;
+async fn account_lifecycle_works_by_sms() {
+    let node = Trial::start().await;
     let (me, other) = (local(1), local(2));
-    assert!(trial.says(me, "0000").await[0].contains("您尚未开通账户"));
-    assert!(trial.says(me, "KT 739164").await[0].contains("您的虚拟账户已开通"));
-    assert!(trial.says(me, "开通 739164").await[0].contains("开通未成功：账户已开通"));
-    trial.open(other, Money::ZERO).await;
-    let account = trial.context.replica.read(|state| {
+    assert!(node.send_sms(me, "0000").await[0].contains("您尚未开通账户"));
+    assert!(node.send_sms(me, "KT 739164").await[0].contains("您的虚拟账户已开通"));
+    assert!(node.send_sms(me, "开通 739164").await[0].contains("开通未成功：账户已开通"));
+    node.open(other, Money::ZERO).await;
+    let account = node.context.replica.read(|state| {
         state.select_account(me, AccountSelector::Kind(AccountKind::StoredValue)).map(|account| account.id)
     });
-    trial.home.top_up_cash(trial.request(), account.unwrap(), Money::yuan(50), "agent".into()).await.unwrap();
-    assert!(trial.says(me, "ZF 18900000002 12.50 739164").await[0].contains("向189****0002转账12.50元"));
-    assert_eq!(trial.account_of(other).unwrap().1, Money::fen(1_250));
-    assert!(trial.says(me, "ZF 18900000002 100 739164").await[0].contains("支付未成功：余额不足"));
-    assert!(trial.says(me, "YE").await[0].contains("虚拟账户正常，可用余额37.50元"));
-    let moves = &trial.says(me, "MX").await[0];
+    node.home.top_up_cash(node.request(), account.unwrap(), Money::yuan(50), "agent".into()).await.unwrap();
+    assert!(node.send_sms(me, "ZF 18900000002 12.50 739164").await[0].contains("向189****0002转账12.50元"));
+    assert_eq!(node.account_of(other).unwrap().1, Money::fen(1_250));
+    assert!(node.send_sms(me, "ZF 18900000002 100 739164").await[0].contains("支付未成功：余额不足"));
+    assert!(node.send_sms(me, "YE").await[0].contains("虚拟账户正常，可用余额37.50元"));
+    let moves = &node.send_sms(me, "MX").await[0];
     assert!(moves.contains("-12.50元") && moves.contains("+50.00元；可用余额37.50元"), "{moves}");
-    assert!(trial.says(me, "XE 20 30 739164").await[0].contains("单笔限额20.00元，每日限额30.00元"));
-    assert!(trial.says(me, "GM 739164 591837").await[0].contains("支付密码已修改"));
-    assert!(trial.says(me, "GM 591837 111111").await[0].contains("支付密码过于简单"));
-    // Another one: ten different commands in two minutes are looked at.
-    assert!(trial.says(other, "DJ 591837").await[0].contains("冻结未成功：支付密码错误"));
-    assert!(trial.says(other, "DJ 739164").await[0].contains("已冻结"));
-    assert_eq!(trial.account_of(other).unwrap().0, AccountStatus::Frozen { until: None });
-    assert!(trial.says(other, "JD739164").await[0].contains("已解冻"));
-    assert!(trial.says(other, "ZX 739164").await[0].contains("注销未成功：账户尚有余额"));
+    assert!(node.send_sms(me, "XE 20 30 739164").await[0].contains("单笔限额20.00元，每日限额30.00元"));
+    assert!(node.send_sms(me, "GM 739164 591837").await[0].contains("支付密码已修改"));
+    assert!(node.send_sms(me, "GM 591837 111111").await[0].contains("支付密码过于简单"));
+    // Use another sender: each is limited to ten different commands in two minutes.
+    assert!(node.send_sms(other, "DJ 591837").await[0].contains("冻结未成功：支付密码错误"));
+    assert!(node.send_sms(other, "DJ 739164").await[0].contains("已冻结"));
+    assert_eq!(node.account_of(other).unwrap().0, AccountStatus::Frozen { until: None });
+    assert!(node.send_sms(other, "JD739164").await[0].contains("已解冻"));
+    assert!(node.send_sms(other, "ZX 739164").await[0].contains("注销未成功：账户尚有余额"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn words_that_come_again_do_and_answer_nothing_again() {
-    let trial = Trial::start().await;
+async fn duplicate_sms_has_no_effect_and_no_reply() {
+    let node = Trial::start().await;
     let (me, other) = (local(1), local(2));
-    trial.open(me, Money::yuan(50)).await;
-    trial.open(other, Money::ZERO).await;
+    node.open(me, Money::yuan(50)).await;
+    node.open(other, Money::ZERO).await;
     for words in ["ZF 18900000002 5 739164", "YE", "Y", "DJ 111112", "ZF"] {
-        assert_eq!(trial.says(me, words).await.len(), 1, "{words}");
+        assert_eq!(node.send_sms(me, words).await.len(), 1, "{words}");
         for _ in 0..3 {
-            assert_eq!(trial.says(me, words).await, Vec::<String>::new(), "{words} again");
+            assert_eq!(node.send_sms(me, words).await, Vec::<String>::new(), "{words} again");
         }
     }
-    assert_eq!(trial.account_of(other).unwrap().1, Money::yuan(5), "paid once");
-    let failures = trial.context.replica.read(|state| state.subscriber(me).unwrap().credential.failures);
-    assert_eq!(failures, 1, "a wrong password that comes again counts once");
-    // Nobody understands these: help comes once.
-    assert_eq!(trial.says(me, "hello").await.len(), 1);
-    assert_eq!(trial.says(me, "hello?").await.len(), 0);
-    // The eleventh in two minutes is not looked at.
+    assert_eq!(node.account_of(other).unwrap().1, Money::yuan(5), "paid once");
+    let failures = node.context.replica.read(|state| state.subscriber(me).unwrap().credential.failures);
+    assert_eq!(failures, 1, "a redelivered wrong password counts once");
+    // Unrecognized messages trigger help only once.
+    assert_eq!(node.send_sms(me, "hello").await.len(), 1);
+    assert_eq!(node.send_sms(me, "hello?").await.len(), 0);
+    // The eleventh message in two minutes is ignored.
     for words in ["a", "b", "c"] {
-        trial.says(me, words).await;
+        node.send_sms(me, words).await;
     }
-    assert_eq!(trial.says(me, "MX").await.len(), 0);
-    assert_eq!(trial.says(other, "MX").await.len(), 1, "another's may");
+    assert_eq!(node.send_sms(me, "MX").await.len(), 0);
+    assert_eq!(node.send_sms(other, "MX").await.len(), 1, "the limit is per sender");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_payment_ordered_again_is_done_when_it_was_refused_and_else_its_sender_is_told() {
-    let trial = Trial::start().await;
+async fn resent_payment_is_executed_only_if_the_first_was_refused() {
+    let node = Trial::start().await;
     let (me, other) = (local(1), local(2));
-    let account = trial.open(me, Money::yuan(10)).await;
-    trial.open(other, Money::ZERO).await;
+    let account = node.open(me, Money::yuan(10)).await;
+    node.open(other, Money::ZERO).await;
     let words = "ZF 18900000002 50 739164";
-    assert!(trial.says(me, words).await[0].contains("余额不足"));
-    assert_eq!(trial.says(me, words).await.len(), 0, "the centre's own repetition");
+    assert!(node.send_sms(me, words).await[0].contains("余额不足"));
+    assert_eq!(node.send_sms(me, words).await.len(), 0, "redelivery by the SMSC");
     let top_up = command::TopUpCash { account, amount: Money::yuan(100), agent: "shop".into() };
-    trial.propose(Verb::TopUpCash(top_up)).await;
-    trial.later(21_000).await;
-    assert!(trial.says(me, words).await[0].contains("转账50.00元"), "nothing had moved: it is a new order");
-    assert_eq!(trial.says(me, words).await.len(), 0, "the centre's repetition of that one");
-    trial.later(21_000).await;
-    assert!(trial.says(me, words).await[0].contains("本次未重复执行"));
-    assert_eq!(trial.says(me, words).await.len(), 0, "told once");
-    assert_eq!(trial.account_of(other).unwrap().1, Money::yuan(50), "paid once");
-    trial.later(121_000).await;
-    assert!(trial.says(me, words).await[0].contains("转账50.00元"), "a new order by itself");
+    node.propose(Verb::TopUpCash(top_up)).await;
+    node.later(21_000).await;
+    assert!(node.send_sms(me, words).await[0].contains("转账50.00元"), "the first was refused, so this is a new order");
+    assert_eq!(node.send_sms(me, words).await.len(), 0, "redelivery of the new order");
+    node.later(21_000).await;
+    assert!(node.send_sms(me, words).await[0].contains("本次未重复执行"));
+    assert_eq!(node.send_sms(me, words).await.len(), 0, "notified once");
+    assert_eq!(node.account_of(other).unwrap().1, Money::yuan(50), "paid once");
+    node.later(121_000).await;
+    assert!(node.send_sms(me, words).await[0].contains("转账50.00元"), "a new order after the deduplication window");
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_kind_an_order_is_never_about_the_account_that_is_left() {
-    let trial = Trial::start().await;
+async fn command_without_a_kind_does_not_fall_through_to_another_account() {
+    let node = Trial::start().await;
     let me = local(1);
-    trial.open(me, Money::ZERO).await;
-    let verifier = trial.context.replica.read(|state| state.subscriber(me).unwrap().credential.verifier.clone());
+    node.open(me, Money::ZERO).await;
+    let verifier = node.context.replica.read(|state| state.subscriber(me).unwrap().credential.verifier.clone());
     let opening = command::OpenAccount {
         kind: mpss_domain::AccountKind::Communication,
         msisdn: me,
@@ -312,27 +312,27 @@ async fn without_a_kind_an_order_is_never_about_the_account_that_is_left() {
         daily_limit: None,
         funding: Some(FundingSource::PhoneBill(Billing::Postpaid)),
     };
-    trial.propose(Verb::OpenAccount(opening)).await;
-    assert!(trial.says(me, "ZX 739164").await[0].contains("虚拟账户已注销"));
-    trial.later(21_000).await;
-    trial.says(me, "YE").await;
-    assert!(trial.says(me, "ZX 739164").await[0].contains("账户已注销"));
-    assert!(trial.says(me, "XE 5 10 739164").await[0].contains("账户已注销"));
+    node.propose(Verb::OpenAccount(opening)).await;
+    assert!(node.send_sms(me, "ZX 739164").await[0].contains("虚拟账户已注销"));
+    node.later(21_000).await;
+    node.send_sms(me, "YE").await;
+    assert!(node.send_sms(me, "ZX 739164").await[0].contains("账户已注销"));
+    assert!(node.send_sms(me, "XE 5 10 739164").await[0].contains("账户已注销"));
     let phone_bill = |state: &State| {
         state.select_account(me, AccountSelector::Kind(AccountKind::Communication)).map(|found| found.status)
     };
-    assert_eq!(trial.context.replica.read(phone_bill), Some(AccountStatus::Active));
+    assert_eq!(node.context.replica.read(phone_bill), Some(AccountStatus::Active));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_heard_and_not_finished_is_finished_when_it_comes_again() {
+async fn recorded_but_unfinished_sms_completes_on_redelivery() {
     use mpss_domain::{Command, Outcome, Verb};
-    let trial = Trial::start().await;
+    let node = Trial::start().await;
     let me = local(1);
-    trial.open(me, Money::yuan(50)).await;
-    // A node heard it and died.
-    let words = trial.context.judge.words_digest(me, "YE");
-    let heard = trial
+    node.open(me, Money::yuan(50)).await;
+    // A node recorded the SMS and then crashed.
+    let words = node.context.judge.words_digest(me, "YE");
+    let recorded = node
         .context
         .replica
         .propose(Command::internal(Verb::RecordInboundSms(command::RecordInboundSms {
@@ -342,25 +342,25 @@ async fn what_was_heard_and_not_finished_is_finished_when_it_comes_again() {
         })))
         .await
         .unwrap();
-    assert!(matches!(heard.outcome, Outcome::Heard { again: false, .. }));
-    assert_eq!(trial.says(me, "YE").await.len(), 1);
-    assert_eq!(trial.says(me, "YE").await.len(), 0);
+    assert!(matches!(recorded.outcome, Outcome::Heard { again: false, .. }));
+    assert_eq!(node.send_sms(me, "YE").await.len(), 1);
+    assert_eq!(node.send_sms(me, "YE").await.len(), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_is_at_home_elsewhere_is_told_where_and_strangers_nothing() {
-    let trial = Trial::start().await;
+async fn visitor_is_referred_to_the_home_province_and_foreign_number_is_ignored() {
+    let node = Trial::start().await;
     assert_eq!(
-        trial.says(visitor(1), "KT 739164").await,
+        node.send_sms(visitor(1), "KT 739164").await,
         ["【移动支付】本号码的归属省为51，请发送至归属省的服务号码。"]
     );
     let stranger = Msisdn::new(13_900_000_000).unwrap();
-    assert_eq!(trial.says(stranger, "YE").await, Vec::<String>::new());
-    assert!(trial.context.replica.read(|state| state.subscriber(visitor(1)).is_none()));
+    assert_eq!(node.send_sms(stranger, "YE").await, Vec::<String>::new());
+    assert!(node.context.replica.read(|state| state.subscriber(visitor(1)).is_none()));
 }
 
 #[test]
-fn a_code_is_worth_its_time_only() {
+fn sms_with_a_code_expires_with_the_code() {
     let until = LogTime(7);
     let text = SmsText::ConfirmBinding { last_four: "1234".into(), code: 1, until };
     assert_eq!(text.good_until(), Some(until));

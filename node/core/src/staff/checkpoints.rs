@@ -15,12 +15,12 @@ use crate::actors::leadership::LeadershipTerm;
 use crate::actors::tasks::{Report, Task};
 use crate::context::Context;
 
-/// The route of witnesses.
+/// Path of the witnesses' cosigning endpoint.
 pub const PATH: &str = "/peer/v1/audit-checkpoints";
 const WITNESSES: usize = 3;
-/// Leaves in one message.
+/// Maximum number of leaves in one message.
 const LEAVES_MAX: usize = 200;
-/// Messages to one witness for one checkpoint; one that is further behind goes on with the next.
+/// Maximum messages to one witness for one checkpoint. A witness that is further behind continues at the next one.
 const MESSAGES_MAX: usize = 500;
 
 /// A request to a witness.
@@ -30,18 +30,18 @@ pub struct WitnessMessage {
     pub checkpoint: String,
     /// Size of the tree before `leaves`.
     pub after: u64,
-    /// Hashes of the next lines, in hex.
+    /// Leaf hashes of the next audit records, in hex.
     pub leaves: Vec<String>,
 }
 
-/// Its answer.
+/// A witness's response.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct WitnessAnswer {
-    /// Size of the tree that the witness has now.
+    /// Current size of the witness's tree.
     pub size: u64,
-    /// Its signature line, once that is the checkpoint's size.
+    /// The witness's signature line, once its tree has reached the checkpoint's size.
     pub cosignature: Option<String>,
-    /// Its verifier key.
+    /// The witness's verifier key.
     pub key: String,
 }
 
@@ -61,11 +61,11 @@ impl Actor for Checkpointer {
         let (report, seams) = (Report::new(myself, ()), context.seams.clone());
         let work = async move {
             let _report = report;
-            let lacking = Lacking(metrics::gauge!("mpss_audit_not_witnessed"));
+            let missing = MissingGauge(metrics::gauge!("mpss_audit_not_witnessed"));
             loop {
                 context.seams.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
                 let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
-                lacking.0.set(checkpoint(&context, &term, &key, &witnesses).await as f64);
+                missing.0.set(checkpoint(&context, &term, &key, &witnesses).await as f64);
             }
         };
         Ok(Task::start(&seams, "checkpointer", Box::pin(work)))
@@ -76,23 +76,23 @@ impl Actor for Checkpointer {
     }
 }
 
-/// The gauge is the leader's: a former one must not keep an alarm up.
-struct Lacking(metrics::Gauge);
+/// Resets the gauge on drop, so that a former leader does not keep the alarm raised.
+struct MissingGauge(metrics::Gauge);
 
-impl Drop for Lacking {
+impl Drop for MissingGauge {
     fn drop(&mut self) {
         self.0.set(0);
     }
 }
 
-/// The national platform, then the connected provinces whose codes follow ours.
+/// Selects the witnesses: the national platform, then the connected provinces whose codes follow ours.
 fn witnesses_of(here: ProvinceId, mut others: Vec<ProvinceId>) -> Vec<ProvinceId> {
     others.sort_by_key(|other| (!other.is_national(), *other < here, *other));
     others.truncate(WITNESSES);
     others
 }
 
-/// Gives the number of witnesses that have not cosigned.
+/// Signs and records a checkpoint. Returns the number of witnesses that have not cosigned it.
 async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, witnesses: &[ProvinceId]) -> usize {
     let (head, last) = context.replica.read(|state| {
         (
@@ -104,9 +104,9 @@ async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, wi
         return 0;
     }
     let (mut note, mut keys) = (format!("{head}\n{}", key.sign(&head)), vec![key.public.to_string()]);
-    let answers = join_all(witnesses.iter().map(|witness| cosigned_by(context, *witness, &head, &note))).await;
-    for (witness, answer) in witnesses.iter().zip(answers) {
-        match answer {
+    let responses = join_all(witnesses.iter().map(|witness| cosigned_by(context, *witness, &head, &note))).await;
+    for (witness, response) in witnesses.iter().zip(responses) {
+        match response {
             Ok((line, key)) => {
                 note.push_str(&line);
                 keys.push(key);
@@ -114,16 +114,16 @@ async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, wi
             Err(why) => tracing::warn!(alarm = "audit_not_witnessed", %witness, %why, "the audit log is not cosigned"),
         }
     }
-    let lacking = witnesses.len() + 1 - keys.len();
+    let missing = witnesses.len() + 1 - keys.len();
     if last < Some((head.size, keys.len()))
         && let Err(error) = term.record(Verb::RecordCheckpoint(Checkpoint { size: head.size, note, keys })).await
     {
         tracing::info!(%error, "a checkpoint was not recorded");
     }
-    lacking
+    missing
 }
 
-/// The first message has no leaves, and asks how far the witness is.
+/// Returns a witness's cosignature and key. The first message has no leaves and only queries the witness's tree size.
 async fn cosigned_by(
     context: &Context,
     witness: ProvinceId,
@@ -137,19 +137,19 @@ async fn cosigned_by(
             let problem: serde_json::Value = serde_json::from_slice(&reply.body)?;
             return Err(format!("{} {:.64}", reply.status, problem["code"].to_string()).into());
         }
-        let answer: WitnessAnswer = serde_json::from_slice(&reply.body)?;
-        if let Some(line) = answer.cosignature {
-            let is_good = VerifierKey::parse(&answer.key)
+        let response: WitnessAnswer = serde_json::from_slice(&reply.body)?;
+        if let Some(line) = response.cosignature {
+            let is_valid = VerifierKey::parse(&response.key)
                 .is_some_and(|key| key.province == witness && key.has_signed(head, &line));
-            return if is_good { Ok((line, answer.key)) } else { Err("its signature is wrong".into()) };
+            return if is_valid { Ok((line, response.key)) } else { Err("its signature is wrong".into()) };
         }
-        let lacks = head.size.saturating_sub(answer.size).min(LEAVES_MAX as u64);
-        let records = crate::streams::read(context, LINES, answer.size, lacks as usize, head.size).await?;
+        let count = head.size.saturating_sub(response.size).min(LEAVES_MAX as u64);
+        let records = crate::streams::read(context, LINES, response.size, count as usize, head.size).await?;
         let leaves = records.into_iter().filter_map(|record| match record.body {
             JournalBody::Audited { line, .. } => Some(hex::encode(tree::leaf(line.as_bytes()))),
             _ => None,
         });
-        (message.after, message.leaves) = (answer.size, leaves.collect());
+        (message.after, message.leaves) = (response.size, leaves.collect());
     }
     Err("it is catching up".into())
 }

@@ -1,4 +1,4 @@
-//! Audit lines of doors: a look is in the log before it is answered; refusals are gathered for a second.
+//! Audit records from listeners. A read is logged before it is served; refusals are batched for one second.
 
 use std::time::Duration;
 
@@ -10,25 +10,26 @@ use mpss_domain::staff::Name;
 use super::Staff;
 use crate::request_error::RequestError;
 
-const GATHERING: Duration = Duration::from_secs(1);
-/// Refusals of one caller with a line each in that time; strangers count as one caller, so they crowd nobody's out.
-const OF_ONE_MAX: usize = 100;
+const BATCH_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum refusals logged individually per caller and batch. Unauthenticated callers count as one caller, so they
+/// cannot crowd out the others.
+const PER_CALLER_MAX: usize = 100;
 
 impl Staff {
-    /// Puts a look or a request into the audit log, before it is served.
+    /// Writes a read or a request to the audit log, before it is served.
     ///
     /// # Errors
-    /// Those of a proposal; nothing may be shown then.
+    /// Fails if the proposal fails. The caller must not serve the request in that case.
     pub async fn note_before(&self, note: Note) -> Result<(), RequestError> {
         self.propose(Verb::NoteActs(NoteActs { notes: vec![note], ..NoteActs::default() })).await.map(drop)
     }
 
-    /// Has a refusal put into the audit log. One of [`UNKNOWN`] names the caller's address among its rows.
+    /// Queues a refusal for the audit log. For [`UNKNOWN`] callers, the note's rows include the caller's address.
     pub fn note_refusal(&self, note: Note) {
         metrics::counter!("mpss_callers_refused_total", "proved" => if note.who == UNKNOWN { "no" } else { "yes" })
             .increment(1);
         self.gather(|all| {
-            if all.notes.iter().filter(|known| known.who == note.who).count() < OF_ONE_MAX {
+            if all.notes.iter().filter(|known| known.who == note.who).count() < PER_CALLER_MAX {
                 all.notes.push(note);
             } else {
                 all.more += 1;
@@ -36,7 +37,7 @@ impl Staff {
         });
     }
 
-    /// Has the use of a token recorded.
+    /// Queues a record of a token's use.
     pub fn note_use(&self, token: Name) {
         self.gather(|all| {
             if !all.used.contains(&token) {
@@ -54,7 +55,7 @@ impl Staff {
     }
 
     async fn propose_gathered(self) {
-        self.context.seams.clock.sleep(GATHERING).await;
+        self.context.seams.clock.sleep(BATCH_INTERVAL).await;
         let all = self.gathered.lock().take().unwrap_or_default();
         let refusals = all.notes.len();
         if let Err(error) = self.propose(Verb::NoteActs(all)).await {

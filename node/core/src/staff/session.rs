@@ -1,4 +1,4 @@
-//! Sessions as bearer tokens: sealed, so that any node of the province serves any of them and none keeps one.
+//! Stateless sessions as encrypted bearer tokens, which any node of the province can verify.
 
 use mpss_domain::Msisdn;
 use mpss_secrets::staff_keys::issuer_of;
@@ -11,36 +11,36 @@ const PURPOSE: &str = "session";
 /// The holder of a session.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum SessionOf {
-    /// A person by name, and the log index of signing in.
+    /// A staff user's name, and the log index of the sign-in.
     Person(String, u64),
-    /// A subscriber, and the version of the password that was right.
+    /// A subscriber, and the version of the password used to sign in.
     Subscriber(Msisdn, u32),
 }
 
-/// A session.
+/// The contents of a session token.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Session {
-    /// Its holder.
+    /// The session's holder.
     pub of: SessionOf,
     begun_ms: u64,
     used_ms: u64,
 }
 
 impl Session {
-    /// A session ends when it is not used for so long, in ms.
+    /// Idle timeout of a session, in ms.
     pub const IDLE_MS: u64 = 900_000;
-    /// It ends in any case after so long, in ms.
+    /// Maximum lifetime of a session, in ms.
     pub const WHOLE_MS: u64 = 8 * 3_600_000;
 }
 
 impl Staff {
-    /// The token of a new session.
+    /// Starts a session and returns its token.
     #[must_use]
     pub fn begin_session(&self, of: SessionOf) -> String {
         self.renew_session(Session { of, begun_ms: self.real_ms(), used_ms: 0 })
     }
 
-    /// The token of `session`, used just now.
+    /// Returns a new token for `session`, with its idle timeout reset.
     #[must_use]
     pub fn renew_session(&self, session: Session) -> String {
         let text = serde_json::json!(Session { used_ms: self.real_ms(), ..session }).to_string();
@@ -51,7 +51,7 @@ impl Staff {
         )
     }
 
-    /// The session of a token of this province, while its time lasts. The state may have ended it before.
+    /// Decrypts a token of this province. Returns `None` if it is invalid or expired. Does not check for revocation.
     #[must_use]
     pub fn open_session(&self, token: &str) -> Option<Session> {
         let session: Session = serde_json::from_slice(&self.keys.open(PURPOSE, issuer_of(token)?.1)?).ok()?;

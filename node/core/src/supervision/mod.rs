@@ -1,23 +1,24 @@
-//! Supervision tree: the actors of a node and who watches whom.
+//! The supervision tree of a node's actors.
 //!
 //! ```text
-//! NodeSupervisor                   starts again what fails; what does not help is fatal to the node
-//! ├── RaftWatch                    does this replica lead?
-//! ├── replica                      workers of accounting: CDR folder, inbox, papers, alarms
-//! └── leader (while it leads)
-//!     ├── OrderDriver              orders, refunds and transfers that wait for another province
-//!     ├── SmsRelay                 texts to subscribers; or
-//!     │   TextDesk                 the same, with a centre that tells what becomes of them, and their words
-//!     ├── Worker                   of accounting: matcher, digests and push of CDR files
-//!     ├── GoodsPuller              copies of national goods; in provinces
-//!     └── NoticeDesk               sorts notices by SP
-//!         └── SpNotice[sp]         tells one SP; one that is slow or dead delays no other
+//! NodeSupervisor                   restarts failed children; repeated failure is fatal to the node
+//! ├── RaftWatch                    reports leadership changes
+//! ├── replica                      accounting workers: CDR directory, inbox, blobs, alarms
+//! └── leader (only on the leader)
+//!     ├── EffectWorker             requests to other provinces and external systems
+//!     ├── SmsRelay                 outbound SMS; or
+//!     │   SmsDispatcher            outbound SMS with delivery receipts, and inbound SMS
+//!     ├── Worker                   accounting: matcher, day-end close, digests and push of CDR files
+//!     ├── GoodsPuller              replicates national products; only in provinces
+//!     ├── Checkpointer             signs audit log checkpoints; only with `audit.key`
+//!     └── SpNoticeDispatcher       queues webhook notifications by SP
+//!         └── SpNotice[sp]         delivers to one SP, so that a slow SP delays no other
 //! ```
 //!
-//! Actors hold no truth. What has to be done are rows of the replicated state; an actor reads them
-//! from the start when it starts, and a row goes when its end is recorded. So an actor, or a leader,
-//! may die between any two steps. Mailboxes have no bound of their own: no actor is sent more than
-//! it has asked for or one bell.
+//! Actors keep no authoritative state. Pending work is stored as rows of the replicated state, which an actor reads
+//! from the beginning when it starts, and a row is removed when its result is recorded. An actor or a leader may
+//! therefore crash between any two steps. Mailboxes are unbounded, but an actor receives only the work that it
+//! requested and at most one wake-up.
 //!
 //! Actors are unnamed, because many nodes may share a process.
 
@@ -44,7 +45,7 @@ use node_supervisor::{NodeMessage, NodeSupervisor};
 pub(crate) use supervisor::{Child, ended};
 
 /// Timeout for all actors to stop.
-const STOP_DEADLINE: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The running actors of a node.
 pub struct Tree {
@@ -52,10 +53,10 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Starts a node's actors. `fatal` is called when they end too often.
+    /// Starts a node's actors. `fatal` is called if they fail too often.
     ///
     /// # Errors
-    /// When the root can not be started.
+    /// Fails if the root supervisor cannot be started.
     pub async fn start(
         context: &Context,
         outside: &Outside,
@@ -65,22 +66,22 @@ impl Tree {
         Ok(Self { root: Actor::spawn(None, root, ()).await?.0 })
     }
 
-    /// Ends all actors and waits for it.
+    /// Stops all actors and waits for them. Kills them after a timeout.
     pub async fn stop(self) {
-        if self.root.stop_and_wait(None, Some(STOP_DEADLINE)).await.is_err() {
+        if self.root.stop_and_wait(None, Some(STOP_TIMEOUT)).await.is_err() {
             self.root.kill();
         }
     }
 
-    /// Ends all actors at once.
+    /// Kills all actors immediately.
     pub fn kill(self) {
         self.root.kill();
     }
 }
 
-/// Actors that run on the leader only.
+/// Returns the actors that run only on the leader.
 fn leader_children(context: &Context, outside: &Outside, leadership: &LeadershipTerm) -> Vec<Child> {
-    let driver = {
+    let effects = {
         let (context, leadership) = (context.clone(), leadership.clone());
         Child::new("effect worker", move || (EffectWorker, (context.clone(), leadership.clone())))
     };
@@ -101,7 +102,7 @@ fn leader_children(context: &Context, outside: &Outside, leadership: &Leadership
             (SpNoticeDispatcher, (context.clone(), context.sps.clone(), leadership.clone()))
         })
     };
-    let mut children = vec![driver, sms, notices];
+    let mut children = vec![effects, sms, notices];
     children.extend(crate::accounting::leader_workers(context, leadership));
     if !context.province.is_national() {
         let (context, leadership) = (context.clone(), leadership.clone());

@@ -1,5 +1,5 @@
-//! The root of a node's actors. It keeps the watcher running, and has the leader's actors run exactly
-//! while this replica leads. When starting again does not help, the node must not go on.
+//! The root supervisor. Keeps the Raft watcher and the replica's workers running, and runs the leader's actors exactly
+//! while this replica is the leader. Repeated failures are fatal to the node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,28 +13,28 @@ use super::supervisor::{Child, Supervisor, ended};
 use crate::actors::leadership::LeadershipTerm;
 use crate::{context::Context, outside::Outside};
 
-/// Restarts of the node's own children that are allowed,
+/// Maximum number of restarts of the root's children within [`RESTART_WINDOW`].
 const RESTARTS_MAX: usize = 5;
-/// in this time.
+/// The sliding window in which restarts are counted.
 const RESTART_WINDOW: Duration = Duration::from_secs(60);
 
 /// Timeout for the leader's actors to stop; then they are killed.
-const STOP_DEADLINE: Duration = Duration::from_secs(2);
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Message to the root supervisor.
 pub(crate) enum NodeMessage {
-    /// This replica leads, or does not.
+    /// This replica has become the leader, or is not the leader (`None`).
     Leads(Option<LeadershipTerm>),
 }
 
-/// The root.
+/// The root supervisor.
 pub(crate) struct NodeSupervisor {
     pub(crate) context: Context,
     pub(crate) outside: Outside,
     pub(crate) fatal: Arc<dyn Fn(String) + Send + Sync>,
 }
 
-/// The actors that run now.
+/// The root's running children.
 pub(crate) struct Roots {
     watch: ActorCell,
     workers: ActorCell,
@@ -61,8 +61,8 @@ impl Actor for NodeSupervisor {
     ) -> Result<(), ActorProcessingErr> {
         if let Some((old, actors)) = state.leading.take() {
             tracing::info!(term = old.term(), "the leader's actors end");
-            // They propose nothing any more: each proposal looks at its leadership first.
-            if actors.stop_and_wait(None, Some(STOP_DEADLINE)).await.is_err() {
+            // They cannot propose any more, because each proposal checks its term first.
+            if actors.stop_and_wait(None, Some(STOP_TIMEOUT)).await.is_err() {
                 actors.kill();
             }
         }
@@ -80,8 +80,8 @@ impl Actor for NodeSupervisor {
         event: SupervisionEvent,
         state: &mut Roots,
     ) -> Result<(), ActorProcessingErr> {
-        let Some((who, why)) = ended(&event) else { return Ok(()) };
-        let is = |cell: &ActorCell| -> bool { ActorId::eq(&cell.get_id(), &who) };
+        let Some((actor_id, why)) = ended(&event) else { return Ok(()) };
+        let is = |cell: &ActorCell| -> bool { ActorId::eq(&cell.get_id(), &actor_id) };
         let watch_ended = is(&state.watch);
         let leader_ended = state.leading.as_ref().is_some_and(|(_, actors)| is(actors));
         let workers_ended = is(&state.workers);

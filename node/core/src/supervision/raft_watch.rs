@@ -1,4 +1,4 @@
-//! Leadership changes: tells the node's supervisor when this replica begins to lead and when it no longer does.
+//! Notifies the root supervisor when this replica gains or loses leadership.
 
 use mpss_cluster::Replica;
 use mpss_runtime::Seams;
@@ -8,7 +8,7 @@ use super::node_supervisor::NodeMessage;
 use crate::actors::leadership::LeadershipTerm;
 use crate::actors::tasks::Task;
 
-/// Watches one replica.
+/// The actor that watches one replica's Raft status.
 pub(crate) struct RaftWatch {
     pub(crate) replica: Replica,
     pub(crate) seams: Seams,
@@ -17,7 +17,7 @@ pub(crate) struct RaftWatch {
 
 /// Message to the watcher.
 pub(crate) enum Seen {
-    /// Leadership is not what it was.
+    /// The leadership has changed.
     Changed(Option<LeadershipTerm>),
     /// The replica has stopped.
     Stopped,
@@ -40,7 +40,7 @@ impl Actor for RaftWatch {
             loop {
                 let leadership = LeadershipTerm::of(&replica, &changes.borrow_and_update());
                 let term = leadership.as_ref().map(LeadershipTerm::term);
-                // The status changes with every entry; leadership seldom does.
+                // The status changes with every entry, but the leadership rarely does.
                 if known != Some(term) {
                     known = Some(term);
                     let _ = myself.send_message(Seen::Changed(leadership));
@@ -57,14 +57,14 @@ impl Actor for RaftWatch {
     async fn handle(
         &self,
         _myself: ActorRef<Seen>,
-        seen: Seen,
+        event: Seen,
         _state: &mut Watching,
     ) -> Result<(), ActorProcessingErr> {
-        let leadership = match seen {
+        let leadership = match event {
             Seen::Changed(leadership) => leadership,
             Seen::Stopped => None,
         };
-        // A supervisor that is gone takes this actor with it.
+        // If the supervisor has stopped, this actor is stopped with it.
         let _ = self.tell.send_message(NodeMessage::Leads(leadership));
         Ok(())
     }

@@ -1,9 +1,9 @@
-//! Restart intensity: how often something may be started again before its supervisor gives up.
+//! Restart intensity: how often a supervisor restarts its children before it gives up.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// Restarts inside a window of time; one more than allowed means that starting again does not help.
+/// A count of restarts in a sliding time window.
 #[derive(Debug)]
 pub(crate) struct Restarts {
     max: usize,
@@ -12,12 +12,12 @@ pub(crate) struct Restarts {
 }
 
 impl Restarts {
-    /// At most `max` restarts in any `window`.
+    /// Allows at most `max` restarts in any `window`.
     pub(crate) const fn new(max: usize, window: Duration) -> Self {
         Self { max, window, recent: VecDeque::new() }
     }
 
-    /// Counts a restart at `now`; false when it is one too many.
+    /// Counts a restart at `now`. Returns `false` if it exceeds the limit.
     pub(crate) fn allow(&mut self, now: Duration) -> bool {
         while self.recent.front().is_some_and(|at| now.saturating_sub(*at) >= self.window) {
             self.recent.pop_front();

@@ -1,5 +1,5 @@
-//! A supervisor over a fixed table of children: whoever fails is started again, and when that does
-//! not help the supervisor fails itself, so that whoever is above decides.
+//! A one-for-one supervisor with a fixed list of children. A failed child is restarted. After too many restarts the
+//! supervisor itself fails, which escalates to its parent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,15 +10,15 @@ use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SpawnErr, 
 
 use super::restarts::Restarts;
 
-/// Restarts of all children together that are allowed,
+/// Maximum number of restarts of all children together within [`RESTART_WINDOW`].
 const RESTARTS_MAX: usize = 5;
-/// in this time.
+/// The sliding window in which restarts are counted.
 const RESTART_WINDOW: Duration = Duration::from_secs(30);
 
-/// Starts a child under a supervisor.
+/// A function that starts a child under a supervisor.
 type Start = Arc<dyn Fn(ActorCell) -> BoxFuture<'static, Result<ActorCell, SpawnErr>> + Send + Sync>;
 
-/// One row of a restart table.
+/// The specification of a supervised child.
 #[derive(Clone)]
 pub(crate) struct Child {
     name: &'static str,
@@ -26,7 +26,7 @@ pub(crate) struct Child {
 }
 
 impl Child {
-    /// A child that is started with `handler` and `arguments` made anew each time.
+    /// Creates a child. `make` is called for every start and returns the actor and its arguments.
     pub(crate) fn new<A: Actor>(
         name: &'static str,
         make: impl Fn() -> (A, A::Arguments) + Send + Sync + 'static,
@@ -34,7 +34,7 @@ impl Child {
         let start = move |supervisor: ActorCell| -> BoxFuture<'static, Result<ActorCell, SpawnErr>> {
             let (handler, arguments) = make();
             Box::pin(async move {
-                // Unnamed: the registry of names is one for the whole process, and many nodes share one.
+                // Unnamed, because the name registry is global and many nodes may share a process.
                 let (actor, _) = A::spawn_linked(None, handler, arguments, supervisor).await?;
                 Ok(actor.get_cell())
             })
@@ -42,18 +42,18 @@ impl Child {
         Self { name, start: Arc::new(start) }
     }
 
-    /// The child's name in logs.
+    /// Returns the child's name in logs.
     pub(crate) const fn name(&self) -> &'static str {
         self.name
     }
 
-    /// Starts it.
+    /// Starts the child, linked to `supervisor`.
     pub(crate) async fn start(&self, supervisor: ActorCell) -> Result<ActorCell, SpawnErr> {
         (self.start)(supervisor).await
     }
 }
 
-/// Starts its children in order and keeps them running.
+/// An actor that starts its children in order and keeps them running.
 pub(crate) struct Supervisor {
     name: &'static str,
     seams: Seams,
@@ -61,7 +61,7 @@ pub(crate) struct Supervisor {
 }
 
 impl Supervisor {
-    /// A supervisor over these children.
+    /// Creates a supervisor of `children`.
     pub(crate) const fn new(name: &'static str, seams: Seams, children: Vec<Child>) -> Self {
         Self { name, seams, children }
     }
@@ -93,8 +93,8 @@ impl Actor for Supervisor {
         event: SupervisionEvent,
         state: &mut Running,
     ) -> Result<(), ActorProcessingErr> {
-        let Some((who, why)) = ended(&event) else { return Ok(()) };
-        let Some(row) = state.children.remove(&who) else { return Ok(()) };
+        let Some((actor_id, why)) = ended(&event) else { return Ok(()) };
+        let Some(row) = state.children.remove(&actor_id) else { return Ok(()) };
         let child = &self.children[row];
         tracing::error!(supervisor = self.name, child = child.name(), %why, "an actor ended and is started again");
         metrics::counter!("mpss_actor_restarts_total", "actor" => child.name()).increment(1);
@@ -107,12 +107,12 @@ impl Actor for Supervisor {
     }
 }
 
-/// The actor that ended, and the reason, when the event is about an end.
+/// Returns the actor's id and the reason if `event` reports a failure or termination.
 pub(crate) fn ended(event: &SupervisionEvent) -> Option<(ActorId, String)> {
     match event {
-        SupervisionEvent::ActorFailed(who, why) => Some((who.get_id(), why.to_string())),
-        SupervisionEvent::ActorTerminated(who, _, why) => {
-            Some((who.get_id(), why.clone().unwrap_or_else(|| "stopped".to_owned())))
+        SupervisionEvent::ActorFailed(actor_id, why) => Some((actor_id.get_id(), why.to_string())),
+        SupervisionEvent::ActorTerminated(actor_id, _, why) => {
+            Some((actor_id.get_id(), why.clone().unwrap_or_else(|| "stopped".to_owned())))
         }
         _ => None,
     }

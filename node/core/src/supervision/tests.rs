@@ -1,5 +1,4 @@
-//! The tree: who leads has the leader's actors, what fails is started again, what keeps failing ends
-//! the node.
+//! Tests of the supervision tree: the leader's actors, restarts and escalation.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -21,39 +20,39 @@ fn texts(state: &State) -> usize {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_leaders_actors_run_while_this_replica_leads_and_not_after() {
-    let trial = Trial::start().await;
-    let tree = trial.actors().await;
-    trial.open(local(1), Money::ZERO).await;
-    trial.until("told", |state| (texts(state) == 0).then_some(())).await;
+async fn leader_actors_run_only_while_the_replica_leads() {
+    let node = Trial::start().await;
+    let tree = node.actors().await;
+    node.open(local(1), Money::ZERO).await;
+    node.until("the SMS is sent", |state| (texts(state) == 0).then_some(())).await;
 
     tree.root.send_message(NodeMessage::Leads(None)).unwrap();
-    eventually("only what every replica has is left", || tree.root.get_children().len() == 2).await;
-    trial.open(local(2), Money::ZERO).await;
-    let tries = *trial.smsc.tries.lock();
+    eventually("the leader's actors have stopped", || tree.root.get_children().len() == 2).await;
+    node.open(local(2), Money::ZERO).await;
+    let tries = *node.smsc.tries.lock();
 
-    let status = trial.context.replica.watch().borrow().clone();
-    let leadership = LeadershipTerm::of(&trial.context.replica, &status);
-    assert_eq!(texts(&trial.context.replica.view()), 1);
-    assert_eq!(*trial.smsc.tries.lock(), tries, "nobody tells while this replica does not lead");
+    let status = node.context.replica.watch().borrow().clone();
+    let leadership = LeadershipTerm::of(&node.context.replica, &status);
+    assert_eq!(texts(&node.context.replica.view()), 1);
+    assert_eq!(*node.smsc.tries.lock(), tries, "a follower sends nothing");
     tree.root.send_message(NodeMessage::Leads(leadership)).unwrap();
-    trial.until("told by the next leader", |state| (texts(state) == 0).then_some(())).await;
+    node.until("the next leader sends the SMS", |state| (texts(state) == 0).then_some(())).await;
     tree.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn nothing_is_proposed_in_a_term_that_is_over() {
-    let trial = Trial::start().await;
-    let mut status = trial.context.replica.watch().borrow().clone();
-    let now = LeadershipTerm::of(&trial.context.replica, &status).unwrap();
+async fn proposal_in_an_ended_term_fails() {
+    let node = Trial::start().await;
+    let mut status = node.context.replica.watch().borrow().clone();
+    let now = LeadershipTerm::of(&node.context.replica, &status).unwrap();
     assert!(now.holds());
     status.term -= 1;
-    let before = LeadershipTerm::of(&trial.context.replica, &status).unwrap();
+    let before = LeadershipTerm::of(&node.context.replica, &status).unwrap();
     assert!(!before.holds());
-    let answer = before.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() })).await;
-    assert!(matches!(answer, Err(NotRecorded::TermOver)), "{answer:?}");
+    let result = before.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() })).await;
+    assert!(matches!(result, Err(NotRecorded::TermOver)), "{result:?}");
     status.role = mpss_cluster::Role::Follower;
-    assert!(LeadershipTerm::of(&trial.context.replica, &status).is_none());
+    assert!(LeadershipTerm::of(&node.context.replica, &status).is_none());
 }
 
 /// An actor that fails as soon as it runs, the first `fails` times.
@@ -79,10 +78,10 @@ impl Actor for Fragile {
     }
 }
 
-/// Notes when the supervisor below it ends.
-struct Above(watch::Sender<bool>);
+/// A parent actor that signals when its supervisor child terminates.
+struct Parent(watch::Sender<bool>);
 
-impl Actor for Above {
+impl Actor for Parent {
     type Msg = ();
     type State = ();
     type Arguments = ();
@@ -104,25 +103,25 @@ impl Actor for Above {
     }
 }
 
-async fn supervise(trial: &Trial, fails: u32) -> (Arc<AtomicU32>, watch::Receiver<bool>) {
+async fn supervise(node: &Trial, fails: u32) -> (Arc<AtomicU32>, watch::Receiver<bool>) {
     let started = Arc::new(AtomicU32::new(0));
     let (sender, gave_up) = watch::channel(false);
-    let (above, _) = Actor::spawn(None, Above(sender), ()).await.unwrap();
+    let (parent, _) = Actor::spawn(None, Parent(sender), ()).await.unwrap();
     let counted = started.clone();
     let child = Child::new("fragile", move || (Fragile { started: counted.clone(), fails }, ()));
-    let supervisor = Supervisor::new("trial", trial.context.seams.clone(), vec![child]);
-    Actor::spawn_linked(None, supervisor, (), above.get_cell()).await.unwrap();
+    let supervisor = Supervisor::new("trial", node.context.seams.clone(), vec![child]);
+    Actor::spawn_linked(None, supervisor, (), parent.get_cell()).await.unwrap();
     (started, gave_up)
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_fails_is_started_again_and_what_keeps_failing_is_given_up() {
-    let trial = Trial::start().await;
-    let (started, gave_up) = supervise(&trial, 3).await;
+async fn failed_child_is_restarted_up_to_the_limit() {
+    let node = Trial::start().await;
+    let (started, gave_up) = supervise(&node, 3).await;
     eventually("it runs at the fourth start", || started.load(Ordering::SeqCst) == 4).await;
     assert!(!*gave_up.borrow());
 
-    let (started, mut gave_up) = supervise(&trial, u32::MAX).await;
+    let (started, mut gave_up) = supervise(&node, u32::MAX).await;
     gave_up.wait_for(|gave_up| *gave_up).await.unwrap();
-    assert_eq!(started.load(Ordering::SeqCst), 6, "once, and five times again");
+    assert_eq!(started.load(Ordering::SeqCst), 6, "one start and five restarts");
 }

@@ -1,7 +1,7 @@
-//! Every replica writes every CDR file into its folder, in order (accounting 1.5).
+//! Writes every CDR file, in order, to the replica's output directory (accounting 1.5).
 //!
-//! How far the folder has been served stands in the folder itself, in `.written`. So a file that a collector takes away does not
-//! come again, and a folder that is new or was deleted gets all files from the first on.
+//! Progress is stored in the directory itself, in `.written`. A file that a collector removes is therefore not written
+//! again, and a new or deleted directory receives all files from the first.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -20,33 +20,33 @@ use crate::accounting::worker::{Changes, RETRY};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-const MARK: &str = ".written";
-const MARK_BYTES_MAX: u64 = 1 << 20;
-/// Time between two looks at a folder that gets no new file.
-const LOOK: Duration = Duration::from_secs(1);
-/// Of the files that are still in the folder, so many of the newest are compared at the start.
+const MARKER: &str = ".written";
+const MARKER_BYTES_MAX: u64 = 1 << 20;
+/// Poll interval while there is no new file.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of most recent files that are verified at startup, if they are still in the directory.
 const COMPARED_AT_START: u64 = 100;
 
-/// Why the writer waits.
+/// An error after which the writer retries.
 #[derive(Debug, thiserror::Error)]
-enum Waits {
+enum WriteError {
     #[error(transparent)]
     Disk(#[from] io::Error),
     #[error(transparent)]
     Journal(#[from] RequestError),
 }
 
-/// What `.written` says.
+/// The contents of `.written`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Mark {
-    /// Number of the last file that was put into the folder.
+struct Marker {
+    /// Number of the last file written to the directory.
     written: u64,
-    /// Files whose name is taken by other bytes; each is written once that is moved away.
+    /// Files whose name is occupied by different contents. Each is written once the conflicting file is removed.
     differing: BTreeSet<u64>,
 }
 
-impl Mark {
-    /// Anything that is no mark is taken for none: files that are there are only compared then.
+impl Marker {
+    /// Parses the marker. A malformed marker counts as missing, which is safe: existing files are only compared.
     fn parse(bytes: &[u8]) -> Option<Self> {
         let mut numbers = std::str::from_utf8(bytes).ok()?.lines().map(|line| line.parse().ok());
         Some(Self { written: numbers.next()??, differing: numbers.collect::<Option<_>>()? })
@@ -63,7 +63,7 @@ impl Mark {
 struct Writer {
     context: Context,
     has_compared: bool,
-    /// The term in which the last file was written.
+    /// The Raft term in which the last file was written.
     #[cfg(feature = "mutants")]
     term: Option<u64>,
 }
@@ -78,116 +78,115 @@ pub(in crate::accounting) async fn write_on(context: Context) {
     };
     loop {
         let last = context.replica.read(State::last_cdr_file);
-        let served = writer.serve(last).await;
-        let failure = match &served {
-            // A folder that goes while it is written to is made again by the next look.
-            Err(Waits::Disk(error)) if error.kind() != io::ErrorKind::NotFound => Some(error.to_string()),
+        let result = writer.catch_up(last).await;
+        let failure = match &result {
+            // A directory that is deleted during a write is recreated by the next attempt.
+            Err(WriteError::Disk(error)) if error.kind() != io::ErrorKind::NotFound => Some(error.to_string()),
             _ => None,
         };
         alarms::hold(&context, AlarmCode::DiskFailed, "CDR folder", failure);
-        if let Err(why) = served {
-            tracing::info!(%why, "CDR files wait");
+        if let Err(error) = result {
+            tracing::info!(why = %error, "CDR files wait");
             clock.sleep(RETRY).await;
             continue;
         }
-        let again = clock.monotonic() + LOOK;
-        while context.replica.read(State::last_cdr_file) == last && clock.monotonic() < again {
-            changes.next_within(again.saturating_sub(clock.monotonic())).await;
+        let next_poll = clock.monotonic() + POLL_INTERVAL;
+        while context.replica.read(State::last_cdr_file) == last && clock.monotonic() < next_poll {
+            changes.next_within(next_poll.saturating_sub(clock.monotonic())).await;
         }
     }
 }
 
 impl Writer {
-    /// Brings the folder up to file `last`.
-    async fn serve(&mut self, last: u64) -> Result<(), Waits> {
+    /// Writes all missing files up to number `last`.
+    async fn catch_up(&mut self, last: u64) -> Result<(), WriteError> {
         let context = self.context.clone();
         let (disk, path) = (context.seams.disk.clone(), context.settings.accounting.cdr_folder.clone());
-        let (folder, mut stored) = on_disk(&context, async move {
-            let folder = disk.folder_at(Path::new(&path)).await?;
-            let mark = shelf::read(&*folder, MARK, MARK_BYTES_MAX).await?;
-            Ok((folder, mark.and_then(|bytes| Mark::parse(&bytes)).unwrap_or_default()))
+        let (dir, mut stored) = on_disk(&context, async move {
+            let dir = disk.folder_at(Path::new(&path)).await?;
+            let marker = shelf::read(&*dir, MARKER, MARKER_BYTES_MAX).await?;
+            Ok((dir, marker.and_then(|bytes| Marker::parse(&bytes)).unwrap_or_default()))
         })
         .await?;
-        let mut mark = stored.clone();
-        if mark.written > last {
-            // Either this replica is behind, or the province was restored and will give these numbers anew.
+        let mut marker = stored.clone();
+        if marker.written > last {
+            // Either this replica is behind, or the province was restored and will reuse these numbers.
             let newest = context.replica.read_linearizable(State::last_cdr_file).await.map_err(RequestError::from)?;
-            mark.written = mark.written.min(newest);
-            mark.differing.retain(|number| *number <= newest);
+            marker.written = marker.written.min(newest);
+            marker.differing.retain(|number| *number <= newest);
         }
         if !self.has_compared {
-            for number in mark.written.saturating_sub(COMPARED_AT_START) + 1..=mark.written {
-                if self.is_as_rendered(&folder, number).await? == Some(false) {
-                    mark.differing.insert(number);
+            for number in marker.written.saturating_sub(COMPARED_AT_START) + 1..=marker.written {
+                if self.is_as_rendered(&dir, number).await? == Some(false) {
+                    marker.differing.insert(number);
                 }
             }
         }
-        for number in mark.differing.clone() {
-            if self.is_as_rendered(&folder, number).await? != Some(false) && self.write(&folder, number).await? {
-                mark.differing.remove(&number);
+        for number in marker.differing.clone() {
+            if self.is_as_rendered(&dir, number).await? != Some(false) && self.write(&dir, number).await? {
+                marker.differing.remove(&number);
             }
         }
         loop {
             let named = |number: &u64| format!("file {number}");
-            alarms::hold(&context, AlarmCode::CdrFileDiffers, "CDR folder", mark.differing.iter().map(named));
-            if mark != stored {
-                let (folder, text, before) = (folder.clone(), mark.to_text(), stored.written);
+            alarms::hold(&context, AlarmCode::CdrFileDiffers, "CDR folder", marker.differing.iter().map(named));
+            if marker != stored {
+                let (dir, text, before) = (dir.clone(), marker.to_text(), stored.written);
                 on_disk(&context, async move {
-                    // A folder that was emptied meanwhile must not be taken for served.
+                    // A directory that was emptied in the meantime must not be marked as up to date.
                     if before > 0 {
-                        folder.open_existing(MARK).await?;
+                        dir.open_existing(MARKER).await?;
                     }
-                    shelf::put(&*folder, MARK, text.as_bytes()).await
+                    shelf::put(&*dir, MARKER, text.as_bytes()).await
                 })
                 .await?;
-                stored = mark.clone();
+                stored = marker.clone();
             }
             self.has_compared = true;
-            if mark.written >= last {
+            if marker.written >= last {
                 return Ok(());
             }
-            mark.written += 1;
-            if !self.write(&folder, mark.written).await? {
-                mark.differing.insert(mark.written);
+            marker.written += 1;
+            if !self.write(&dir, marker.written).await? {
+                marker.differing.insert(marker.written);
             }
         }
     }
 
-    /// Whether what stands under a file's name is that file; `None` when nothing does, or its row is not kept any more.
-    async fn is_as_rendered(&self, folder: &Arc<dyn Disk>, number: u64) -> Result<Option<bool>, Waits> {
+    /// Returns whether the file on disk has the expected contents, or `None` if it is missing or its row was pruned.
+    async fn is_as_rendered(&self, dir: &Arc<dyn Disk>, number: u64) -> Result<Option<bool>, WriteError> {
         let context = &self.context;
         let Some(name) = context.replica.read(|state| Some(state.cdr_file(number)?.file.name())) else {
             return Ok(None);
         };
-        let (folder, right) = (folder.clone(), super::digest(context, number).await?);
+        let (dir, expected) = (dir.clone(), super::digest(context, number).await?);
         let found = async move {
-            Ok(shelf::read(&*folder, &name, right.bytes).await?.map(|bytes| Rendered::of(&bytes) == right))
+            Ok(shelf::read(&*dir, &name, expected.bytes).await?.map(|bytes| Rendered::of(&bytes) == expected))
         };
         Ok(on_disk(context, found).await?)
     }
 
-    /// Puts a file into the folder; false when its name is taken by other bytes.
-    async fn write(&mut self, folder: &Arc<dyn Disk>, number: u64) -> Result<bool, Waits> {
+    /// Writes a file. Returns `false` if a file of that name exists with different contents.
+    async fn write(&mut self, dir: &Arc<dyn Disk>, number: u64) -> Result<bool, WriteError> {
         let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(&self.context, number).await?;
         #[cfg(feature = "mutants")]
         let bytes = self.with_planted_fault(file.records, bytes);
-        let (folder, name, suffix) =
-            (folder.clone(), file.name(), self.context.settings.accounting.cdr_done_suffix.clone());
+        let (dir, name, suffix) = (dir.clone(), file.name(), self.context.settings.accounting.cdr_done_suffix.clone());
         let written = on_disk(&self.context, async move {
-            match shelf::read(&*folder, &name, bytes.len() as u64).await? {
+            match shelf::read(&*dir, &name, bytes.len() as u64).await? {
                 Some(found) if found != bytes => return Ok(false),
                 Some(_) => {}
-                None => shelf::put(&*folder, &name, &bytes).await?,
+                None => shelf::put(&*dir, &name, &bytes).await?,
             }
             if !suffix.is_empty() {
-                shelf::put(&*folder, &format!("{name}{suffix}"), &[]).await?;
+                shelf::put(&*dir, &format!("{name}{suffix}"), &[]).await?;
             }
             Ok(true)
         });
         Ok(written.await?)
     }
 
-    /// Leaves out the first record of the first file with records after a change of leader.
+    /// Drops the first record of the first non-empty file after a leader change.
     #[cfg(feature = "mutants")]
     fn with_planted_fault(&mut self, records: u64, bytes: bytes::Bytes) -> bytes::Bytes {
         let term = self.context.replica.watch().borrow().term;
@@ -196,6 +195,6 @@ impl Writer {
             return bytes;
         }
         let lines = bytes.split_inclusive(|byte| *byte == b'\n').enumerate();
-        lines.filter(|(place, _)| *place != 1).flat_map(|(_, line)| line.iter().copied()).collect()
+        lines.filter(|(index, _)| *index != 1).flat_map(|(_, line)| line.iter().copied()).collect()
     }
 }

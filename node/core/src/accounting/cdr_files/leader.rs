@@ -1,4 +1,4 @@
-//! What the leader does with CDR files: it records their digests, and pushes them to billing in order (accounting 1.5).
+//! The leader's CDR file workers: one records file digests, one pushes the files to billing in order (accounting 1.5).
 
 use std::time::Duration;
 
@@ -12,18 +12,18 @@ use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
 
-/// Digests in one command.
+/// Maximum number of digests in one command.
 const BATCH_MAX: usize = 16;
-/// Time that billing has to take one file.
-const PUSH_DEADLINE: Duration = Duration::from_secs(60);
+/// Timeout for pushing one file to billing.
+const PUSH_TIMEOUT: Duration = Duration::from_secs(60);
 const PUSH_BACKOFF: Backoff = Backoff { min: Duration::from_millis(200), max: Duration::from_secs(30) };
 
 pub(in crate::accounting) async fn record_on(context: Context, term: LeadershipTerm) {
     let (mut changes, mut recorded) = (Changes::of(&context), 0);
     loop {
         let (numbers, last) = context.replica.read(|state| {
-            let lacking = state.cdr_files_after(recorded).filter(|row| row.rendered.is_none());
-            (lacking.take(BATCH_MAX).map(|row| row.file.number).collect::<Vec<_>>(), state.last_cdr_file())
+            let missing = state.cdr_files_after(recorded).filter(|row| row.rendered.is_none());
+            (missing.take(BATCH_MAX).map(|row| row.file.number).collect::<Vec<_>>(), state.last_cdr_file())
         });
         if numbers.is_empty() {
             recorded = last;
@@ -40,18 +40,18 @@ async fn record(context: &Context, term: &LeadershipTerm, numbers: Vec<u64>) -> 
     for number in numbers {
         rendered.push((number, super::rendered_in_background(context, number).await?.digest));
     }
-    tell(term, RecordCdrFiles { rendered, pushed: 0 }).await
+    commit(term, RecordCdrFiles { rendered, pushed: 0 }).await
 }
 
-async fn tell(term: &LeadershipTerm, done: RecordCdrFiles) -> Result<(), ActorProcessingErr> {
-    let reply = crate::request_error::accepted(term.record(Verb::RecordCdrFiles(done)).await?)?;
+async fn commit(term: &LeadershipTerm, command: RecordCdrFiles) -> Result<(), ActorProcessingErr> {
+    let reply = crate::request_error::accepted(term.record(Verb::RecordCdrFiles(command)).await?)?;
     Ok(term.after(&reply, |_| ()).await?)
 }
 
 pub(in crate::accounting) async fn push_on(context: Context, term: LeadershipTerm) {
     let settings = &context.settings.accounting;
     let key = settings.cdr_push_key_bytes().map(|key| key.to_vec()).unwrap_or_default();
-    let billing = match CdrPush::new(&settings.cdr_push_url, key, PUSH_DEADLINE) {
+    let billing = match CdrPush::new(&settings.cdr_push_url, key, PUSH_TIMEOUT) {
         Ok(billing) => billing,
         Err(error) => return tracing::error!(%error, "an HTTP client cannot be made"),
     };
@@ -78,5 +78,5 @@ async fn push(
 ) -> Result<(), ActorProcessingErr> {
     let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(context, number).await?;
     billing.put(&file.name(), bytes.into(), context.seams.clock.real_ms()).await?;
-    tell(term, RecordCdrFiles { rendered: Vec::new(), pushed: number }).await
+    commit(term, RecordCdrFiles { rendered: Vec::new(), pushed: number }).await
 }

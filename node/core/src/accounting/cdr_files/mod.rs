@@ -1,4 +1,5 @@
-//! CDR files (话单文件, accounting 1.5, 1.6). The log says where a file ends; whoever needs its bytes renders them from the journal.
+//! CDR files (话单文件, accounting 1.5, 1.6). The log records file boundaries; the contents are rendered from the
+//! journal on demand.
 
 use bytes::Bytes;
 use mpss_cluster::History;
@@ -16,39 +17,40 @@ pub(super) mod leader;
 pub mod receipt;
 pub(super) mod shelf;
 
-/// A closed file as it is handed out.
+/// A closed CDR file with its rendered contents.
 #[derive(Debug, Clone)]
 pub struct RenderedFile {
-    /// Its header.
+    /// The file header.
     pub file: CdrFile,
-    /// All of it.
+    /// The complete contents.
     pub bytes: Bytes,
-    /// Digest and size of the bytes.
+    /// Digest and size of `bytes`.
     pub digest: Rendered,
 }
 
-/// A closed file, however old, and its bytes.
+/// Renders the closed file `number`, regardless of its age.
 ///
 /// # Errors
-/// [`Refusal::CdrFileNotFound`] by this replica's state; [`RequestError::Unavailable`] while its journal lacks a record.
+/// [`Refusal::CdrFileNotFound`] if this replica's state has no such file; [`RequestError::Unavailable`] while its
+/// journal lacks a record.
 pub async fn rendered(context: &Context, number: u64) -> Result<RenderedFile, RequestError> {
     let last = context.replica.read(State::last_cdr_file);
     if !(1..=last).contains(&number) {
         return Err(RequestError::refused(Refusal::CdrFileNotFound));
     }
-    // A request does not wait for work of the lowest priority.
-    let known = context.desk.rendered().try_lock().ok().and_then(|last| last.clone());
-    match known.filter(|known| known.file.number == number) {
-        Some(known) => Ok(known),
+    // `try_lock`: a request must not wait for low-priority work.
+    let cached = context.desk.rendered().try_lock().ok().and_then(|last| last.clone());
+    match cached.filter(|cached| cached.file.number == number) {
+        Some(cached) => Ok(cached),
         None => journal::read(context, move |history| bytes_of(history, number)).await,
     }
 }
 
-/// The same for workers, with the processor time that purchases leave: at a peak files are late, and buyers are not.
+/// Like [`rendered`], but at low CPU priority, for workers: at peak load files are delayed, not purchases.
 async fn rendered_in_background(context: &Context, number: u64) -> Result<RenderedFile, RequestError> {
     let mut last = context.desk.rendered().lock().await;
-    if let Some(known) = last.as_ref().filter(|known| known.file.number == number) {
-        return Ok(known.clone());
+    if let Some(cached) = last.as_ref().filter(|cached| cached.file.number == number) {
+        return Ok(cached.clone());
     }
     journal::wait_for(context, CDR_FILES, number).await?;
     let history = context.replica.history().clone();
@@ -57,10 +59,10 @@ async fn rendered_in_background(context: &Context, number: u64) -> Result<Render
     Ok(last.insert(file).clone())
 }
 
-/// Digest and size of a closed file: as recorded, else rendered now.
+/// Returns the digest and size of a closed file, rendering the file if they are not recorded yet.
 ///
 /// # Errors
-/// As [`rendered`].
+/// Same as [`rendered`].
 pub async fn digest(context: &Context, number: u64) -> Result<Rendered, RequestError> {
     match context.replica.read(|state| state.cdr_file(number)?.rendered) {
         Some(recorded) => Ok(recorded),

@@ -1,4 +1,4 @@
-//! Billing's receipts (回执, accounting 1.6), from the door or the inbox.
+//! CDR receipts from billing (回执, accounting 1.6), received over HTTP or through the inbox.
 
 use mpss_domain::command::{RecordCdrFiles, RecordCdrReceipt};
 use mpss_domain::{Refusal, Reply, Verb};
@@ -10,19 +10,19 @@ use crate::caller::{Caller, CallerRequest};
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 
-/// Largest receipt, in bytes.
+/// Maximum size of a receipt, in bytes.
 pub const RECEIPT_BYTES_MAX: usize = 16 << 20;
-/// Bytes for all rejections of one receipt: with the rest of its command they stay below 1 MiB.
+/// Byte budget for all rejections of one receipt, which keeps the whole command below 1 MiB.
 const REJECTIONS_BYTES_MAX: usize = 1_000_000;
-/// Of these, what a rejection takes at most beside its words.
+/// Maximum encoded size of a rejection, excluding its reason.
 const NUMBER_BYTES: usize = 12;
-/// Most bytes that are kept of code and text, however few are rejected.
-const WORDS_BYTES_MAX: usize = 400;
+/// Maximum bytes kept of one rejection's code and message.
+const REASON_BYTES_MAX: usize = 400;
 
-/// Records a receipt; `file` is the number that it was sent for, where the way it came says one. Gives the receipt as it was read.
+/// Records a receipt, and returns the reply and the parsed receipt. `file` is the file number from the request, if any.
 ///
 /// # Errors
-/// [`Refusal::CdrFileNotFound`]; [`Refusal::ReceiptMismatch`], with the place where this node can name it.
+/// [`Refusal::CdrFileNotFound`]; [`Refusal::ReceiptMismatch`], with the position if this node can determine it.
 pub async fn record(
     context: &Context,
     request: &CallerRequest,
@@ -38,41 +38,43 @@ pub async fn record(
         context.replica.read_linearizable(|state| state.cdr_file(number).map(|row| (row.file, row.rendered))).await;
     let (header, recorded) = row.map_err(RequestError::from)?.ok_or(RequestError::refused(Refusal::CdrFileNotFound))?;
     let (receipt, rendered) = (parsed.map_err(mismatch_at)?, super::digest(context, number).await?);
-    let outside = receipt.rejected.iter().position(|row| !(header.first..=header.last()).contains(&row.cdr_number));
+    let out_of_range =
+        receipt.rejected.iter().position(|row| !(header.first..=header.last()).contains(&row.cdr_number));
     let counted = receipt.accepted.checked_add(receipt.rejected.len() as u64);
     let fault = |line, column: &str, reason| Some(Fault { line, column: column.to_owned(), reason });
-    let mismatch = match outside {
+    let mismatch = match out_of_range {
         _ if receipt.province != header.province.code() => fault(1, "province", format!("this is {}", header.province)),
         _ if receipt.file_number != number => fault(1, "file_number", format!("it was sent for file {number}")),
         _ if receipt.sha256 != rendered.sha256 => fault(1, "sha256", "the file has another SHA-256".to_owned()),
         _ if counted != Some(header.records) => {
             fault(1, "accepted", format!("the file has {} records", header.records))
         }
-        Some(place) => fault(place as u64 + 2, "cdr_number", "the file has no such record".to_owned()),
+        Some(index) => fault(index as u64 + 2, "cdr_number", "the file has no such record".to_owned()),
         None => None,
     };
     if let Some(fault) = mismatch {
         return Err(mismatch_at(fault));
     }
     if recorded.is_none() {
-        // Billing was quicker than the leader. The digest is this node's own work, whoever has sent the receipt.
+        // The receipt arrived before the leader recorded the digest. The node proposes the digest as itself, not as the
+        // caller.
         let digest = Verb::RecordCdrFiles(RecordCdrFiles { rendered: vec![(number, rendered)], pushed: 0 });
         context.propose(&CallerRequest::without_id(Caller::ANYBODY), digest).await?;
     }
     let rejected = shortened(&receipt.rejected);
-    let told = RecordCdrReceipt { file: number, sha256: receipt.sha256, accepted: receipt.accepted, rejected };
-    Ok((accepted(context.propose(request, Verb::RecordCdrReceipt(Box::new(told))).await?)?, receipt))
+    let command = RecordCdrReceipt { file: number, sha256: receipt.sha256, accepted: receipt.accepted, rejected };
+    Ok((accepted(context.propose(request, Verb::RecordCdrReceipt(Box::new(command))).await?)?, receipt))
 }
 
-/// Each number with its code and text, cut so that all fit into one command.
+/// Returns each rejected CDR number with its code and message, truncated so that all fit into one command.
 fn shortened(rejected: &[Rejected]) -> Vec<(u64, String)> {
-    let room = (REJECTIONS_BYTES_MAX / rejected.len().max(1)).saturating_sub(NUMBER_BYTES).min(WORDS_BYTES_MAX);
-    let words = |row: &Rejected| {
-        let words = format!("{} {}", row.code, row.text).replace(char::is_control, " ");
-        let end = (0..=room.min(words.len())).rfind(|end| words.is_char_boundary(*end)).unwrap_or(0);
-        words[..end].trim_end().to_owned()
+    let budget = (REJECTIONS_BYTES_MAX / rejected.len().max(1)).saturating_sub(NUMBER_BYTES).min(REASON_BYTES_MAX);
+    let reason = |row: &Rejected| {
+        let reason = format!("{} {}", row.code, row.text).replace(char::is_control, " ");
+        let end = (0..=budget.min(reason.len())).rfind(|end| reason.is_char_boundary(*end)).unwrap_or(0);
+        reason[..end].trim_end().to_owned()
     };
-    rejected.iter().map(|row| (row.cdr_number, words(row))).collect()
+    rejected.iter().map(|row| (row.cdr_number, reason(row))).collect()
 }
 
 #[cfg(test)]
@@ -80,11 +82,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_whole_file_of_rejections_fits_into_a_command_and_few_keep_their_words() {
+    fn rejection_reasons_are_truncated_only_to_fit_one_command() {
         let row = |cdr_number| Rejected { cdr_number, code: "E17".into(), text: "用户不存在".repeat(10) };
         let all: Vec<_> = (1..=20_000).map(row).collect();
         let short = shortened(&all);
-        assert!(short.iter().map(|(_, words)| words.len() + NUMBER_BYTES).sum::<usize>() <= REJECTIONS_BYTES_MAX);
+        assert!(short.iter().map(|(_, reason)| reason.len() + NUMBER_BYTES).sum::<usize>() <= REJECTIONS_BYTES_MAX);
         assert!(short[0].1.starts_with("E17 用户不存在"));
         assert_eq!(shortened(&all[..3])[0].1, format!("E17 {}", all[0].text));
     }

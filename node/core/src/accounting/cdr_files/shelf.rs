@@ -1,4 +1,4 @@
-//! Whole files in a folder that other programs look into.
+//! Whole-file reads and atomic writes in directories shared with other processes.
 
 use std::io;
 
@@ -6,10 +6,10 @@ use mpss_runtime::Disk;
 
 use crate::context::Context;
 
-/// They hold subscribers' numbers: for the node and its group.
+/// File mode. The files contain subscriber numbers, so only the owner and its group may read them.
 const MODE: u32 = 0o640;
 
-/// Runs calls of the disk, which block, beside the caller.
+/// Runs blocking disk I/O without blocking the calling task.
 pub(in crate::accounting) async fn on_disk<R: Send + 'static>(
     context: &Context,
     work: impl Future<Output = io::Result<R>> + Send + 'static,
@@ -22,19 +22,19 @@ pub(in crate::accounting) async fn on_disk<R: Send + 'static>(
         .unwrap_or_else(|| Err(io::Error::other("the node stops")))
 }
 
-/// Writes a file so that whoever sees its name sees all of it, also after a power cut (accounting 1.5).
-pub(in crate::accounting) async fn put(folder: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
+/// Writes a file atomically and durably: it is never visible in part, even after a power failure (accounting 1.5).
+pub(in crate::accounting) async fn put(dir: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
     let hidden = format!(".{name}.tmp");
-    let file = folder.create(&hidden, MODE).await?;
+    let file = dir.create(&hidden, MODE).await?;
     file.write_at(0, bytes).await?;
     file.sync().await?;
-    folder.rename(&hidden, name).await?;
-    folder.sync_dir().await
+    dir.rename(&hidden, name).await?;
+    dir.sync_dir().await
 }
 
-/// A file's bytes, of a longer one `bytes_max` and one more; `None` when it is not there.
-pub(in crate::accounting) async fn read(folder: &dyn Disk, name: &str, bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
-    let file = match folder.open_existing(name).await {
+/// Reads at most `bytes_max + 1` bytes of a file. Returns `None` if the file does not exist.
+pub(in crate::accounting) async fn read(dir: &dyn Disk, name: &str, bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
+    let file = match dir.open_existing(name).await {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         opened => opened?,
     };

@@ -1,4 +1,4 @@
-//! A day's certificate (轧账证书, accounting 6.4): signed by the province, countersigned by the national platform.
+//! Day-end certificates (轧账证书, accounting 6.4), signed by the province and countersigned by the national platform.
 
 use std::time::Duration;
 
@@ -10,16 +10,16 @@ use mpss_secrets::certificate::{AccountingKey, Certificate, JwsSignature};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{Closer, Stage, Stepped, Waits};
+use super::{Closer, Stage, StageError, StepOutcome};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-/// Where the national platform countersigns.
+/// Path of the national platform's countersigning endpoint.
 pub const PATH: &str = "/peer/v1/certificates";
-/// Largest certificate that it reads, in bytes: Ed25519 signs the whole text, which lists every CDR file of the day.
+/// Maximum size of a certificate, in bytes. Ed25519 signs the whole payload, which lists every CDR file of the day.
 pub const BYTES_MAX: usize = 1 << 20;
 
-/// The stage from `netted` to `certified`.
+/// The stage that advances a day from `netted` to `certified`.
 #[derive(Default)]
 pub(super) struct Certifying {
     has_warned: bool,
@@ -29,44 +29,44 @@ impl Stage for Certifying {
     const NAME: &'static str = "certify";
     const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-    async fn step(&mut self, closer: &Closer) -> Result<Stepped, Waits> {
+    async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
         let state = closer.read(State::clone);
         let next = state.first_day_before(DayStatus::Certified).filter(|row| row.status == DayStatus::Netted);
-        let Some(day) = next.map(|row| row.cut.day) else { return Ok(Stepped::Idle) };
+        let Some(day) = next.map(|row| row.cut.day) else { return Ok(StepOutcome::Idle) };
         let Some(key) = AccountingKey::of(&closer.context.settings) else {
             if !std::mem::replace(&mut self.has_warned, true) {
                 tracing::warn!("without accounting.sign_key days stay netted, and get no certificate");
             }
-            return Ok(Stepped::Idle);
+            return Ok(StepOutcome::Idle);
         };
         let payload = closer.context.on_thread("certificate", move || state.certificate_payload(day)).await?;
-        let payload = payload.ok_or(Waits::For("the day has no report to certify"))?;
+        let payload = payload.ok_or(StageError::For("the day has no report to certify"))?;
         let mut certificate = Certificate::new(payload.as_bytes(), &key);
         if !closer.context.province.is_national() && !closer.is_alone() {
             let mut call = PeerCall {
                 method: "POST".to_owned(),
                 body: certificate.to_json().into(),
-                ..closer.question(PATH.to_owned())
+                ..closer.peer_request(PATH.to_owned())
             };
             call.headers.push(("content-type".to_owned(), "application/json".to_owned()));
-            certificate.signatures.push(closer.ask(ProvinceId::NATIONAL, call).await?);
+            certificate.signatures.push(closer.send(ProvinceId::NATIONAL, call).await?);
             if !certificate.verify().is_ok_and(|signed| signed.keys[1].province.is_national()) {
-                return Err(Waits::NotUnderstood(ProvinceId::NATIONAL));
+                return Err(StageError::NotUnderstood(ProvinceId::NATIONAL));
             }
         }
-        let told = CertifyDay { day, sha256: Sha256::digest(&payload).into(), jws: certificate.to_json() };
-        let stepped = closer.record(Verb::CertifyDay(Box::new(told))).await?;
+        let command = CertifyDay { day, sha256: Sha256::digest(&payload).into(), jws: certificate.to_json() };
+        let outcome = closer.record(Verb::CertifyDay(Box::new(command))).await?;
         tracing::info!(%day, "the day is certified");
-        Ok(stepped)
+        Ok(outcome)
     }
 }
 
-/// At the national platform: countersigns the certificate of `province` when its positions are those of the netting.
+/// Countersigns the certificate of `province` if its positions match the netting. Runs on the national platform.
 ///
 /// # Errors
-/// In this order: [`RequestError::Malformed`] unless `province` alone has signed it, and it is of that province and of a day;
-/// [`RequestError::Unavailable`] without a key; [`Refusal::DayOutOfOrder`] when the province is not netted for that day;
-/// [`Refusal::PositionsDiffer`].
+/// In this order: [`RequestError::Malformed`] unless the certificate is signed by `province` alone and names that
+/// province and a day; [`RequestError::Unavailable`] without a signing key; [`Refusal::DayOutOfOrder`] if the province
+/// is not netted for that day; [`Refusal::PositionsDiffer`].
 pub async fn countersign(
     context: &Context,
     province: ProvinceId,

@@ -1,9 +1,9 @@
-//! The asking province compares its lines of a day with each asked one's, names the ids that differ, and has them repaired
-//! (accounting 3.6). It does so whether or not its own checks hold.
+//! Reconciliation between provinces (accounting 3.6). The requesting province compares a day's clearing entries with
+//! each responding province, finds the ids that differ and repairs them, even if its own checks fail.
 //!
 //! ```text
 //!  1  totals and buckets ─equal─▶ done
-//!  2, 3  lines of the buckets that differ ─▶ ids ─▶ not in flight ─▶ RepairClearing ─▶ compared again
+//!  2, 3  entries of the buckets that differ ─▶ ids ─▶ not in flight ─▶ RepairClearing ─▶ compared again
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,9 +18,9 @@ use mpss_domain::{BusinessDay, PaymentId, ProvinceId, State, Verb};
 use mpss_routing::wire::PaymentFate;
 
 use super::digests::{self, BUCKETS, BucketLines, Buckets, DayDigests, Event, KNOWN_HEADER, LINES_MAX, Role};
-use super::{Closer, Stage, Stepped, Waits};
+use super::{Closer, Stage, StageError, StepOutcome};
 
-/// Questions for lines in one comparison; buckets that do not fit are left to the next, after the repair.
+/// Maximum requests for entries in one comparison. Remaining buckets are left to the comparison after the repair.
 const DRILLS_MAX: usize = 2;
 
 /// The stage that compares and repairs.
@@ -29,12 +29,12 @@ pub(super) struct Comparing {
     peers: BTreeMap<ProvinceId, Peer>,
 }
 
-/// How far the comparison with one province is.
+/// Progress of the comparison with one province.
 #[derive(Default)]
 struct Peer {
-    /// Our tally of each day with which nothing is left to do; the asked side's lines of a cut day never change.
+    /// Our tally of each fully compared day. The responding side's entries never change after the day cut.
     done: BTreeMap<BusinessDay, Tally>,
-    /// Days that it has said are not posted there.
+    /// Days that the peer has reported as not posted.
     open_days: BTreeSet<BusinessDay>,
 }
 
@@ -42,22 +42,22 @@ impl Stage for Comparing {
     const NAME: &'static str = "compare";
     const PAUSE_MAX: Duration = Duration::from_secs(15);
 
-    async fn step(&mut self, closer: &Closer) -> Result<Stepped, Waits> {
+    async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
         let connected = closer.context.peer_urls().into_keys();
         self.peers = connected.map(|code| (code, self.peers.remove(&code).unwrap_or_default())).collect();
         let all = self.peers.iter_mut().map(|(code, peer)| peer.catch_up(closer, *code));
-        futures::future::join_all(all).await.into_iter().try_fold(Stepped::Idle, |idle, done| done.map(|()| idle))
+        futures::future::join_all(all).await.into_iter().try_fold(StepOutcome::Idle, |idle, done| done.map(|()| idle))
     }
 }
 
 impl Peer {
-    /// Compares every day that needs it; one that has to wait holds up no other.
-    async fn catch_up(&mut self, closer: &Closer, peer: ProvinceId) -> Result<(), Waits> {
+    /// Compares every day that needs it. A day that must be retried does not block the others.
+    async fn catch_up(&mut self, closer: &Closer, peer: ProvinceId) -> Result<(), StageError> {
         let (mut waiting, mut result) = (BTreeSet::new(), Ok(()));
         while let Some((day, ours)) = closer.read(|state| self.next(state, peer, &waiting)) {
             match Box::pin(self.compare(closer, (peer, day), ours)).await {
                 Ok(()) => drop(self.done.insert(day, ours)),
-                Err(unreached @ Waits::Peer(_)) => return Err(unreached),
+                Err(unreachable @ StageError::Peer(_)) => return Err(unreachable),
                 Err(why) => {
                     waiting.insert(day);
                     result = Err(why);
@@ -67,23 +67,33 @@ impl Peer {
         result
     }
 
-    /// The oldest day whose position with `peer` may be unposted, and that was not compared as it stands now.
-    fn next(&mut self, state: &State, peer: ProvinceId, but: &BTreeSet<BusinessDay>) -> Option<(BusinessDay, Tally)> {
+    /// Returns the oldest day whose position with `peer` may be unposted and whose current tally has not been compared.
+    fn next(
+        &mut self,
+        state: &State,
+        peer: ProvinceId,
+        skipped: &BTreeSet<BusinessDay>,
+    ) -> Option<(BusinessDay, Tally)> {
         let is_open = |day, status| {
             status < DayStatus::Netted || state.pair_day(peer, day).is_some() || self.open_days.contains(&day)
         };
         let open: BTreeSet<_> =
             state.days().filter(|row| is_open(row.cut.day, row.status)).map(|row| row.cut.day).collect();
         self.done.retain(|day, _| open.contains(day));
-        let mut tallies = open.difference(but).map(|day| (*day, asking_tally(state, (peer, *day))));
+        let mut tallies = open.difference(skipped).map(|day| (*day, asking_tally(state, (peer, *day))));
         tallies.find(|(day, ours)| self.done.get(day) != Some(ours))
     }
 
-    async fn compare(&mut self, closer: &Closer, pair: (ProvinceId, BusinessDay), ours: Tally) -> Result<(), Waits> {
+    async fn compare(
+        &mut self,
+        closer: &Closer,
+        pair: (ProvinceId, BusinessDay),
+        ours: Tally,
+    ) -> Result<(), StageError> {
         let (peer, day) = pair;
-        let mut question = closer.question(format!("/peer/v1/clearing/{day}"));
-        question.headers.push((KNOWN_HEADER.to_owned(), format!("{:032x}", ours.digest)));
-        let theirs: DayDigests = closer.ask(peer, question).await?;
+        let mut peer_request = closer.peer_request(format!("/peer/v1/clearing/{day}"));
+        peer_request.headers.push((KNOWN_HEADER.to_owned(), format!("{:032x}", ours.digest)));
+        let theirs: DayDigests = closer.send(peer, peer_request).await?;
         self.open_days.retain(|open| *open >= day);
         self.open_days.extend(theirs.open_days.iter().filter_map(|open| open.parse::<BusinessDay>().ok()));
         let state = closer.read(State::clone);
@@ -91,12 +101,13 @@ impl Peer {
             return Ok(());
         }
         let Some((unpaired, questions)) = drill(closer, &state, pair, &theirs).await? else { return Ok(()) };
-        let (driven, firm): (Vec<_>, Vec<_>) = unpaired.into_iter().partition(|event| state.is_being_driven(event.id));
-        if !firm.is_empty() {
-            tracing::error!(alarm = "clearing_differs", %peer, %day, ids = firm.len(), questions, "two provinces disagree");
-            repair(closer, pair, ours, &firm).await?;
+        let (in_flight, settled): (Vec<_>, Vec<_>) =
+            unpaired.into_iter().partition(|event| state.is_being_driven(event.id));
+        if !settled.is_empty() {
+            tracing::error!(alarm = "clearing_differs", %peer, %day, ids = settled.len(), questions, "two provinces disagree");
+            repair(closer, pair, ours, &settled).await?;
         }
-        if driven.is_empty() { Ok(()) } else { Err(Waits::For("events of the day are in flight")) }
+        if in_flight.is_empty() { Ok(()) } else { Err(StageError::For("events of the day are in flight")) }
     }
 }
 
@@ -104,17 +115,17 @@ fn asking_tally(state: &State, (peer, day): (ProvinceId, BusinessDay)) -> Tally 
     state.pair_day(peer, day).map_or_else(Tally::default, |sums| sums.asking)
 }
 
-/// The events that one side has alone, and the number of questions in all. `None` when our lines are not those of `state`:
-/// another has come, or the day is posted.
+/// Returns the one-sided events and the total number of requests. Returns `None` if our entries no longer match
+/// `state`, because a new one has arrived or the day is posted.
 async fn drill(
     closer: &Closer,
     state: &State,
     pair: (ProvinceId, BusinessDay),
     theirs: &DayDigests,
-) -> Result<Option<(Vec<Unpaired>, usize)>, Waits> {
+) -> Result<Option<(Vec<Unpaired>, usize)>, StageError> {
     let (peer, day) = pair;
     if theirs.buckets.len() != BUCKETS {
-        return Err(Waits::NotUnderstood(peer));
+        return Err(StageError::NotUnderstood(peer));
     }
     let mut ours = Buckets::new();
     each_of_ours(closer, state, pair, |event| ours.add(event)).await?;
@@ -125,15 +136,15 @@ async fn drill(
     let differing = differing.filter(|(_, (ours, theirs))| **theirs != (*ours).into());
     let pages = pages(differing.map(|(bucket, (_, theirs))| (bucket, theirs.count)));
 
-    // Positive where they have more.
+    // Positive if the peer has more occurrences.
     let mut balance = BTreeMap::<Event, i64>::new();
     for page in &pages {
         let list = page.iter().map(u8::to_string).collect::<Vec<_>>().join(",");
-        let told: BucketLines =
-            closer.ask(peer, closer.question(format!("/peer/v1/clearing/{day}/buckets/{list}"))).await?;
-        for line in &told.lines {
+        let response: BucketLines =
+            closer.send(peer, closer.peer_request(format!("/peer/v1/clearing/{day}/buckets/{list}"))).await?;
+        for line in &response.lines {
             let event = Event::parse(line).filter(|event| event.id.province() == Some(closer.context.province));
-            *balance.entry(event.ok_or(Waits::NotUnderstood(peer))?).or_default() += 1;
+            *balance.entry(event.ok_or(StageError::NotUnderstood(peer))?).or_default() += 1;
         }
     }
     let read: BTreeSet<u8> = pages.iter().flatten().copied().collect();
@@ -149,7 +160,7 @@ async fn drill(
     Ok(Some((unpaired.collect(), 1 + pages.len())))
 }
 
-/// Groups buckets, given with their numbers of lines, into the questions of one comparison.
+/// Groups `(bucket, entry count)` pairs into the requests of one comparison.
 fn pages(buckets: impl Iterator<Item = (u8, u64)>) -> Vec<Vec<u8>> {
     let mut pages: Vec<(Vec<u8>, u64)> = Vec::new();
     for (bucket, lines) in buckets {
@@ -164,42 +175,42 @@ fn pages(buckets: impl Iterator<Item = (u8, u64)>) -> Vec<Vec<u8>> {
     pages.into_iter().take(DRILLS_MAX).map(|(page, _)| page).collect()
 }
 
-/// Our lines, without those that a repair has taken back: they stay in the journal, and must not be taken back twice.
+/// Visits our entries, except those reversed by a repair: they stay in the journal and must not be reversed twice.
 async fn each_of_ours(
     closer: &Closer,
     state: &State,
     (peer, day): (ProvinceId, BusinessDay),
     mut each: impl FnMut(Event) + Send,
-) -> Result<(), Waits> {
-    let mut taken_back = BTreeMap::<Event, u32>::new();
+) -> Result<(), StageError> {
+    let mut reversed = BTreeMap::<Event, u32>::new();
     let party = Counterparty::Province(peer);
     let repairs = state
         .differences_after(None)
         .filter(|row| (&row.counterparty, row.day, row.class) == (&party, day, Class::OursOnly));
     for side in repairs.filter_map(|row| row.ours.as_ref()) {
         if let Some(event) = Event::parse(&format!("{}|{}|{}", side.kind, side.our_id, side.amount.as_fen())) {
-            *taken_back.entry(event).or_default() += 1;
+            *reversed.entry(event).or_default() += 1;
         }
     }
-    let unless_taken_back = |event| match taken_back.get_mut(&event) {
+    let unless_reversed = |event| match reversed.get_mut(&event) {
         Some(times) if *times > 0 => *times -= 1,
         _ => each(event),
     };
-    Ok(digests::each_event(&closer.context, (peer, day), Role::Asking, unless_taken_back).await?)
+    Ok(digests::each_event(&closer.context, (peer, day), Role::Asking, unless_reversed).await?)
 }
 
-/// Names every event in the log, and proposes as many as one command holds.
+/// Logs every unpaired event, and proposes repairs for as many as fit into one command.
 async fn repair(
     closer: &Closer,
     (peer, day): (ProvinceId, BusinessDay),
     compared: Tally,
     unpaired: &[Unpaired],
-) -> Result<(), Waits> {
+) -> Result<(), StageError> {
     let mut events = Vec::new();
     for event in unpaired {
         let whose = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly }.name();
         tracing::error!(%peer, %day, id = %event.id, kind = event.kind.name(), amount = %event.amount, whose, "a line is on one side only");
-        // An event of 0 fen moves no money, and the domain takes none.
+        // An event of 0 fen moves no money, and the domain rejects it.
         if events.len() < REPAIRS_MAX
             && event.amount.is_positive()
             && !has_happened(closer, peer, event, unpaired).await?
@@ -213,9 +224,14 @@ async fn repair(
     Ok(())
 }
 
-/// Asks once more for a purchase that we have alone: only what truly never was is taken back. One that they have with another
-/// amount is replaced by theirs.
-async fn has_happened(closer: &Closer, peer: ProvinceId, event: &Unpaired, all: &[Unpaired]) -> Result<bool, Waits> {
+/// Queries the peer about a purchase that only we have, so that only a payment that never happened is reversed. A
+/// purchase that the peer has with a different amount is replaced by the peer's.
+async fn has_happened(
+    closer: &Closer,
+    peer: ProvinceId,
+    event: &Unpaired,
+    all: &[Unpaired],
+) -> Result<bool, StageError> {
     let is_alone = event.kind == LineKind::Purchase && !all.iter().any(|other| other.is_theirs && other.id == event.id);
     let Some(payment) = event.id.as_id::<PaymentId>().filter(|_| is_alone) else { return Ok(false) };
     let (fate, _) = closer.context.dispatch.fate(peer, payment).await?;

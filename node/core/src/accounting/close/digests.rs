@@ -1,4 +1,5 @@
-//! Line digests between provinces (accounting 3.6): what the asked province tells of the lines that another one asked for.
+//! Digests of clearing entries between provinces (accounting 3.6), served by the responding province to the requesting
+//! one.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +13,19 @@ use crate::accounting::journal::Lines;
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-/// The digest that the asking side has. When it is the asked side's too, the answer has no buckets and reads no journal.
+/// Header with the requester's digest. If the responder's digest is equal, it omits the buckets and skips the journal.
 pub const KNOWN_HEADER: &str = "mpss-known-digest";
-/// Buckets of a day: one for each first byte of a line's digest.
+/// Number of buckets in a day: one for each value of the first byte of an entry's digest.
 pub(super) const BUCKETS: usize = 256;
-/// Most lines in one answer; they fit the largest reply that is read.
+/// Maximum entries in one response, chosen to fit the response size limit.
 pub(super) const LINES_MAX: u64 = 64_000;
 
-/// Count, sum and digest of some lines.
+/// Count, sum and digest of a set of clearing entries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TallyMessage {
-    /// Number of lines.
+    /// Number of entries.
     pub count: u64,
-    /// Plain sum of their amounts.
+    /// Sum of their amounts regardless of kind, in fen.
     pub sum_fen: i64,
     /// Sum of their digests modulo 2¹²⁸, as 32 hexadecimal digits.
     pub digest: String,
@@ -36,27 +37,27 @@ impl From<Tally> for TallyMessage {
     }
 }
 
-/// The answer to `GET /peer/v1/clearing/{day}`.
+/// The response to `GET /peer/v1/clearing/{day}`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DayDigests {
-    /// All lines of the day.
+    /// Tally of all entries of the day.
     pub total: TallyMessage,
-    /// 256, or none: see [`KNOWN_HEADER`].
+    /// Tallies of the 256 buckets. Empty if the digest in [`KNOWN_HEADER`] matched.
     pub buckets: Vec<TallyMessage>,
-    /// True around an upgrade, when the two sides can agree on sums only.
+    /// `true` around an upgrade, when the two sides can only compare sums.
     pub by_sums: bool,
-    /// Earlier days with such lines whose position is not posted.
+    /// Earlier days that have such entries and whose position is not posted.
     pub open_days: Vec<String>,
 }
 
-/// The answer to `GET /peer/v1/clearing/{day}/buckets/{n}`.
+/// The response to `GET /peer/v1/clearing/{day}/buckets/{n}`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct BucketLines {
-    /// Each as the text that its digest is taken of: `kind|id|amount_fen`.
+    /// The entries, each in the form that is hashed: `kind|id|amount_fen`.
     pub lines: Vec<String>,
 }
 
-/// What the digest of a line covers.
+/// The fields of a clearing entry that its digest covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Event {
     pub(super) kind: LineKind,
@@ -65,15 +66,15 @@ pub(super) struct Event {
 }
 
 impl Event {
-    /// Reads one of [`BucketLines::lines`].
+    /// Parses an element of [`BucketLines::lines`].
     pub(super) fn parse(text: &str) -> Option<Self> {
         use LineKind::{Prize, Purchase, Refund, Reversal, Transfer};
         let mut fields = text.splitn(3, '|');
         let kind = LineKind::named(fields.next()?)?;
         let (id, fen) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
-        let is_sound = matches!(kind, Purchase | Reversal | Refund | Transfer | Prize)
+        let is_valid = matches!(kind, Purchase | Reversal | Refund | Transfer | Prize)
             && (0..=Money::REQUEST_MAX.as_fen()).contains(&fen);
-        is_sound.then(|| Self { kind, id, amount: Money::fen(fen) })
+        is_valid.then(|| Self { kind, id, amount: Money::fen(fen) })
     }
 
     pub(super) fn tally(self) -> Tally {
@@ -91,7 +92,7 @@ impl std::fmt::Display for Event {
     }
 }
 
-/// The tallies of a day's lines, in all and by bucket.
+/// The tallies of a day's entries, in total and by bucket.
 pub(super) struct Buckets {
     pub(super) total: Tally,
     pub(super) each: Vec<Tally>,
@@ -109,14 +110,14 @@ impl Buckets {
     }
 }
 
-/// This province's part in an event.
+/// This province's role in an event: responder or requester.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     Asked,
     Asking,
 }
 
-/// Hands over the journal's lines of `day` with `peer` in which this province had `role`.
+/// Calls `each` for the journal's entries of `day` with `peer` in which this province had `role`.
 pub(super) async fn each_event(
     context: &Context,
     (peer, day): (ProvinceId, BusinessDay),
@@ -136,15 +137,15 @@ pub(super) async fn each_event(
     Ok(())
 }
 
-/// True while some line with `peer` may stand under another day there: comparing day by day would book it twice.
+/// Returns `true` while `peer` may have some entry under a different day. Comparing by day would then post it twice.
 pub(super) fn is_by_sums(state: &State, peer: ProvinceId) -> bool {
     state.pair_days().any(|(of, _, sums)| of == peer && sums.by_sums)
 }
 
-/// The digests of the lines of `day` that `asking` asked for; `known` is its own digest of them.
+/// Returns the digests of the entries of `day` that province `asking` requested. `known` is that province's own digest.
 ///
 /// # Errors
-/// [`Refusal::DayOpen`] until the day is cut here; [`RequestError::Unavailable`] while the journal lacks a line.
+/// [`Refusal::DayOpen`] until the day is cut here; [`RequestError::Unavailable`] while the journal lacks an entry.
 pub async fn of_day(
     context: &Context,
     asking: ProvinceId,
@@ -157,12 +158,12 @@ pub async fn of_day(
     let mut digests = DayDigests {
         total: state.pair_day(asking, day).map_or_else(Tally::default, |sums| sums.asked).into(),
         buckets: Vec::new(),
-        // A day from before this province kept lines says nothing about the other's.
+        // A day that predates this province's clearing entries says nothing about the peer's.
         by_sums: is_by_sums(&state, asking) || state.day(day).is_none(),
         open_days: earlier.map(|(_, earlier, _)| earlier.to_string()).collect(),
     };
     if known != Some(&digests.total.digest) {
-        // The state has forgotten the sums of a day that is posted; the journal has its lines.
+        // The sums of a posted day are pruned from the state, but the journal still has its entries.
         let mut buckets = Buckets::new();
         each_event(context, (asking, day), Role::Asked, |event| buckets.add(event)).await?;
         (digests.total, digests.buckets) = (buckets.total.into(), buckets.each.into_iter().map(Into::into).collect());
@@ -170,10 +171,10 @@ pub async fn of_day(
     Ok(digests)
 }
 
-/// Of the same lines, those in `buckets`.
+/// Returns those entries of [`of_day`] that fall into `buckets`.
 ///
 /// # Errors
-/// As [`of_day`]; [`RequestError::Malformed`] when they are more than one answer holds.
+/// Same as [`of_day`]; [`RequestError::Malformed`] if the entries do not fit into one response.
 pub async fn of_buckets(
     context: &Context,
     asking: ProvinceId,
@@ -182,12 +183,12 @@ pub async fn of_buckets(
 ) -> Result<BucketLines, RequestError> {
     after_cut(context, day).await?;
     let mut lines = Vec::new();
-    let take = |event: Event| {
+    let collect_entry = |event: Event| {
         if lines.len() as u64 <= LINES_MAX && buckets.contains(&event.bucket()) {
             lines.push(event.to_string());
         }
     };
-    each_event(context, (asking, day), Role::Asked, take).await?;
+    each_event(context, (asking, day), Role::Asked, collect_entry).await?;
     if lines.len() as u64 > LINES_MAX {
         let what = format!("these buckets have more than {LINES_MAX} lines; ask for fewer");
         return Err(RequestError::Malformed { code: "out_of_range", field: "n", what });
@@ -195,7 +196,7 @@ pub async fn of_buckets(
     Ok(BucketLines { lines })
 }
 
-/// A state in which the asked side's lines of `day` are final.
+/// Returns a state in which the responding side's entries of `day` are final.
 async fn after_cut(context: &Context, day: BusinessDay) -> Result<State, RequestError> {
     let state = context.replica.read_linearizable(State::clone).await?;
     if day < state.open_day() { Ok(state) } else { Err(RequestError::refused(Refusal::DayOpen)) }
@@ -206,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_have_the_digests_of_the_specification() {
+    fn entry_digests_match_the_specification() {
         let mut buckets = Buckets::new();
         for text in ["purchase|P20261123074210120-44-00000|8000", "refund|R20261123080000000-44-00000|1000"] {
             let event = Event::parse(text).expect("a line");
@@ -218,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_no_province_can_have_is_not_read() {
+    fn invalid_entry_is_rejected() {
         let id = "P20261123074210120-44-00000";
         for text in [format!("sale|{id}|1"), format!("purchase|{id}|-1"), format!("purchase|{id}|{}", i64::MAX)] {
             assert_eq!(Event::parse(&text), None, "{text}");

@@ -1,12 +1,13 @@
-//! The day-end close (轧账, accounting 6) at the leader: five stages that run beside each other, and beside trade.
+//! The day-end close (轧账, accounting 6): five stages that run on the leader, concurrently with each other and with
+//! payments.
 //!
 //! ```text
 //!  cut ─▶ check ───────────────▶ checked ─▶ post ◀─ net, at the national platform
 //!   └───▶ compare with each peer, repair      └──▶ netted ─▶ certify, countersigned ─▶ certified
 //! ```
 //!
-//! A stage finds its work in the state and ends it with a command that is harmless when repeated, so a leader may die anywhere.
-//! No stage waits for another's peer: a province that is down holds back only what concerns it.
+//! Each stage derives its work from the state and completes it with an idempotent command, so the leader may crash at
+//! any point. No stage waits for another stage's peer: an unavailable province delays only the work that involves it.
 
 pub mod certify;
 mod check;
@@ -28,17 +29,17 @@ use crate::actors::leadership::{LeadershipTerm, NotRecorded};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-/// Names the province that asks; under mutual TLS it must be that of the certificate.
+/// Header that names the requesting province. Under mutual TLS it must match the client certificate.
 pub const ASKING_HEADER: &str = "mpss-asking";
 
-/// Between two looks at the days: all that an idle closer does.
-const LOOK: Duration = Duration::from_millis(250);
-/// First pause of a stage that has to wait.
+/// Interval at which the days' statuses are polled. An idle closer does nothing else.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Initial backoff of a stage that must retry.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
-/// Tries in a row after which the log says what a stage waits for.
-const TRIES_QUIET: u32 = 10;
+/// Number of consecutive failed attempts after which a warning is logged.
+const QUIET_ATTEMPTS: u32 = 10;
 
-/// Closes days for as long as this replica leads.
+/// Closes days for as long as this replica is the leader.
 pub(crate) async fn close_days(context: Context, term: LeadershipTerm) {
     let closer = Closer { context, term, bell: watch::Sender::new(()) };
     futures::join!(
@@ -53,27 +54,27 @@ pub(crate) async fn close_days(context: Context, term: LeadershipTerm) {
 
 /// One stage of the close.
 trait Stage: Send {
-    /// Its name in the log.
+    /// The stage's name in log messages.
     const NAME: &'static str;
-    /// Its longest pause between two tries.
+    /// Maximum backoff between two attempts.
     const PAUSE_MAX: Duration;
 
-    /// Does the next piece of work.
-    fn step(&mut self, closer: &Closer) -> impl Future<Output = Result<Stepped, Waits>> + Send;
+    /// Performs the next unit of work.
+    fn step(&mut self, closer: &Closer) -> impl Future<Output = Result<StepOutcome, StageError>> + Send;
 }
 
-/// What a step has come to.
+/// The result of a successful step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stepped {
+enum StepOutcome {
     /// The state has changed; this stage or another may have more to do.
     On,
-    /// Nothing is to do until a day is cut, or another stage has moved one on.
+    /// There is no work until a day is cut or another stage advances one.
     Idle,
 }
 
-/// Why a stage has to try again.
+/// The reason why a stage must retry.
 #[derive(Debug, thiserror::Error)]
-enum Waits {
+enum StageError {
     #[error("{0}")]
     For(&'static str),
     #[error(transparent)]
@@ -90,17 +91,17 @@ enum Waits {
     Journal(#[from] RequestError),
 }
 
-/// What the stages share.
+/// State shared by the stages.
 struct Closer {
     context: Context,
     term: LeadershipTerm,
-    /// Rung when a day has moved on.
+    /// Notified when a day's status changes.
     bell: watch::Sender<()>,
 }
 
 impl Closer {
-    /// A day also moves on by no stage's doing: by its cut, and by a command that an earlier leader proposed or whose reply was
-    /// lost.
+    /// Wakes the stages on changes that none of them reported: a day cut, or a command that an earlier leader proposed
+    /// or whose reply was lost.
     async fn watch_the_days(&self) {
         let progress = |state: &State| {
             let unfinished = state.days().filter(|row| row.status < DayStatus::Certified);
@@ -113,34 +114,34 @@ impl Closer {
                 known = now;
                 self.bell.send_replace(());
             }
-            self.context.seams.clock.sleep(LOOK).await;
+            self.context.seams.clock.sleep(POLL_INTERVAL).await;
         }
     }
 
     async fn drive<S: Stage>(&self, mut stage: S) {
-        let (mut bell, mut tries) = (self.bell.subscribe(), 0);
+        let (mut bell, mut attempts) = (self.bell.subscribe(), 0);
         let backoff = Backoff { min: PAUSE_MIN, max: S::PAUSE_MAX };
         loop {
             bell.mark_unchanged();
             match Box::pin(stage.step(self)).await {
-                Ok(Stepped::On) => {
+                Ok(StepOutcome::On) => {
                     self.bell.send_replace(());
-                    tries = 0;
+                    attempts = 0;
                 }
-                Ok(Stepped::Idle) => {
-                    // The sender is ours.
+                Ok(StepOutcome::Idle) => {
+                    // Cannot fail: `self` owns the sender.
                     let _ = bell.changed().await;
-                    tries = 0;
+                    attempts = 0;
                 }
                 Err(why) => {
-                    tries += 1;
-                    if tries == TRIES_QUIET {
+                    attempts += 1;
+                    if attempts == QUIET_ATTEMPTS {
                         tracing::warn!(stage = S::NAME, %why, "the day-end close waits");
                     }
-                    let pause = self.context.seams.clock.sleep(backoff.pause(tries, &*self.context.seams.random));
+                    let pause = self.context.seams.clock.sleep(backoff.pause(attempts, &*self.context.seams.random));
                     tokio::select! {
                         biased;
-                        _ = bell.changed() => tries = 0,
+                        _ = bell.changed() => attempts = 0,
                         () = pause => {}
                     }
                 }
@@ -148,35 +149,35 @@ impl Closer {
         }
     }
 
-    fn read<R>(&self, look: impl FnOnce(&State) -> R) -> R {
-        self.context.replica.read(look)
+    fn read<R>(&self, query: impl FnOnce(&State) -> R) -> R {
+        self.context.replica.read(query)
     }
 
-    /// Proposes, and waits until this replica's state shows it.
-    async fn record(&self, verb: Verb) -> Result<Stepped, Waits> {
-        let reply = self.term.record(verb).await?;
+    /// Proposes a command and waits until this replica has applied it.
+    async fn record(&self, command: Verb) -> Result<StepOutcome, StageError> {
+        let reply = self.term.record(command).await?;
         if let Outcome::Refused(refusal) = reply.outcome {
-            return Err(Waits::Refused(refusal));
+            return Err(StageError::Refused(refusal));
         }
-        Ok(self.term.after(&reply, |_| Stepped::On).await?)
+        Ok(self.term.after(&reply, |_| StepOutcome::On).await?)
     }
 
-    /// A question to the peer door of another province.
-    fn question(&self, path: String) -> PeerCall {
+    /// Builds a `GET` request to another province's peer API.
+    fn peer_request(&self, path: String) -> PeerCall {
         let headers = vec![(ASKING_HEADER.to_owned(), self.context.province.to_string())];
         PeerCall { method: "GET".to_owned(), path, headers, body: Bytes::new() }
     }
 
-    async fn ask<T: DeserializeOwned>(&self, province: ProvinceId, call: PeerCall) -> Result<T, Waits> {
-        let deadline = Duration::from_millis(self.context.settings.door.request_deadline_ms);
-        let reply = self.context.dispatch.call_once(province, call, deadline).await?;
+    async fn send<T: DeserializeOwned>(&self, province: ProvinceId, call: PeerCall) -> Result<T, StageError> {
+        let timeout = Duration::from_millis(self.context.settings.door.request_deadline_ms);
+        let reply = self.context.dispatch.call_once(province, call, timeout).await?;
         if reply.status != 200 {
-            return Err(Waits::Answered(province, reply.status));
+            return Err(StageError::Answered(province, reply.status));
         }
-        serde_json::from_slice(&reply.body).map_err(|_| Waits::NotUnderstood(province))
+        serde_json::from_slice(&reply.body).map_err(|_| StageError::NotUnderstood(province))
     }
 
-    /// True for a province that knows of no national platform, such as a sandbox.
+    /// Returns `true` if this province has no national platform, as in a sandbox.
     fn is_alone(&self) -> bool {
         let context = &self.context;
         !(context.province.is_national()

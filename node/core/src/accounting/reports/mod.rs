@@ -1,5 +1,5 @@
-//! Reports as CSV (accounting 7.1). Each is a line of [`REPORTS`]; those that need the journal walk it in slices of long
-//! work while they are downloaded, so that matching has its turn in between and a reader who leaves ends the work.
+//! CSV reports (accounting 7.1), listed in [`REPORTS`]. Reports that need the journal scan it in slices during the
+//! download, so that matching can run in between and a client disconnect stops the work.
 
 use std::collections::BTreeMap;
 
@@ -15,46 +15,46 @@ use crate::request_error::RequestError;
 mod of_records;
 mod of_rows;
 
-/// Most days in one report: a quarter.
+/// Maximum number of days in one report: a quarter.
 pub const DAYS_MAX: u32 = 92;
 
-/// Records of one slice of work.
+/// Number of records in one slice.
 const SLICE: usize = 16_384;
 
-/// What a report is asked for.
+/// The parameters of a report.
 #[derive(Debug, Clone)]
 pub struct Scope {
-    /// Its first day.
+    /// First day, inclusive.
     pub from: BusinessDay,
-    /// Its last day.
+    /// Last day, inclusive.
     pub to: BusinessDay,
-    /// For `journal`: the name of an account, or its part before the colon for all of a kind.
+    /// For the `journal` report: an account name, or its prefix before the colon to select all accounts of a kind.
     pub account: String,
 }
 
-/// A report.
+/// A report definition.
 #[derive(Debug)]
 pub struct Report {
-    /// Its name in the path.
+    /// Name in the URL path.
     pub name: &'static str,
-    /// Its title in Chinese.
+    /// Chinese title.
     pub zh: &'static str,
-    /// Its title in English.
+    /// English title.
     pub en: &'static str,
     columns: &'static str,
     source: Source,
 }
 
-/// The fields that records are grouped by, and what one record adds to the three sums behind them.
+/// A record's grouping key, and its contribution to the three sums of that group.
 type Share = (Vec<Field>, [i64; 3]);
 
 #[derive(Debug, Clone, Copy)]
 enum Source {
-    /// Rows of the state.
+    /// Computed from rows of the state.
     Rows(fn(&State, &Scope, &mut Sheet)),
-    /// Records of the journal, one by one.
+    /// Lists individual journal records.
     Listed(fn(&JournalRecord, &Scope, &mut Sheet)),
-    /// Records of the journal, summed.
+    /// Aggregates journal records.
     Summed(fn(&JournalRecord, &State) -> Option<Share>),
 }
 
@@ -68,7 +68,7 @@ const fn report(
     Report { name, zh, en, columns, source }
 }
 
-/// Every report.
+/// All available reports.
 #[rustfmt::skip]
 pub static REPORTS: &[Report] = &[
     report("trial-balance", "试算平衡表", "Trial balance", Source::Rows(of_rows::trial_balance), "day account debit_fen credit_fen balance_fen"),
@@ -83,18 +83,18 @@ pub static REPORTS: &[Report] = &[
 ];
 
 impl Report {
-    /// The report of this name; `_` stands for `-`.
+    /// Returns the report called `name`. Accepts `_` in place of `-`.
     #[must_use]
     pub fn named(name: &str) -> Option<&'static Self> {
         let name = name.replace('_', "-");
         REPORTS.iter().find(|report| report.name == name)
     }
 
-    /// The report as of `state`.
+    /// Generates the report as of `state`.
     ///
     /// # Errors
-    /// [`RequestError::Malformed`] for days that are none or too many; [`RequestError::Unavailable`] while this node's
-    /// journal is not whole.
+    /// [`RequestError::Malformed`] if the range of days is empty or too long; [`RequestError::Unavailable`] while this
+    /// node's journal is incomplete.
     pub async fn csv(&self, context: &Context, state: State, scope: Scope) -> Result<Download, RequestError> {
         if scope.to < scope.from || scope.to.0 - scope.from.0 >= DAYS_MAX {
             let what = format!("a report covers 1 to {DAYS_MAX} days");
@@ -105,17 +105,17 @@ impl Report {
             Source::Rows(_) => None,
             _ => journal::read(context, move |history| first_record(history, index, days.clone())).await?,
         };
-        let walk =
-            Walk { source: self.source, state, scope, next, sheet: Sheet::new(self.columns), sums: BTreeMap::new() };
+        let scan =
+            Scan { source: self.source, state, scope, next, sheet: Sheet::new(self.columns), sums: BTreeMap::new() };
         let context = context.clone();
-        let parts = futures::stream::try_unfold(Some(walk), move |walk| {
+        let parts = futures::stream::try_unfold(Some(scan), move |scan| {
             let (spawner, history) = (context.seams.spawner.clone(), context.replica.history().clone());
             async move {
-                let Some(mut walk) = walk else { return Ok(None) };
-                let slice = spawner.long_work("report", move || walk.slice(&history).map(|goes_on| (walk, goes_on)));
+                let Some(mut scan) = scan else { return Ok(None) };
+                let slice = spawner.long_work("report", move || scan.slice(&history).map(|has_more| (scan, has_more)));
                 let stops = || RequestError::Unavailable("the node stops".to_owned());
-                let (mut walk, goes_on) = slice.await.ok_or_else(stops)??;
-                Ok(Some((walk.sheet.take(), goes_on.then_some(walk))))
+                let (mut scan, has_more) = slice.await.ok_or_else(stops)??;
+                Ok(Some((scan.sheet.take(), has_more.then_some(scan))))
             }
         });
         Ok(parts.boxed())
@@ -126,7 +126,7 @@ fn unreadable(error: HistoryError) -> JournalError {
     JournalError::Unreadable(error.to_string())
 }
 
-/// The first record of `days`, once the journal has everything up to log entry `index`: a gap could hide any day.
+/// Returns the first record of `days`. Fails unless the journal is complete up to `index`: a gap could hide any day.
 fn first_record(
     history: &History,
     index: u64,
@@ -138,8 +138,8 @@ fn first_record(
     days.map(BusinessDay).find_map(|day| history.first_of_day(day).transpose()).transpose().map_err(unreadable)
 }
 
-/// A report under way.
-struct Walk {
+/// A report being generated.
+struct Scan {
     source: Source,
     state: State,
     scope: Scope,
@@ -149,8 +149,8 @@ struct Walk {
     sums: BTreeMap<Vec<Field>, [i128; 3]>,
 }
 
-impl Walk {
-    /// False after the last slice. Blocks.
+impl Scan {
+    /// Processes one slice. Returns `false` after the last. Blocks.
     fn slice(&mut self, history: &History) -> Result<bool, JournalError> {
         if let Some(from) = self.next {
             let page = history.page(from, SLICE).map_err(unreadable)?;
@@ -160,7 +160,7 @@ impl Walk {
                     self.next = None;
                     break;
                 }
-                self.take(record);
+                self.add_record(record);
             }
             return if self.next == Some(from) { Err(JournalError::NotYet(from.index())) } else { Ok(true) };
         }
@@ -174,7 +174,7 @@ impl Walk {
         Ok(false)
     }
 
-    fn take(&mut self, record: &JournalRecord) {
+    fn add_record(&mut self, record: &JournalRecord) {
         match self.source {
             Source::Rows(_) => {}
             Source::Listed(write) => write(record, &self.scope, &mut self.sheet),

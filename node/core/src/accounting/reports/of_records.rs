@@ -1,4 +1,4 @@
-//! Reports that are made of the journal's records.
+//! Reports computed from journal records.
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cdrs::CdrKind;
@@ -9,7 +9,7 @@ use mpss_domain::{JournalRecord, LedgerAccount, Money, State};
 use super::{Scope, Share};
 use crate::accounting::sheet::{Field, Sheet, fen, maybe, named, own, time};
 
-/// Time in which a refund is to be back with the subscriber, in ms: after it a rail's call is left to reconciliation.
+/// Time limit for a refund to reach the subscriber, in ms. After it, a rail's call is left to reconciliation.
 const REFUND_MS: u64 = 24 * 3_600_000;
 
 pub(super) fn postings(record: &JournalRecord, scope: &Scope, sheet: &mut Sheet) {
@@ -17,13 +17,13 @@ pub(super) fn postings(record: &JournalRecord, scope: &Scope, sheet: &mut Sheet)
     for (account, amount) in postings {
         let name = account.to_string();
         if name.strip_prefix(&scope.account).is_some_and(|rest| rest.is_empty() || rest.starts_with(':')) {
-            let (word, reference) = in_words(reason);
+            let (label, reference) = describe(reason);
             sheet.row(&[
                 time(record.at),
                 own(record.at.business_day()),
                 own(record.position.index()),
                 own(name),
-                own(word),
+                own(label),
                 reference,
                 fen((*amount).max(Money::ZERO)),
                 fen((-*amount).max(Money::ZERO)),
@@ -32,7 +32,7 @@ pub(super) fn postings(record: &JournalRecord, scope: &Scope, sheet: &mut Sheet)
     }
 }
 
-fn in_words(reason: &PostingReason) -> (&'static str, Field) {
+fn describe(reason: &PostingReason) -> (&'static str, Field) {
     match reason {
         PostingReason::Purchase(id) => ("purchase", own(id)),
         PostingReason::Clearing(id) => ("clearing", own(id)),
@@ -67,7 +67,7 @@ pub(super) fn fees(record: &JournalRecord, state: &State) -> Option<Share> {
     Some((vec![own(sp), named(name), own(product), named(title)], sums))
 }
 
-/// By charging records, so that the provinces' reports add up to the nation's: each purchase stands at its buyer's home.
+/// Uses CDRs, so that provincial reports sum to the national total: each purchase counts at the buyer's home province.
 pub(super) fn turnover(record: &JournalRecord, state: &State) -> Option<Share> {
     let JournalBody::Charged(cdr) = &record.body else { return None };
     let sums = match cdr.kind {
@@ -99,10 +99,10 @@ pub(super) fn refund_time(record: &JournalRecord, _: &Scope, sheet: &mut Sheet) 
     }
 }
 
-/// Negative when a prize was returned.
+/// Lists withheld tax. The amount is negative for a returned prize.
 pub(super) fn tax_withheld(record: &JournalRecord, _: &Scope, sheet: &mut Sheet) {
     let JournalBody::Posted { reason, postings, .. } = &record.body else { return };
     for (_, amount) in postings.iter().filter(|(account, _)| *account == LedgerAccount::TaxPayable) {
-        sheet.row(&[time(record.at), own(record.at.business_day()), in_words(reason).1, fen(-*amount)]);
+        sheet.row(&[time(record.at), own(record.at.business_day()), describe(reason).1, fen(-*amount)]);
     }
 }

@@ -1,4 +1,4 @@
-//! Reports that are made of the state's rows, and reach back as far as those are kept (accounting 8.3).
+//! Reports computed from rows of the state. They reach back as far as those rows are retained (accounting 8.3).
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::SettlementStatus;
@@ -8,7 +8,7 @@ use super::Scope;
 use crate::accounting::differences::{self, BANDS};
 use crate::accounting::sheet::{Sheet, fen, maybe, own};
 
-/// Turnover since the beginning at each cut; the balance is positive in debit.
+/// Lists cumulative debits and credits at each day cut. A debit balance is positive.
 pub(super) fn trial_balance(state: &State, scope: &Scope, sheet: &mut Sheet) {
     for day in (scope.from.0..=scope.to.0).map(BusinessDay) {
         for line in state.books_at(day).unwrap_or_default() {
@@ -17,7 +17,7 @@ pub(super) fn trial_balance(state: &State, scope: &Scope, sheet: &mut Sheet) {
     }
 }
 
-/// The fees that the files of those who collect for us charge.
+/// Lists the fees charged in the files of counterparties that collect money for us.
 pub(super) fn channel_costs(state: &State, scope: &Scope, sheet: &mut Sheet) {
     let mut runs: Vec<_> = state.runs().filter(|run| (scope.from..=scope.to).contains(&run.day)).collect();
     runs.retain(|run| run.counterparty.is_settled() && !matches!(run.counterparty, Counterparty::Sp(_)));
@@ -37,7 +37,7 @@ pub(super) fn channel_costs(state: &State, scope: &Scope, sheet: &mut Sheet) {
     }
 }
 
-/// Settlements that move money and end on one of the days.
+/// Lists the settlements that move money and whose period ends within the range.
 pub(super) fn settlement_time(state: &State, scope: &Scope, sheet: &mut Sheet) {
     for row in state.settlements().filter(|row| (scope.from..=scope.to).contains(&row.upto_day)) {
         if row.status == SettlementStatus::Rejected || row.payout + row.expected == Money::ZERO {
@@ -62,7 +62,7 @@ pub(super) fn settlement_time(state: &State, scope: &Scope, sheet: &mut Sheet) {
     }
 }
 
-/// As of now, whatever the days.
+/// Lists the current ageing, ignoring the range of days.
 pub(super) fn ageing(state: &State, _: &Scope, sheet: &mut Sheet) {
     for ((with, band), aged) in differences::ageing(state) {
         sheet.row(&[own(with), own(BANDS[band]), own(aged.items), fen(aged.debit), fen(aged.credit)]);

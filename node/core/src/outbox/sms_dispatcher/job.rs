@@ -1,4 +1,5 @@
-//! One text at a time for each number: its parts, in order, each marked as asked before it leaves.
+//! Per-recipient SMS jobs. A job sends the parts of one SMS in order, and logs each part as sent before it is
+//! submitted.
 
 use std::ops::Bound;
 use std::time::Duration;
@@ -14,39 +15,39 @@ use super::{Desk, DeskMessage, JOBS_MAX};
 use crate::actors::keyed_queues::ROWS_PER_READ_MAX;
 use crate::actors::tasks::{Report, Task};
 
-/// Numbers looked at in one turn for something to send.
-const LOOKED_AT_MAX: usize = 4_096;
+/// Maximum number of recipients examined in one pass.
+const SCAN_MAX: usize = 4_096;
 
 /// Phase of a job.
 #[derive(Debug)]
 pub(super) enum Phase {
-    /// It is to be marked as asked once there is a line and the centre is not too busy.
+    /// Waiting until the SMSC is connected and not busy.
     Held,
-    /// The mark is being recorded.
+    /// The part is being logged as sent.
     Asking,
-    /// It is with the centre, and its answer is waited for.
+    /// Submitted to the SMSC and awaiting its response.
     Submitting {
         #[expect(dead_code, reason = "the task ends with its job")]
         task: Task,
-        /// It was handed over before, and what came of that is not known.
+        /// `true` for a resubmission after an attempt with an unknown outcome.
         again: bool,
     },
-    /// There was no answer.
+    /// The SMSC did not respond.
     Doubtful(Doubt),
-    /// It is being taken back.
+    /// The message is being cancelled.
     Cancelling(#[expect(dead_code, reason = "the task ends with its job")] Task, Doubt),
-    /// The centre's response is being recorded.
+    /// The SMSC's response is being recorded.
     Settling,
 }
 
-/// What is known of a message whose answer was lost.
+/// State of a submission whose response was lost.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Doubt {
     /// Start of the wait for its delivery receipt.
     pub(super) since: Duration,
-    /// The centre has said that it has no such message.
+    /// The SMSC has reported that it has no such message.
     pub(super) is_nowhere: bool,
-    /// The centre can neither be asked to take messages back nor to take them again.
+    /// The SMSC does not support cancellation.
     pub(super) unsupported: bool,
 }
 
@@ -56,14 +57,14 @@ impl Doubt {
     }
 }
 
-/// A text in hand.
+/// An SMS being sent.
 #[derive(Debug)]
 pub(super) struct Job {
     pub(super) text: EffectId,
     pub(super) part: u8,
     pub(super) pieces: Pieces,
     pub(super) phase: Phase,
-    /// An answer about one of its messages was lost at least once.
+    /// `true` if the response for any of its parts was lost at least once.
     pub(super) was_in_doubt: bool,
 }
 
@@ -74,12 +75,12 @@ impl Job {
     }
 }
 
-/// A text as the centre takes it.
+/// An SMS in the form that the SMSC accepts.
 #[derive(Debug)]
 pub(super) enum Pieces {
-    /// Message by message.
+    /// Split into short messages.
     Cut(Cut),
-    /// Whole.
+    /// Unsplit.
     Whole(WholeText),
 }
 
@@ -93,7 +94,7 @@ impl Pieces {
         })
     }
 
-    /// Number of messages that the centre takes for the text.
+    /// Returns the number of submissions that the SMS needs.
     fn count(&self) -> u8 {
         match self {
             Self::Cut(cut) => u8::try_from(cut.messages.len()).expect("bounded"),
@@ -103,35 +104,35 @@ impl Pieces {
 }
 
 /// Status of a job in the replicated state.
-enum Seen {
-    /// Nothing of it is to be sent any more.
-    Over,
-    /// This part is to be asked.
+enum JobStatus {
+    /// No part remains to be sent.
+    Finished,
+    /// This part is the next to send.
     Next(u8),
-    /// This part is asked.
+    /// This part is logged as sent.
     Asked(u8),
 }
 
-fn see(state: &State, id: EffectId) -> Seen {
+fn job_status(state: &State, id: EffectId) -> JobStatus {
     if state.effect(id).is_none() {
-        return Seen::Over;
+        return JobStatus::Finished;
     }
-    let Some(text) = state.text(id) else { return Seen::Next(0) };
+    let Some(text) = state.text(id) else { return JobStatus::Next(0) };
     if text.fate != SmsStatus::Sending {
-        return Seen::Over;
+        return JobStatus::Finished;
     }
     let at = |is: fn(&PartStatus) -> bool| {
-        let place = text.parts.iter().position(|part| is(&part.status));
-        place.map(|place| u8::try_from(place).expect("bounded"))
+        let index = text.parts.iter().position(|part| is(&part.status));
+        index.map(|index| u8::try_from(index).expect("bounded"))
     };
     at(|part| matches!(part, PartStatus::Asked(_)))
-        .map(Seen::Asked)
-        .or_else(|| at(|part| *part == PartStatus::Waiting).map(Seen::Next))
-        .unwrap_or(Seen::Over)
+        .map(JobStatus::Asked)
+        .or_else(|| at(|part| *part == PartStatus::Waiting).map(JobStatus::Next))
+        .unwrap_or(JobStatus::Finished)
 }
 
 impl Desk {
-    /// Sender number of a part.
+    /// Returns the sender number of a part.
     pub(super) fn source_of(&self, text: EffectId, part: u8) -> String {
         let smpp = &self.context.settings.smpp;
         let digits = usize::from(smpp.source_extension_digits);
@@ -142,45 +143,46 @@ impl Desk {
         format!("{}{extension:0digits$}", smpp.source)
     }
 
-    /// Begins with numbers that have something to send, as far as the window goes.
+    /// Starts jobs for recipients with pending messages, as far as the SMPP window allows.
     pub(super) fn begin(&mut self) {
         while self.context.replica.read(|state| {
-            let rows = state.effects_from(self.lines.cursor()).take(ROWS_PER_READ_MAX);
+            let rows = state.effects_from(self.queues.cursor()).take(ROWS_PER_READ_MAX);
             let rows = rows.map(|row| match row.effect {
                 Effect::Sms { to, .. } => (row.id, Some(to)),
                 _ => (row.id, None),
             });
             let ready = &mut self.ready;
-            self.lines.read(rows.inspect(|(_, to)| ready.extend(*to)))
+            self.queues.read(rows.inspect(|(_, to)| ready.extend(*to)))
         }) {}
         let window = self.context.settings.smpp.window;
         let active =
             self.jobs.values().filter(|job| !matches!(job.phase, Phase::Doubtful(_) | Phase::Cancelling(..))).count();
-        let mut room = window.saturating_mul(2).saturating_sub(active).min(JOBS_MAX.saturating_sub(self.jobs.len()));
-        for _ in 0..LOOKED_AT_MAX {
-            if room == 0 {
+        let mut capacity =
+            window.saturating_mul(2).saturating_sub(active).min(JOBS_MAX.saturating_sub(self.jobs.len()));
+        for _ in 0..SCAN_MAX {
+            if capacity == 0 {
                 break;
             }
-            // Each in turn: the next number after the last one, so that none waits for ever behind lower ones.
+            // Round robin, so that low numbers cannot starve the others.
             let after = self.ready.range((Bound::Excluded(self.turn), Bound::Unbounded)).next();
             let Some(to) = after.or_else(|| self.ready.first()).copied() else { break };
             self.ready.remove(&to);
             self.turn = to;
-            // A number in hand comes again when that text is done.
-            if !self.jobs.contains_key(&to) && self.take_up(to) {
-                room -= 1;
-                self.ask(to);
+            // A recipient with an active job becomes ready again when that job finishes.
+            if !self.jobs.contains_key(&to) && self.create_job(to) {
+                capacity -= 1;
+                self.mark_next_part(to);
             }
         }
     }
 
-    /// Takes a number's oldest text in hand; false when there is none.
-    fn take_up(&mut self, to: Msisdn) -> bool {
+    /// Creates a job for a recipient's oldest SMS. Returns `false` if there is none.
+    fn create_job(&mut self, to: Msisdn) -> bool {
         loop {
-            if let Some(from) = self.lines.behind(to) {
-                let lines = &mut self.lines;
+            if let Some(from) = self.queues.behind(to) {
+                let queues = &mut self.queues;
                 self.context.replica.read(|state| {
-                    lines.catch_up(
+                    queues.catch_up(
                         to,
                         state.effects_from(from).map(|row| match row.effect {
                             Effect::Sms { to, .. } => (row.id, Some(to)),
@@ -189,9 +191,9 @@ impl Desk {
                     );
                 });
             }
-            let Some(id) = self.lines.hand_out(to, 1).pop() else {
-                if self.lines.behind(to).is_none() {
-                    self.lines.forget(to);
+            let Some(id) = self.queues.hand_out(to, 1).pop() else {
+                if self.queues.behind(to).is_none() {
+                    self.queues.forget(to);
                     return false;
                 }
                 continue;
@@ -199,7 +201,7 @@ impl Desk {
             let found = self.context.replica.read(|state| state.effect(id).cloned());
             let pieces = found.and_then(|row| Pieces::of(&row, self.manner, self.alphabet, self.context.province));
             let Some(pieces) = pieces else {
-                self.lines.done(to, [id]);
+                self.queues.done(to, [id]);
                 continue;
             };
             self.jobs.insert(to, Job { text: id, part: 0, pieces, phase: Phase::Held, was_in_doubt: false });
@@ -207,30 +209,30 @@ impl Desk {
         }
     }
 
-    /// Jobs that were held go on.
+    /// Resumes held jobs, and submits the parts that have been logged as sent.
     pub(super) fn resume(&mut self, myself: &ActorRef<DeskMessage>) {
         let held = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Held)).map(|(to, _)| *to);
         for to in held.collect::<Vec<_>>() {
-            self.ask(to);
+            self.mark_next_part(to);
         }
         let asked = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Asking)).map(|(to, _)| *to);
         for to in asked.collect::<Vec<_>>() {
-            self.submit_if_asked(to, myself);
+            self.submit_if_marked(to, myself);
         }
     }
 
-    /// Has the next part of a job marked as asked, or finds that one is in doubt already.
-    fn ask(&mut self, to: Msisdn) {
+    /// Queues the log record that marks a job's next part as sent, unless that part is already in doubt.
+    fn mark_next_part(&mut self, to: Msisdn) {
         let now = self.now();
         let Some(job) = self.jobs.get_mut(&to) else { return };
-        match self.context.replica.read(|state| see(state, job.text)) {
-            Seen::Over => self.finish(to),
-            // A leader of before has asked; whether it was sent is not known.
-            Seen::Asked(part) => {
+        match self.context.replica.read(|state| job_status(state, job.text)) {
+            JobStatus::Finished => self.finish(to),
+            // A previous leader logged it as sent. Whether it was submitted is unknown.
+            JobStatus::Asked(part) => {
                 job.part = part;
                 job.doubt(Doubt::new(now));
             }
-            Seen::Next(part) => {
+            JobStatus::Next(part) => {
                 job.part = part;
                 job.phase = Phase::Asking;
                 let parts = job.pieces.count();
@@ -239,35 +241,35 @@ impl Desk {
         }
     }
 
-    /// Looks at a job after something was recorded.
+    /// Synchronizes a job with the state after a log write.
     pub(super) fn look(&mut self, to: Msisdn) {
         let Some(job) = self.jobs.get_mut(&to) else { return };
-        // What is still to be recorded comes first.
+        // Wait until the job's queued updates are recorded.
         if self.news.iter().any(|news| news.text == job.text) {
             return;
         }
-        let seen = self.context.replica.read(|state| see(state, job.text));
-        match (&job.phase, seen) {
+        let status = self.context.replica.read(|state| job_status(state, job.text));
+        match (&job.phase, status) {
             (Phase::Held, _) => {}
-            (_, Seen::Over) => self.finish(to),
-            // Until its receipt has come, before its answer or instead of it.
+            (_, JobStatus::Finished) => self.finish(to),
+            // Unchanged until a receipt arrives, which may precede or replace the response.
             (
                 Phase::Asking | Phase::Submitting { .. } | Phase::Doubtful(_) | Phase::Cancelling(..),
-                Seen::Asked(part),
+                JobStatus::Asked(part),
             ) if part == job.part => {}
             _ => job.phase = Phase::Held,
         }
     }
 
-    /// A part that is marked goes to the centre.
-    fn submit_if_asked(&mut self, to: Msisdn, myself: &ActorRef<DeskMessage>) {
+    /// Submits a part once its log record is written.
+    fn submit_if_marked(&mut self, to: Msisdn, myself: &ActorRef<DeskMessage>) {
         let Some(job) = self.jobs.get(&to) else { return };
-        if !self.is_in_record(job.text) {
+        if !self.is_being_recorded(job.text) {
             self.submit(to, false, myself);
         }
     }
 
-    /// Hands a part that is marked over, `again` when its answer was lost before.
+    /// Submits a part that is logged as sent. `again` is `true` if an earlier response was lost.
     pub(super) fn submit(&mut self, to: Msisdn, again: bool, myself: &ActorRef<DeskMessage>) {
         let Some(job) = self.jobs.get(&to) else { return };
         let (text, part) = (job.text, job.part);
@@ -299,28 +301,28 @@ impl Desk {
         }
     }
 
-    /// Is something of this text being recorded, so that it is not known how it stands?
-    fn is_in_record(&self, text: EffectId) -> bool {
+    /// Returns `true` if an update of this SMS is being written to the log, so that its status is not yet known.
+    fn is_being_recorded(&self, text: EffectId) -> bool {
         self.recording.is_some() && self.in_record.0.iter().any(|news| news.text == text)
     }
 
-    /// The centre has said something of a message, or nothing.
+    /// Handles the result of a submission.
     pub(super) fn submitted(&mut self, to: Msisdn, (text, part): (EffectId, u8), result: Result<Submitted, Lost>) {
         let now = self.now();
-        let named = match &result {
+        let label = match &result {
             Ok(Submitted::Taken(_)) => "accepted",
             Ok(Submitted::Busy) => "busy",
             Ok(Submitted::Refused(_)) => "refused",
             Err(Lost::NotSent) => "not_sent",
             Err(Lost::Unknown) => "no_answer",
         };
-        metrics::counter!("mpss_sms_total", "result" => named).increment(1);
+        metrics::counter!("mpss_sms_total", "result" => label).increment(1);
         let Some(job) = self.jobs.get_mut(&to).filter(|job| (job.text, job.part) == (text, part)) else { return };
         let Phase::Submitting { again, .. } = job.phase else { return };
-        // That it is not taken now says nothing of the time before.
+        // A rejected resubmission says nothing about the earlier attempt.
         let is_open = again && !matches!(result, Ok(Submitted::Taken(_)));
         if is_open || matches!(result, Err(Lost::Unknown)) {
-            tracing::info!(?to, again, result = named, "what became of a text is not known");
+            tracing::info!(?to, again, result = label, "what became of a text is not known");
             job.doubt(Doubt::new(now));
             self.look(to);
             return;
@@ -333,7 +335,7 @@ impl Desk {
             }
             Ok(Submitted::Refused(why)) => PartNews::Refused { why },
             Ok(Submitted::Busy) | Err(_) => {
-                // Many at once are one reason to pause.
+                // Concurrent failures count as one for the backoff.
                 if now >= self.paused_until {
                     self.busy = self.busy.saturating_add(1);
                     self.paused_until = now + self.backoff.pause(self.busy, &*self.context.seams.random);
@@ -344,10 +346,10 @@ impl Desk {
         self.news.push(TextNews { text, part, news });
     }
 
-    /// A text needs nothing any more; the number's next one may go.
+    /// Completes a job, so that the recipient's next SMS can be sent.
     pub(super) fn finish(&mut self, to: Msisdn) {
         if let Some(job) = self.jobs.remove(&to) {
-            self.lines.done(to, [job.text]);
+            self.queues.done(to, [job.text]);
             self.ready.insert(to);
         }
     }

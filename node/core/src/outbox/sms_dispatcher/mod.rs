@@ -1,15 +1,15 @@
-//! SMS dispatcher with delivery receipts: submits texts to a centre, and records their delivery status.
+//! SMS dispatcher with delivery receipts: submits messages to an SMSC and records their delivery status.
 //!
 //! ```text
-//!  rows ─▶ one job for each number ─▶ Asks recorded ─▶ submit ─▶ taken, busy, refused ─▶ recorded ─▶ next
-//!                                                        └─ no answer: doubtful ─▶ receipt │ taken back │ unknown
-//!                                                                      └─ or asked again, by the same name ─▶ taken
-//!  centre ─▶ receipts ─▶ recorded ─▶ acknowledged        words ─▶ sms ─▶ acknowledged
+//!  rows ─▶ one job per recipient ─▶ logged as sent ─▶ submit ─▶ accepted, busy, refused ─▶ recorded ─▶ next
+//!                                                       └─ no response: in doubt ─▶ receipt │ cancelled │ unknown
+//!                                                                  └─ or resubmitted under the same name ─▶ accepted
+//!  SMSC ─▶ receipts ─▶ recorded ─▶ acknowledged        inbound SMS ─▶ sms ─▶ acknowledged
 //! ```
 //!
-//! What is in doubt is a row of the state, not of this actor: the next leader finds it and goes on by the same rules
-//! (`docs/decisions/0403-sms.md`, `docs/decisions/0411-isag-sms.md`). Only who leads holds the line: it is opened with
-//! this actor and ends with it.
+//! In-doubt submissions are stored in the replicated state, so a new leader continues them by the same rules
+//! (`docs/decisions/0403-sms.md`, `docs/decisions/0411-isag-sms.md`). Only the leader connects to the SMSC: the
+//! connection opens and closes with this actor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -41,37 +41,37 @@ mod unanswered;
 
 use job::{Job, Phase};
 
-/// Things recorded at once at most.
+/// Maximum number of status updates, and of receipts, in one command.
 const RECORD_MAX: usize = 512;
 
-/// Numbers with a text in hand at most, those in doubt included; without room nothing new is begun.
+/// Maximum number of jobs, including those in doubt. No new job starts at the limit.
 const JOBS_MAX: usize = 8_192;
 
-/// Messages of subscribers worked on at once; more are to come again.
-const WORDS_MAX: usize = 128;
+/// Maximum number of inbound messages processed concurrently. The SMSC must redeliver any excess.
+const INBOUND_MAX: usize = 128;
 
-/// The desk.
+/// The actor that sends and receives SMS through an SMSC.
 pub(crate) struct SmsDispatcher;
 
 /// Message to the SMS dispatcher.
 pub(crate) enum DeskMessage {
     /// There may be new rows.
     Wakeup,
-    /// A moment that was waited for has come.
+    /// The timer has fired.
     Alarm,
-    /// The line was opened or is down.
+    /// The connection was established at this time, or is down (`None`).
     Line(Option<Duration>),
     /// Result of writing to the log.
     Recorded(bool),
-    /// The centre's response to a submission.
+    /// The SMSC's response to a submission.
     Submitted(Msisdn, EffectId, u8, Result<Submitted, Lost>),
-    /// The centre's response to cancelling a message.
+    /// The SMSC's response to a cancellation.
     Cancelled(Msisdn, EffectId, u8, Result<Cancelled, Lost>),
     /// Results of status queries for messages without a receipt.
     Queried(Vec<Receipt>),
-    /// Something has come by itself.
+    /// The SMSC has delivered a receipt or an inbound SMS.
     Came(Inbound),
-    /// Words of a subscriber are dealt with.
+    /// An inbound SMS has been processed.
     WordsDone(u64),
 }
 
@@ -81,29 +81,29 @@ pub(crate) struct Desk {
     leadership: LeadershipTerm,
     centre: Arc<dyn MessageCentre>,
     words: Arc<Words>,
-    bell: Wakeup,
+    wakeup: Wakeup,
     alarm: Alarm,
-    lines: KeyedQueues<Msisdn>,
-    /// Numbers that may have something to send.
+    queues: KeyedQueues<Msisdn>,
+    /// Recipients that may have a pending message.
     ready: BTreeSet<Msisdn>,
-    /// The number whose turn was last.
+    /// The recipient that was served last.
     turn: Msisdn,
     jobs: BTreeMap<Msisdn, Job>,
     news: Vec<TextNews>,
     receipts: Vec<(Receipt, Option<Acknowledge>)>,
-    /// News and receipts being written to the log.
+    /// Status updates and receipts being written to the log.
     in_record: (Vec<TextNews>, Vec<(Receipt, Option<Acknowledge>)>),
     recording: Option<Task>,
-    /// Nothing is recorded before this: it has just failed.
+    /// End of the backoff after a failed log write.
     record_from: Duration,
     record_failures: u32,
-    /// When the line was bound; `None` while it is down.
+    /// Time at which the connection was bound. `None` while it is down.
     open_since: Option<Duration>,
     backoff: Backoff,
     busy: u32,
     paused_until: Duration,
-    words_in_hand: BTreeMap<u64, Task>,
-    words_last: u64,
+    inbound_tasks: BTreeMap<u64, Task>,
+    last_inbound_id: u64,
     querying: Option<Task>,
     query_from: Duration,
     alphabet: Alphabet,
@@ -122,7 +122,8 @@ impl Actor for SmsDispatcher {
         (context, open, leadership): Self::Arguments,
     ) -> Result<Desk, ActorProcessingErr> {
         let centre = open(&context.seams);
-        let bell = Wakeup::subscribe(&context.seams, context.replica.effects(), myself.clone(), || DeskMessage::Wakeup);
+        let wakeup =
+            Wakeup::subscribe(&context.seams, context.replica.effects(), myself.clone(), || DeskMessage::Wakeup);
         let listening = listen(&context, &centre, &myself);
         let outbox = &context.settings.outbox;
         let backoff = Backoff {
@@ -135,9 +136,9 @@ impl Actor for SmsDispatcher {
             manner: centre.manner(),
             leadership,
             centre,
-            bell,
+            wakeup,
             alarm: Alarm::default(),
-            lines: KeyedQueues::new(),
+            queues: KeyedQueues::new(),
             ready: BTreeSet::new(),
             turn: Msisdn::new(10_000_000_000).expect("the lowest number"),
             jobs: BTreeMap::new(),
@@ -151,8 +152,8 @@ impl Actor for SmsDispatcher {
             backoff,
             busy: 0,
             paused_until: Duration::ZERO,
-            words_in_hand: BTreeMap::new(),
-            words_last: 0,
+            inbound_tasks: BTreeMap::new(),
+            last_inbound_id: 0,
             querying: None,
             query_from: Duration::ZERO,
             alphabet,
@@ -165,33 +166,33 @@ impl Actor for SmsDispatcher {
         &self,
         myself: ActorRef<DeskMessage>,
         message: DeskMessage,
-        desk: &mut Desk,
+        dispatcher: &mut Desk,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            DeskMessage::Wakeup => desk.bell.answered(),
-            DeskMessage::Alarm => desk.alarm.rang(),
-            DeskMessage::Line(since) => desk.open_since = since,
-            DeskMessage::Recorded(recorded) => desk.recorded(recorded),
-            DeskMessage::Submitted(to, text, part, result) => desk.submitted(to, (text, part), result),
-            DeskMessage::Cancelled(to, text, part, result) => desk.cancelled(to, (text, part), result),
+            DeskMessage::Wakeup => dispatcher.wakeup.answered(),
+            DeskMessage::Alarm => dispatcher.alarm.rang(),
+            DeskMessage::Line(since) => dispatcher.open_since = since,
+            DeskMessage::Recorded(recorded) => dispatcher.recorded(recorded),
+            DeskMessage::Submitted(to, text, part, result) => dispatcher.submitted(to, (text, part), result),
+            DeskMessage::Cancelled(to, text, part, result) => dispatcher.cancelled(to, (text, part), result),
             DeskMessage::Queried(found) => {
-                desk.querying = None;
-                desk.receipts.extend(found.into_iter().map(|receipt| (receipt, None)));
+                dispatcher.querying = None;
+                dispatcher.receipts.extend(found.into_iter().map(|receipt| (receipt, None)));
             }
-            DeskMessage::Came(inbound) => desk.came(inbound, &myself),
-            DeskMessage::WordsDone(number) => drop(desk.words_in_hand.remove(&number)),
+            DeskMessage::Came(inbound) => dispatcher.on_inbound(inbound, &myself),
+            DeskMessage::WordsDone(number) => drop(dispatcher.inbound_tasks.remove(&number)),
         }
-        desk.pump(&myself);
+        dispatcher.pump(&myself);
         Ok(())
     }
 }
 
-/// Listens to the line: what comes by itself, and whether it is open.
+/// Spawns tasks that forward inbound traffic and connection status changes to the actor.
 fn listen(context: &Context, centre: &Arc<dyn MessageCentre>, myself: &ActorRef<DeskMessage>) -> [Task; 2] {
     let (inbound, to) = (centre.clone(), myself.clone());
     let inbound = async move { while to.send_message(DeskMessage::Came(inbound.next().await)).is_ok() {} };
     let (mut open, to) = (centre.open_since(), myself.clone());
-    let line = async move {
+    let connection = async move {
         loop {
             let since = *open.borrow_and_update();
             if to.send_message(DeskMessage::Line(since)).is_err() || open.changed().await.is_err() {
@@ -200,7 +201,7 @@ fn listen(context: &Context, centre: &Arc<dyn MessageCentre>, myself: &ActorRef<
         }
     };
     let start = |name, work| Task::start(&context.seams, name, work);
-    [start("smpp inbound", Box::pin(inbound)), start("smpp line watch", Box::pin(line))]
+    [start("smpp inbound", Box::pin(inbound)), start("smpp line watch", Box::pin(connection))]
 }
 
 impl Desk {
@@ -208,7 +209,7 @@ impl Desk {
         self.context.seams.clock.monotonic()
     }
 
-    /// Does whatever can be done now.
+    /// Performs all work that is currently possible.
     fn pump(&mut self, myself: &ActorRef<DeskMessage>) {
         let now = self.now();
         if self.open_since.is_some() {
@@ -224,7 +225,7 @@ impl Desk {
         self.record(myself);
     }
 
-    /// Records what there is, one batch at a time.
+    /// Writes pending updates and receipts to the log, one batch at a time.
     fn record(&mut self, myself: &ActorRef<DeskMessage>) {
         if self.recording.is_some() || (self.news.is_empty() && self.receipts.is_empty()) {
             return;
@@ -238,13 +239,13 @@ impl Desk {
         if news.is_empty() && receipts.is_empty() {
             return;
         }
-        let said = receipts.iter().map(|(receipt, _)| receipt.clone()).collect();
-        let verb = Verb::RecordTexts(command::RecordTexts { news: news.clone(), receipts: said });
+        let to_record = receipts.iter().map(|(receipt, _)| receipt.clone()).collect();
+        let record = Verb::RecordTexts(command::RecordTexts { news: news.clone(), receipts: to_record });
         self.in_record = (news, receipts);
         let report = Report::new(myself.clone(), DeskMessage::Recorded(false));
         let leadership = self.leadership.clone();
         let work = async move {
-            let recorded = leadership.record(verb).await.map(drop);
+            let recorded = leadership.record(record).await.map(drop);
             if let Err(error) = &recorded {
                 tracing::warn!(%error, "what became of texts is not recorded yet");
             }
@@ -253,10 +254,10 @@ impl Desk {
         self.recording = Some(Task::start(&self.context.seams, "texts recorded", Box::pin(work)));
     }
 
-    /// Takes out the receipts that can be recorded, each with the id that the centre has answered with.
+    /// Removes and returns the receipts that can be recorded, each with the message id from the SMSC's response.
     ///
-    /// The state takes a receipt of an unknown message for the part whose answer was lost. While that answer may still come the
-    /// receipt stays here: the answer is stronger than a guess, and may be that the centre has not accepted the message.
+    /// The state attributes a receipt with an unknown id to the part whose response was lost. Such a receipt is held
+    /// back while that response may still arrive, because the response is authoritative and may be a rejection.
     fn receipts_to_record(&mut self) -> Vec<(Receipt, Option<Acknowledge>)> {
         let (mut to_record, mut later) = (Vec::new(), Vec::new());
         let mut waiting = std::mem::take(&mut self.receipts).into_iter();
@@ -264,7 +265,7 @@ impl Desk {
             && let Some((mut receipt, acknowledge)) = waiting.next()
         {
             let known = self.context.replica.read(|state| state.message_of_receipt(&receipt).map(str::to_owned));
-            if known.is_none() && self.is_answer_due(receipt.to) {
+            if known.is_none() && self.is_response_pending(receipt.to) {
                 later.push((receipt, acknowledge));
                 continue;
             }
@@ -276,15 +277,15 @@ impl Desk {
         to_record
     }
 
-    /// True while the centre's first answer about the message in hand for a number is not recorded. Once an answer was lost, a
-    /// receipt may be all that is ever heard of the message.
-    fn is_answer_due(&self, to: Msisdn) -> bool {
+    /// Returns `true` while the SMSC's first response for the recipient's current message is not recorded. After a lost
+    /// response, a receipt may be the only information that ever arrives.
+    fn is_response_pending(&self, to: Msisdn) -> bool {
         self.jobs.get(&to).is_some_and(|job| {
             !job.was_in_doubt && matches!(job.phase, Phase::Asking | Phase::Submitting { .. } | Phase::Settling)
         })
     }
 
-    /// What was to be recorded is, and may be acted upon; or it is not, and is recorded again.
+    /// Handles the result of a log write: processes the recorded items, or queues them for a retry.
     fn recorded(&mut self, recorded: bool) {
         self.recording = None;
         let (mut news, mut receipts) = std::mem::take(&mut self.in_record);
@@ -309,20 +310,20 @@ impl Desk {
         }
     }
 
-    /// Something came by itself.
-    fn came(&mut self, Inbound { what, acknowledge }: Inbound, myself: &ActorRef<DeskMessage>) {
+    /// Handles a receipt or an inbound SMS.
+    fn on_inbound(&mut self, Inbound { what, acknowledge }: Inbound, myself: &ActorRef<DeskMessage>) {
         match what {
             Came::Receipt(receipt) => self.receipts.push((receipt, Some(acknowledge))),
-            Came::Words { .. } if self.words_in_hand.len() >= WORDS_MAX => acknowledge.later(),
+            Came::Words { .. } if self.inbound_tasks.len() >= INBOUND_MAX => acknowledge.later(),
             Came::Words { from, words } => {
-                self.words_last += 1;
-                let number = self.words_last;
+                self.last_inbound_id += 1;
+                let number = self.last_inbound_id;
                 let report = Report::new(myself.clone(), DeskMessage::WordsDone(number));
-                // This node has opened the line, with its own password: the centre has proved nothing.
+                // This node authenticated itself when it connected. The SMSC has presented no credential.
                 let by_smpp = CallerRequest::without_id(Caller::new(Who::SmsCentre, Proof::Nothing));
-                let heard = self.words.clone();
+                let processor = self.words.clone();
                 let work = async move {
-                    if heard.hear(by_smpp, from, &words).await.is_ok() {
+                    if processor.hear(by_smpp, from, &words).await.is_ok() {
                         acknowledge.done();
                     } else {
                         acknowledge.later();
@@ -330,7 +331,7 @@ impl Desk {
                     report.say(DeskMessage::WordsDone(number));
                 };
                 let task = Task::start(&self.context.seams, "words heard", Box::pin(work));
-                self.words_in_hand.insert(number, task);
+                self.inbound_tasks.insert(number, task);
             }
         }
     }

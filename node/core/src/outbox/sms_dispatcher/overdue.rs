@@ -9,14 +9,14 @@ use ractor::ActorRef;
 use super::{Desk, DeskMessage};
 use crate::actors::tasks::{Report, Task};
 
-/// Messages asked about in one turn.
-const ASKED_MAX: usize = 16;
+/// Maximum number of messages queried in one pass.
+const QUERIES_MAX: usize = 16;
 
-/// Between two looks at what is overdue.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// Interval between two scans for overdue receipts.
+const SCAN_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Desk {
-    /// Asks about those that the centre was silent about longest, when that is too long.
+    /// Queries the SMSC about the messages whose receipts are most overdue.
     pub(super) fn ask_about_overdue(&mut self, myself: &ActorRef<DeskMessage>) {
         let now = self.now();
         let any_waits = self.context.replica.read(|state| state.awaited_parts().next().is_some());
@@ -28,8 +28,8 @@ impl Desk {
             return;
         }
         let overdue_ms = self.context.settings.smpp.receipt_overdue_ms;
-        let every = LOOK_EVERY.min(Duration::from_millis(overdue_ms));
-        self.query_from = now + every;
+        let interval = SCAN_INTERVAL.min(Duration::from_millis(overdue_ms));
+        self.query_from = now + interval;
         let wall = LogTime(self.context.seams.clock.wall_ms());
         let found: Vec<_> = self.context.replica.read(|state| {
             let late = state.awaited_parts().take_while(|(since, ..)| wall.ms_since(*since) >= overdue_ms);
@@ -38,20 +38,20 @@ impl Desk {
                 let message = text.parts.get(usize::from(at))?.message.clone()?;
                 Some((id, at, text.to, message))
             });
-            named.take(ASKED_MAX).collect()
+            named.take(QUERIES_MAX).collect()
         });
         self.alarm.set(&self.context.seams, self.query_from, myself, DeskMessage::Alarm);
         if found.is_empty() {
             return;
         }
-        let asked: Vec<_> =
+        let queries: Vec<_> =
             found.into_iter().map(|(id, at, to, message)| (self.source_of(id, at), to, message)).collect();
         let report = Report::new(myself.clone(), DeskMessage::Queried(Vec::new()));
         let centre = self.centre.clone();
         let work = async move {
             let mut receipts = Vec::new();
-            for (source, to, message) in asked {
-                // Without an answer it is asked about again.
+            for (source, to, message) in queries {
+                // Without a response the message is queried again later.
                 if let Ok(fate) = centre.query(source, message.clone()).await {
                     receipts.push(Receipt { to, message, reference: None, fate });
                 }

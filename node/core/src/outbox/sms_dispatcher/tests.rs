@@ -1,4 +1,4 @@
-//! The desk against a real replica and a centre that behaves as it is told.
+//! Tests of the SMS dispatcher against a real replica and a scripted SMSC.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -23,29 +23,29 @@ use zeroize::Zeroizing;
 use crate::supervision::Tree;
 use crate::test_province::{Trial, eventually, local};
 
-/// The centre's behaviour for the next message.
+/// The SMSC's behaviour for the next message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Next {
-    Takes,
-    /// It has it, and its answer is lost.
-    TakesSilently,
-    /// It never sees it.
-    Loses,
+enum Behaviour {
+    Accept,
+    /// Accepts the message, but the response is lost.
+    AcceptSilently,
+    /// The request is lost.
+    Lose,
     Busy,
-    /// It is busy, and says so only when the gate is opened.
+    /// Responds with "busy", but only once `gate` is notified.
     BusyLater,
-    Refuses,
+    Refuse,
 }
 
-/// A message, or a text, that the centre has.
+/// A message that the SMSC has accepted.
 #[derive(Debug, Clone)]
-struct Had {
+struct Accepted {
     id: String,
     handed: Handed,
     gone: bool,
 }
 
-impl Had {
+impl Accepted {
     fn to(&self) -> Msisdn {
         match &self.handed {
             Handed::Message(message) => message.to,
@@ -64,13 +64,13 @@ impl Had {
     }
 }
 
-/// A centre whose line is always open; receipts are sent when a test says so.
-struct Fake {
-    next: Mutex<VecDeque<Next>>,
-    had: Mutex<Vec<Had>>,
+/// A fake SMSC that is always connected and sends receipts on demand.
+struct FakeSmsc {
+    next: Mutex<VecDeque<Behaviour>>,
+    accepted: Mutex<Vec<Accepted>>,
     submitted: Mutex<u32>,
     cancels: Mutex<Vec<(String, Msisdn)>>,
-    /// What is answered to `cancel_sm` when nothing is there; lost when `None`.
+    /// Response to `cancel_sm` if no message matches. `None` loses the response.
     nothing: Mutex<Option<Cancelled>>,
     inbound: (mpsc::UnboundedSender<Inbound>, AsyncMutex<mpsc::UnboundedReceiver<Inbound>>),
     acknowledged: Arc<Mutex<Vec<bool>>>,
@@ -81,12 +81,12 @@ struct Fake {
     gate: Notify,
 }
 
-impl Fake {
+impl FakeSmsc {
     fn new(manner: Manner) -> Arc<Self> {
         let (sender, receiver) = mpsc::unbounded_channel();
         Arc::new(Self {
             next: Mutex::default(),
-            had: Mutex::default(),
+            accepted: Mutex::default(),
             submitted: Mutex::default(),
             cancels: Mutex::default(),
             nothing: Mutex::new(Some(Cancelled::Nothing)),
@@ -104,26 +104,26 @@ impl Fake {
         Arc::new(move |_| fake.clone())
     }
 
-    fn will(&self, next: &[Next]) {
+    fn script(&self, next: &[Behaviour]) {
         self.next.lock().extend(next);
     }
 
-    fn comes(&self, what: Came) {
+    fn deliver(&self, what: Came) {
         let acknowledged = self.acknowledged.clone();
         let acknowledge = Acknowledge::new(move |done| acknowledged.lock().push(done));
         self.inbound.0.send(Inbound { what, acknowledge }).unwrap();
     }
 
-    /// The receipt of the `at`th message that it has.
+    /// Sends the receipt for the accepted message at index `at`.
     fn receipt(self: &Arc<Self>, at: usize, fate: ReceiptFate) {
-        let had = self.had.lock()[at].clone();
-        self.send_receipt(Receipt { to: had.to(), message: had.id, reference: None, fate });
+        let accepted = self.accepted.lock()[at].clone();
+        self.send_receipt(Receipt { to: accepted.to(), message: accepted.id, reference: None, fate });
     }
 
-    /// Sends a receipt, and again when whoever took it ended without acknowledging it.
+    /// Sends a receipt, and resends it if the receiver drops it without acknowledging.
     fn send_receipt(self: &Arc<Self>, receipt: Receipt) {
         let (acknowledged, what) = (self.acknowledged.clone(), Came::Receipt(receipt.clone()));
-        let mut again = Again { centre: Arc::downgrade(self), receipt: Some(receipt) };
+        let mut again = Resender { smsc: Arc::downgrade(self), receipt: Some(receipt) };
         let acknowledge = Acknowledge::new(move |done| {
             acknowledged.lock().push(done);
             again.receipt.take_if(|_| done);
@@ -131,26 +131,26 @@ impl Fake {
         self.inbound.0.send(Inbound { what, acknowledge }).unwrap();
     }
 
-    fn had(&self) -> usize {
-        self.had.lock().len()
+    fn accepted(&self) -> usize {
+        self.accepted.lock().len()
     }
 }
 
-/// A receipt that nobody has acknowledged yet.
-struct Again {
-    centre: Weak<Fake>,
+/// A guard that resends an unacknowledged receipt on drop.
+struct Resender {
+    smsc: Weak<FakeSmsc>,
     receipt: Option<Receipt>,
 }
 
-impl Drop for Again {
+impl Drop for Resender {
     fn drop(&mut self) {
-        if let (Some(receipt), Some(centre)) = (self.receipt.take(), self.centre.upgrade()) {
-            centre.send_receipt(receipt);
+        if let (Some(receipt), Some(smsc)) = (self.receipt.take(), self.smsc.upgrade()) {
+            smsc.send_receipt(receipt);
         }
     }
 }
 
-impl MessageCentre for Fake {
+impl MessageCentre for FakeSmsc {
     fn manner(&self) -> Manner {
         self.manner
     }
@@ -158,30 +158,32 @@ impl MessageCentre for Fake {
     fn submit(&self, handed: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
         Box::pin(async move {
             *self.submitted.lock() += 1;
-            let next = self.next.lock().pop_front().unwrap_or(Next::Takes);
+            let next = self.next.lock().pop_front().unwrap_or(Behaviour::Accept);
             let take = |handed| {
-                let mut had = self.had.lock();
-                // The same text under the same name is the same to it.
-                if let (Some(had), Handed::Text(_)) = (had.iter().find(|had| had.handed == handed), &handed) {
-                    return had.id.clone();
+                let mut accepted = self.accepted.lock();
+                // Deduplicate: the same SMS under the same name is accepted only once.
+                if let (Some(accepted), Handed::Text(_)) =
+                    (accepted.iter().find(|accepted| accepted.handed == handed), &handed)
+                {
+                    return accepted.id.clone();
                 }
-                let id = format!("{:08X}", 0x0A00_0001 + had.len());
-                had.push(Had { id: id.clone(), handed, gone: false });
+                let id = format!("{:08X}", 0x0A00_0001 + accepted.len());
+                accepted.push(Accepted { id: id.clone(), handed, gone: false });
                 id
             };
             match next {
-                Next::Takes => Ok(Submitted::Taken(take(handed))),
-                Next::TakesSilently => {
+                Behaviour::Accept => Ok(Submitted::Taken(take(handed))),
+                Behaviour::AcceptSilently => {
                     take(handed);
                     Err(Lost::Unknown)
                 }
-                Next::Loses => Err(Lost::Unknown),
-                Next::Busy => Ok(Submitted::Busy),
-                Next::BusyLater => {
+                Behaviour::Lose => Err(Lost::Unknown),
+                Behaviour::Busy => Ok(Submitted::Busy),
+                Behaviour::BusyLater => {
                     self.gate.notified().await;
                     Ok(Submitted::Busy)
                 }
-                Next::Refuses => Ok(Submitted::Refused("0x0b".into())),
+                Behaviour::Refuse => Ok(Submitted::Refused("0x0b".into())),
             }
         })
     }
@@ -189,13 +191,15 @@ impl MessageCentre for Fake {
     fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<Cancelled, Lost>> {
         Box::pin(async move {
             self.cancels.lock().push((source.clone(), to));
-            let mut had = self.had.lock();
-            let mut meant =
-                had.iter_mut().filter(|had| !had.gone && had.to() == to && had.message().source == source).peekable();
-            if meant.peek().is_none() {
+            let mut accepted = self.accepted.lock();
+            let mut matching = accepted
+                .iter_mut()
+                .filter(|accepted| !accepted.gone && accepted.to() == to && accepted.message().source == source)
+                .peekable();
+            if matching.peek().is_none() {
                 return self.nothing.lock().ok_or(Lost::Unknown);
             }
-            meant.for_each(|had| had.gone = true);
+            matching.for_each(|accepted| accepted.gone = true);
             Ok(Cancelled::Gone)
         })
     }
@@ -217,303 +221,307 @@ fn waiting(state: &State) -> usize {
     state.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::Sms { .. })).count()
 }
 
-/// A province with texts to send, and a centre.
-struct Scene {
-    trial: Trial,
-    centre: Arc<Fake>,
+/// A province with queued messages, and an SMSC.
+struct Fixture {
+    node: Trial,
+    smsc: Arc<FakeSmsc>,
 }
 
-impl Scene {
-    /// One account for each number, so one text each.
-    async fn with(numbers: u64, next: &[Next]) -> Self {
-        Self::with_a_centre(Manner::Messages, numbers, next).await
+impl Fixture {
+    /// Opens one account, which queues one SMS, for each of `numbers` subscribers.
+    async fn with(numbers: u64, next: &[Behaviour]) -> Self {
+        Self::with_smsc(Manner::Messages, numbers, next).await
     }
 
-    async fn with_a_centre(manner: Manner, numbers: u64, next: &[Next]) -> Self {
-        let trial = Trial::start().await;
+    async fn with_smsc(manner: Manner, numbers: u64, next: &[Behaviour]) -> Self {
+        let node = Trial::start().await;
         for last in 1..=numbers {
-            trial.open(local(last), Money::ZERO).await;
+            node.open(local(last), Money::ZERO).await;
         }
-        let centre = Fake::new(manner);
-        centre.will(next);
-        Self { trial, centre }
+        let smsc = FakeSmsc::new(manner);
+        smsc.script(next);
+        Self { node, smsc }
     }
 
-    /// How long a receipt is waited for before something is asked; and nothing is given up.
-    fn waits(&mut self, receipt_wait_ms: u64) {
-        let mut settings = (*self.trial.context.settings).clone();
+    /// Sets the time to wait for a receipt, and a give-up time that the tests never reach.
+    fn set_receipt_wait(&mut self, receipt_wait_ms: u64) {
+        let mut settings = (*self.node.context.settings).clone();
         (settings.smpp.receipt_wait_ms, settings.smpp.give_up_ms) = (receipt_wait_ms, 600_000);
-        self.trial.context.settings = Arc::new(settings);
+        self.node.context.settings = Arc::new(settings);
     }
 
     async fn actors(&self) -> Tree {
-        self.trial.actors_with(self.centre.opener()).await
+        self.node.actors_with(self.smsc.opener()).await
     }
 
-    async fn comes_to(&self, last: u64, fate: SmsStatus) {
-        let look = move |state: &State| state.texts_of(local(last)).last().filter(|text| text.fate == fate).map(|_| ());
-        self.trial.until(fate.name(), look).await;
+    async fn wait_for_status(&self, last: u64, fate: SmsStatus) {
+        let query =
+            move |state: &State| state.texts_of(local(last)).last().filter(|text| text.fate == fate).map(|_| ());
+        self.node.until(fate.name(), query).await;
     }
 
-    fn holds(&self) {
-        assert_eq!(self.trial.context.replica.read(State::check_all), Ok(()));
+    fn check_invariants(&self) {
+        assert_eq!(self.node.context.replica.read(State::check_all), Ok(()));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_text_is_sent_taken_and_delivered() {
-    let scene = Scene::with(3, &[]).await;
-    let _actors = scene.actors().await;
+async fn sms_is_submitted_accepted_and_delivered() {
+    let fixture = Fixture::with(3, &[]).await;
+    let _actors = fixture.actors().await;
     for last in 1..=3 {
-        scene.comes_to(last, SmsStatus::Sent).await;
+        fixture.wait_for_status(last, SmsStatus::Sent).await;
     }
-    assert_eq!((scene.centre.had(), scene.trial.context.replica.read(waiting)), (3, 0));
-    scene.centre.receipt(0, ReceiptFate::Delivered);
-    scene.centre.receipt(1, ReceiptFate::Failed { why: "UNDELIV".into() });
-    let first = scene.centre.had.lock()[0].to();
-    scene.comes_to(first.number() - 18_900_000_000, SmsStatus::Delivered).await;
-    // Receipts are acknowledged once they are written down, and those that come again too.
-    scene.centre.receipt(0, ReceiptFate::Delivered);
-    eventually("all are acknowledged", || *scene.centre.acknowledged.lock() == [true; 3]).await;
-    let totals = scene.trial.context.replica.read(State::text_totals);
+    assert_eq!((fixture.smsc.accepted(), fixture.node.context.replica.read(waiting)), (3, 0));
+    fixture.smsc.receipt(0, ReceiptFate::Delivered);
+    fixture.smsc.receipt(1, ReceiptFate::Failed { why: "UNDELIV".into() });
+    let first = fixture.smsc.accepted.lock()[0].to();
+    fixture.wait_for_status(first.number() - 18_900_000_000, SmsStatus::Delivered).await;
+    // Receipts, including duplicates, are acknowledged once they are recorded.
+    fixture.smsc.receipt(0, ReceiptFate::Delivered);
+    eventually("all are acknowledged", || *fixture.smsc.acknowledged.lock() == [true; 3]).await;
+    let totals = fixture.node.context.replica.read(State::text_totals);
     assert_eq!((totals.of(SmsStatus::Delivered), totals.of(SmsStatus::Failed), totals.of(SmsStatus::Sent)), (1, 1, 1));
-    scene.holds();
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_answer_is_not_sent_again_and_the_receipt_tells() {
-    let mut scene = Scene::with(1, &[Next::TakesSilently]).await;
-    scene.waits(300_000);
-    let _actors = scene.actors().await;
-    eventually("it is with the centre", || scene.centre.had() == 1).await;
-    scene.centre.receipt(0, ReceiptFate::Delivered);
-    scene.comes_to(1, SmsStatus::Delivered).await;
-    assert_eq!((scene.centre.had(), scene.centre.cancels.lock().len()), (1, 0));
-    scene.holds();
+async fn lost_response_is_resolved_by_the_receipt_without_resending() {
+    let mut fixture = Fixture::with(1, &[Behaviour::AcceptSilently]).await;
+    fixture.set_receipt_wait(300_000);
+    let _actors = fixture.actors().await;
+    eventually("the SMSC has the message", || fixture.smsc.accepted() == 1).await;
+    fixture.smsc.receipt(0, ReceiptFate::Delivered);
+    fixture.wait_for_status(1, SmsStatus::Delivered).await;
+    assert_eq!((fixture.smsc.accepted(), fixture.smsc.cancels.lock().len()), (1, 0));
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_never_taken_is_sent_again_once_that_is_certain() {
-    let scene = Scene::with(1, &[Next::Loses]).await;
-    let _actors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Sent).await;
-    assert_eq!((scene.centre.had(), *scene.centre.submitted.lock()), (1, 2));
-    assert_eq!(scene.centre.cancels.lock().len(), 1, "the centre was asked first");
-    scene.holds();
+async fn lost_request_is_resent_after_the_smsc_confirms_the_loss() {
+    let fixture = Fixture::with(1, &[Behaviour::Lose]).await;
+    let _actors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
+    assert_eq!((fixture.smsc.accepted(), *fixture.smsc.submitted.lock()), (1, 2));
+    assert_eq!(fixture.smsc.cancels.lock().len(), 1, "cancellation was tried first");
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_centre_gives_back_is_sent_again() {
-    // Taken, its answer lost, and the handset is off.
-    let scene = Scene::with(1, &[Next::TakesSilently]).await;
-    let _actors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Sent).await;
-    let had = scene.centre.had.lock().clone();
-    assert_eq!(had.iter().map(|had| had.gone).collect::<Vec<_>>(), [true, false]);
-    // That the first was taken back tells nothing of the second.
-    scene.centre.receipt(0, ReceiptFate::Deleted);
-    scene.centre.receipt(1, ReceiptFate::Delivered);
-    scene.comes_to(1, SmsStatus::Delivered).await;
-    scene.holds();
+async fn cancelled_sms_is_resent() {
+    // The message is accepted, the response is lost, and the handset is off.
+    let fixture = Fixture::with(1, &[Behaviour::AcceptSilently]).await;
+    let _actors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
+    let accepted = fixture.smsc.accepted.lock().clone();
+    assert_eq!(accepted.iter().map(|accepted| accepted.gone).collect::<Vec<_>>(), [true, false]);
+    // The cancellation of the first message does not affect the second.
+    fixture.smsc.receipt(0, ReceiptFate::Deleted);
+    fixture.smsc.receipt(1, ReceiptFate::Delivered);
+    fixture.wait_for_status(1, SmsStatus::Delivered).await;
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_centre_that_can_not_be_asked_leaves_it_unknown_and_never_twice() {
-    let scene = Scene::with(1, &[Next::Loses]).await;
-    *scene.centre.nothing.lock() = Some(Cancelled::Unsupported);
-    let _actors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Unknown).await;
-    assert_eq!(*scene.centre.submitted.lock(), 1, "nobody knows, so it is not sent again");
-    scene.holds();
+async fn without_cancel_support_status_is_unknown_and_nothing_is_resent() {
+    let fixture = Fixture::with(1, &[Behaviour::Lose]).await;
+    *fixture.smsc.nothing.lock() = Some(Cancelled::Unsupported);
+    let _actors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Unknown).await;
+    assert_eq!(*fixture.smsc.submitted.lock(), 1, "an unknown outcome is not resent");
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_dies_leaves_what_is_in_doubt_to_the_next() {
-    let mut scene = Scene::with(1, &[Next::TakesSilently]).await;
-    scene.waits(300_000);
-    let actors = scene.actors().await;
-    eventually("it is with the centre", || scene.centre.had() == 1).await;
+async fn new_leader_resolves_an_in_doubt_sms() {
+    let mut fixture = Fixture::with(1, &[Behaviour::AcceptSilently]).await;
+    fixture.set_receipt_wait(300_000);
+    let actors = fixture.actors().await;
+    eventually("the SMSC has the message", || fixture.smsc.accepted() == 1).await;
     actors.stop().await;
-    let _successors = scene.actors().await;
-    scene.centre.receipt(0, ReceiptFate::Delivered);
-    scene.comes_to(1, SmsStatus::Delivered).await;
-    assert_eq!(scene.centre.had(), 1, "the successor did not send it again");
-    scene.holds();
+    let _successors = fixture.actors().await;
+    fixture.smsc.receipt(0, ReceiptFate::Delivered);
+    fixture.wait_for_status(1, SmsStatus::Delivered).await;
+    assert_eq!(fixture.smsc.accepted(), 1, "the successor did not send it again");
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_busy_centre_is_asked_again_and_one_that_refuses_is_not() {
-    let scene = Scene::with(2, &[Next::Busy, Next::Busy, Next::Busy]).await;
-    let _actors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Sent).await;
-    scene.comes_to(2, SmsStatus::Sent).await;
-    assert_eq!((scene.centre.had(), *scene.centre.submitted.lock()), (2, 5));
-    scene.centre.will(&[Next::Refuses]);
-    scene.trial.open(local(3), Money::ZERO).await;
-    scene.comes_to(3, SmsStatus::Failed).await;
-    scene.holds();
+async fn busy_response_is_retried_and_refusal_is_not() {
+    let fixture = Fixture::with(2, &[Behaviour::Busy, Behaviour::Busy, Behaviour::Busy]).await;
+    let _actors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
+    fixture.wait_for_status(2, SmsStatus::Sent).await;
+    assert_eq!((fixture.smsc.accepted(), *fixture.smsc.submitted.lock()), (2, 5));
+    fixture.smsc.script(&[Behaviour::Refuse]);
+    fixture.node.open(local(3), Money::ZERO).await;
+    fixture.wait_for_status(3, SmsStatus::Failed).await;
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn texts_to_one_number_go_one_after_the_other() {
-    let scene = Scene::with(1, &[Next::Loses]).await;
+async fn sms_to_one_recipient_are_sent_in_order() {
+    let fixture = Fixture::with(1, &[Behaviour::Lose]).await;
     for _ in 0..5 {
-        let look = |state: &State| {
+        let query = |state: &State| {
             let stored = mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue);
             state.select_account(local(1), stored).map(|account| account.id)
         };
-        let account = scene.trial.context.replica.read(look).unwrap();
-        let request = scene.trial.request();
-        scene.trial.home.top_up_cash(request, account, Money::yuan(1), "agent".into()).await.unwrap();
+        let account = fixture.node.context.replica.read(query).unwrap();
+        let request = fixture.node.request();
+        fixture.node.home.top_up_cash(request, account, Money::yuan(1), "agent".into()).await.unwrap();
     }
-    let _actors = scene.actors().await;
+    let _actors = fixture.actors().await;
     let all = |state: &State| (state.texts_of(local(1)).count() == 6 && waiting(state) == 0).then_some(());
-    scene.trial.until("all six are taken", all).await;
-    let words: Vec<_> = scene.centre.had.lock().iter().map(|had| had.message().bytes.clone()).collect();
+    fixture.node.until("all six are accepted", all).await;
+    let words: Vec<_> = fixture.smsc.accepted.lock().iter().map(|accepted| accepted.message().bytes.clone()).collect();
     assert_eq!(words.len(), 6);
     let first = mpss_gateways::smpp::alphabet::read(8, &words[0]);
-    assert!(first.contains("已开通"), "the oldest went first, although its first try was lost: {first}");
-    scene.holds();
+    assert!(first.contains("已开通"), "the oldest is first, although its first attempt was lost: {first}");
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_centre_is_asked_about_what_it_tells_nothing_of() {
-    let scene = Scene::with(1, &[]).await;
-    *scene.centre.states.lock() = Some(ReceiptFate::Delivered);
-    let _actors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Delivered).await;
-    assert_eq!(scene.centre.had(), 1);
-    scene.holds();
+async fn overdue_receipt_triggers_a_status_query() {
+    let fixture = Fixture::with(1, &[]).await;
+    *fixture.smsc.states.lock() = Some(ReceiptFate::Delivered);
+    let _actors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Delivered).await;
+    assert_eq!(fixture.smsc.accepted(), 1);
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn words_are_acknowledged_when_they_are_done() {
-    let scene = Scene::with(0, &[]).await;
-    let _actors = scene.actors().await;
-    scene.centre.comes(Came::Words { from: local(7), words: Zeroizing::new("KT 739164".into()) });
-    eventually("it is acknowledged", || *scene.centre.acknowledged.lock() == [true]).await;
-    assert!(scene.trial.context.replica.read(|state| state.subscriber(local(7)).is_some()));
-    scene.comes_to(7, SmsStatus::Sent).await;
+async fn inbound_sms_is_acknowledged_after_processing() {
+    let fixture = Fixture::with(0, &[]).await;
+    let _actors = fixture.actors().await;
+    fixture.smsc.deliver(Came::Words { from: local(7), words: Zeroizing::new("KT 739164".into()) });
+    eventually("it is acknowledged", || *fixture.smsc.acknowledged.lock() == [true]).await;
+    assert!(fixture.node.context.replica.read(|state| state.subscriber(local(7)).is_some()));
+    fixture.wait_for_status(7, SmsStatus::Sent).await;
 }
 
-/// A centre that is handed whole texts, and knows a name that it has had.
+/// An SMSC that accepts unsplit messages and deduplicates them by name.
 const BY_NAME: Manner = Manner::Texts { known_again: true };
 
 #[tokio::test(start_paused = true)]
-async fn a_text_goes_whole_under_a_name_that_says_which_it_is() {
-    let scene = Scene::with_a_centre(BY_NAME, 2, &[]).await;
-    let _actors = scene.actors().await;
+async fn unsplit_sms_has_a_name_that_identifies_it() {
+    let fixture = Fixture::with_smsc(BY_NAME, 2, &[]).await;
+    let _actors = fixture.actors().await;
     for last in 1..=2 {
-        scene.comes_to(last, SmsStatus::Sent).await;
+        fixture.wait_for_status(last, SmsStatus::Sent).await;
     }
-    for had in scene.centre.had.lock().iter() {
-        let text = had.text();
+    for accepted in fixture.smsc.accepted.lock().iter() {
+        let text = accepted.text();
         assert!(text.words.starts_with("【移动支付】") && text.words.contains("已开通"), "{}", text.words);
         let (province, decided, id) = named(&text.name).unwrap();
-        assert_eq!(province, scene.trial.context.province);
-        let seen = scene.trial.context.replica.read(move |state| state.text(id).cloned()).unwrap();
+        assert_eq!(province, fixture.node.context.province);
+        let seen = fixture.node.context.replica.read(move |state| state.text(id).cloned()).unwrap();
         assert_eq!((seen.to, seen.at, seen.parts.len()), (text.to, decided, 1));
     }
-    scene.holds();
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_answer_is_asked_for_again_by_the_same_name_until_it_is_had() {
-    // Taken, its answer lost; then lost, busy and refused: none of which says anything of the first time.
-    let next = [Next::TakesSilently, Next::Loses, Next::Busy, Next::Refuses];
-    let mut scene = Scene::with_a_centre(BY_NAME, 1, &next).await;
-    scene.waits(100);
-    let _actors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Sent).await;
-    assert_eq!((scene.centre.had(), *scene.centre.submitted.lock()), (1, 5));
-    assert_eq!(scene.centre.cancels.lock().len(), 0, "nothing is taken back");
-    scene.centre.receipt(0, ReceiptFate::Delivered);
-    scene.comes_to(1, SmsStatus::Delivered).await;
-    scene.holds();
+async fn lost_response_is_retried_under_the_same_name_until_accepted() {
+    // Accepted with a lost response; then lost, busy and refused, none of which resolves the first attempt.
+    let next = [Behaviour::AcceptSilently, Behaviour::Lose, Behaviour::Busy, Behaviour::Refuse];
+    let mut fixture = Fixture::with_smsc(BY_NAME, 1, &next).await;
+    fixture.set_receipt_wait(100);
+    let _actors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
+    assert_eq!((fixture.smsc.accepted(), *fixture.smsc.submitted.lock()), (1, 5));
+    assert_eq!(fixture.smsc.cancels.lock().len(), 0, "nothing is cancelled");
+    fixture.smsc.receipt(0, ReceiptFate::Delivered);
+    fixture.wait_for_status(1, SmsStatus::Delivered).await;
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_leader_asks_again_by_the_name_that_the_old_one_gave() {
-    let mut scene = Scene::with_a_centre(BY_NAME, 1, &[Next::TakesSilently]).await;
-    scene.waits(100);
-    let actors = scene.actors().await;
-    eventually("it is with the centre", || scene.centre.had() == 1).await;
+async fn new_leader_resubmits_under_the_same_name() {
+    let mut fixture = Fixture::with_smsc(BY_NAME, 1, &[Behaviour::AcceptSilently]).await;
+    fixture.set_receipt_wait(100);
+    let actors = fixture.actors().await;
+    eventually("the SMSC has the message", || fixture.smsc.accepted() == 1).await;
     actors.stop().await;
-    let _successors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Sent).await;
-    assert_eq!((scene.centre.had(), *scene.centre.submitted.lock()), (1, 2));
-    scene.holds();
+    let _successors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
+    assert_eq!((fixture.smsc.accepted(), *fixture.smsc.submitted.lock()), (1, 2));
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn where_names_are_not_known_again_a_lost_answer_is_waited_for_and_the_next_text_goes_on() {
-    let scene = Scene::with_a_centre(Manner::Texts { known_again: false }, 1, &[Next::TakesSilently]).await;
-    let _actors = scene.actors().await;
-    eventually("it is with the centre", || scene.centre.had() == 1).await;
-    // Its receipt comes by another door, as it does from the ISAG: the desk is not told.
+async fn without_deduplication_a_lost_response_waits_for_the_receipt() {
+    let fixture = Fixture::with_smsc(Manner::Texts { known_again: false }, 1, &[Behaviour::AcceptSilently]).await;
+    let _actors = fixture.actors().await;
+    eventually("the SMSC has the message", || fixture.smsc.accepted() == 1).await;
+    // The receipt arrives through another channel, as with the ISAG, without the dispatcher being notified.
     let receipt = Receipt { to: local(1), message: "r1".into(), reference: None, fate: ReceiptFate::Delivered };
-    scene.trial.propose(Verb::RecordTexts(command::RecordTexts { news: Vec::new(), receipts: vec![receipt] })).await;
-    scene.comes_to(1, SmsStatus::Delivered).await;
+    fixture.node.propose(Verb::RecordTexts(command::RecordTexts { news: Vec::new(), receipts: vec![receipt] })).await;
+    fixture.wait_for_status(1, SmsStatus::Delivered).await;
     let stored = mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue);
-    let account = scene.trial.context.replica.read(|state| state.select_account(local(1), stored).unwrap().id);
-    let request = scene.trial.request();
-    scene.trial.home.top_up_cash(request, account, Money::yuan(1), "agent".into()).await.unwrap();
-    scene.comes_to(1, SmsStatus::Sent).await;
-    assert_eq!((scene.centre.had(), *scene.centre.submitted.lock()), (2, 2));
-    // And one that nobody ever tells of ends as unknown, and is not handed over twice.
-    scene.centre.will(&[Next::Loses]);
-    scene.trial.open(local(2), Money::ZERO).await;
-    scene.comes_to(2, SmsStatus::Unknown).await;
-    assert_eq!(*scene.centre.submitted.lock(), 3);
-    scene.holds();
+    let account = fixture.node.context.replica.read(|state| state.select_account(local(1), stored).unwrap().id);
+    let request = fixture.node.request();
+    fixture.node.home.top_up_cash(request, account, Money::yuan(1), "agent".into()).await.unwrap();
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
+    assert_eq!((fixture.smsc.accepted(), *fixture.smsc.submitted.lock()), (2, 2));
+    // A message that never gets a receipt ends as unknown and is not submitted twice.
+    fixture.smsc.script(&[Behaviour::Lose]);
+    fixture.node.open(local(2), Money::ZERO).await;
+    fixture.wait_for_status(2, SmsStatus::Unknown).await;
+    assert_eq!(*fixture.smsc.submitted.lock(), 3);
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receipt_that_nobody_knows_ends_no_text_whose_answer_may_still_come() {
-    let scene = Scene::with(1, &[Next::Takes, Next::BusyLater]).await;
-    let _actors = scene.actors().await;
-    scene.comes_to(1, SmsStatus::Sent).await;
+async fn unknown_receipt_does_not_complete_an_sms_awaiting_its_response() {
+    let fixture = Fixture::with(1, &[Behaviour::Accept, Behaviour::BusyLater]).await;
+    let _actors = fixture.actors().await;
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
     let stored = mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue);
-    let account = scene.trial.context.replica.read(|state| state.select_account(local(1), stored).unwrap().id);
-    scene.trial.home.top_up_cash(scene.trial.request(), account, Money::yuan(1), "agent".into()).await.unwrap();
-    eventually("the second is with the centre", || *scene.centre.submitted.lock() == 2).await;
+    let account = fixture.node.context.replica.read(|state| state.select_account(local(1), stored).unwrap().id);
+    fixture.node.home.top_up_cash(fixture.node.request(), account, Money::yuan(1), "agent".into()).await.unwrap();
+    eventually("the second SMS is submitted", || *fixture.smsc.submitted.lock() == 2).await;
 
-    // It could be the second's; the one behind it, which is known, shows that it was looked at.
+    // The unknown receipt could be the second message's. The known one after it proves that both were examined.
     let unknown = Receipt { to: local(1), message: "unknown".into(), reference: None, fate: ReceiptFate::Delivered };
-    scene.centre.send_receipt(unknown);
-    scene.centre.receipt(0, ReceiptFate::Delivered);
-    eventually("the known one is acknowledged", || *scene.centre.acknowledged.lock() == [true]).await;
-    scene.comes_to(1, SmsStatus::Sending).await;
+    fixture.smsc.send_receipt(unknown);
+    fixture.smsc.receipt(0, ReceiptFate::Delivered);
+    eventually("the known one is acknowledged", || *fixture.smsc.acknowledged.lock() == [true]).await;
+    fixture.wait_for_status(1, SmsStatus::Sending).await;
 
-    // The centre says that it has not taken it: it is sent again, and the receipt was nobody's.
-    scene.centre.gate.notify_one();
-    scene.comes_to(1, SmsStatus::Sent).await;
-    eventually("both are acknowledged", || *scene.centre.acknowledged.lock() == [true; 2]).await;
-    assert_eq!((scene.centre.had(), scene.trial.context.replica.read(|state| state.text_totals().unmatched)), (2, 1));
-    scene.holds();
+    // The SMSC rejects the second message, so it is resent and the receipt stays unmatched.
+    fixture.smsc.gate.notify_one();
+    fixture.wait_for_status(1, SmsStatus::Sent).await;
+    eventually("both are acknowledged", || *fixture.smsc.acknowledged.lock() == [true; 2]).await;
+    assert_eq!(
+        (fixture.smsc.accepted(), fixture.node.context.replica.read(|state| state.text_totals().unmatched)),
+        (2, 1)
+    );
+    fixture.check_invariants();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receipt_finds_its_text_however_the_centre_writes_the_number() {
-    let scene = Scene::with(3, &[]).await;
-    let _actors = scene.actors().await;
+async fn receipt_matches_decimal_and_hexadecimal_message_ids() {
+    let fixture = Fixture::with(3, &[]).await;
+    let _actors = fixture.actors().await;
     for last in 1..=3 {
-        scene.comes_to(last, SmsStatus::Sent).await;
+        fixture.wait_for_status(last, SmsStatus::Sent).await;
     }
     let write: [fn(u32) -> String; 3] = [|id| id.to_string(), |id| format!("{id:X}"), |id| format!("{id:08x}")];
-    let had = scene.centre.had.lock().clone();
-    // Each comes again, as when the centre has not heard that it was acknowledged.
-    for told in 1..=2 {
-        for (had, write) in had.iter().zip(write) {
-            let message = write(u32::from_str_radix(&had.id, 16).unwrap());
+    let accepted = fixture.smsc.accepted.lock().clone();
+    // Each receipt is sent twice, as when the acknowledgement is lost.
+    for round in 1..=2 {
+        for (accepted, write) in accepted.iter().zip(write) {
+            let message = write(u32::from_str_radix(&accepted.id, 16).unwrap());
             let fate = ReceiptFate::Delivered;
-            scene.centre.send_receipt(Receipt { to: had.to(), message, reference: None, fate });
+            fixture.smsc.send_receipt(Receipt { to: accepted.to(), message, reference: None, fate });
         }
-        eventually("all are acknowledged", || scene.centre.acknowledged.lock().len() == 3 * told).await;
+        eventually("all are acknowledged", || fixture.smsc.acknowledged.lock().len() == 3 * round).await;
         for last in 1..=3 {
-            scene.comes_to(last, SmsStatus::Delivered).await;
+            fixture.wait_for_status(last, SmsStatus::Delivered).await;
         }
     }
-    assert_eq!(scene.trial.context.replica.read(|state| state.text_totals().unmatched), 0);
-    scene.holds();
+    assert_eq!(fixture.node.context.replica.read(|state| state.text_totals().unmatched), 0);
+    fixture.check_invariants();
 }

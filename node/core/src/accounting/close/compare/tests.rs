@@ -1,4 +1,4 @@
-//! A real replica compares its day with a province whose lines the test writes.
+//! Tests in which a real replica compares a day with a fake peer province.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -18,16 +18,16 @@ use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
 use crate::test_province::{Trial, guangdong, sichuan};
 
-/// The asked province.
+/// The responding province.
 #[derive(Default)]
-struct Asked {
+struct FakePeer {
     lines: Mutex<Vec<Event>>,
-    /// Payments that it has taken, though it has no line of them in this day.
-    taken: Mutex<Vec<AnyId>>,
-    questions: Mutex<usize>,
+    /// Payments that the peer has captured although it has no entry for them on this day.
+    captured: Mutex<Vec<AnyId>>,
+    requests: Mutex<usize>,
 }
 
-impl PeerTransport for Asked {
+impl PeerTransport for FakePeer {
     fn call(
         &self,
         _: ProvinceId,
@@ -36,10 +36,10 @@ impl PeerTransport for Asked {
         _: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
         let lines = self.lines.lock().clone();
-        *self.questions.lock() += usize::from(call.path.contains("/clearing/"));
+        *self.requests.lock() += usize::from(call.path.contains("/clearing/"));
         let body = if let Some(id) = call.path.strip_prefix("/peer/v1/payments/") {
-            let is_taken = self.taken.lock().contains(&id.parse().unwrap());
-            let fate = if is_taken { PaymentFate::Captured } else { PaymentFate::Unknown };
+            let is_captured = self.captured.lock().contains(&id.parse().unwrap());
+            let fate = if is_captured { PaymentFate::Captured } else { PaymentFate::Unknown };
             wire::encode(&PeerAnswer { result: PeerResult::fate(fate, None), log_index: 1 })
         } else if let Some((_, list)) = call.path.split_once("/buckets/") {
             let wanted = lines.iter().filter(|line| list.split(',').any(|bucket| bucket == line.bucket().to_string()));
@@ -54,8 +54,8 @@ impl PeerTransport for Asked {
     }
 }
 
-fn closer(trial: &Trial, asked: Arc<Asked>) -> Closer {
-    let (context, long) = (&trial.context, Duration::from_secs(60));
+fn closer(node: &Trial, peer: Arc<FakePeer>) -> Closer {
+    let (context, long) = (&node.context, Duration::from_secs(60));
     let options = DispatchOptions {
         here: guangdong(),
         try_deadline: long,
@@ -65,33 +65,33 @@ fn closer(trial: &Trial, asked: Arc<Asked>) -> Closer {
         circuit_failures: 1,
         circuit_open: long,
     };
-    let dispatch = Dispatch::new(asked, context.seams.clock.clone(), context.seams.random.clone(), options);
+    let dispatch = Dispatch::new(peer, context.seams.clock.clone(), context.seams.random.clone(), options);
     let status = context.replica.watch().borrow().clone();
     let term = LeadershipTerm::of(&context.replica, &status).unwrap();
     Closer { context: Context { dispatch, ..context.clone() }, term, bell: tokio::sync::watch::Sender::new(()) }
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_one_side_has_alone_is_repaired_once_within_three_questions() {
-    let trial = Trial::start().await;
-    let day = trial.context.replica.read(mpss_domain::State::open_day);
-    let (product, mut ours) = (trial.product(Scope::Roaming).await, Vec::new());
+async fn one_sided_entries_are_repaired_once_within_three_requests() {
+    let node = Trial::start().await;
+    let day = node.context.replica.read(mpss_domain::State::open_day);
+    let (product, mut ours) = (node.product(Scope::Roaming).await, Vec::new());
     for _ in 0..3 {
-        let order = trial.order(trial.paying_order(product).await);
+        let order = node.order(node.paying_order(product).await);
         let verb = Verb::RecordPayment(command::RecordPayment { order: order.id, result: Ok(()) });
         let note = Note::Days(ClearingDays { purchase: Some(day), event: None });
         let origin = mpss_domain::Origin::Province { note: Some(Box::new(note)), evidence: None };
-        trial.context.replica.propose(mpss_domain::Command { request: None, origin, verb }).await.unwrap();
+        node.context.replica.propose(mpss_domain::Command { request: None, origin, verb }).await.unwrap();
         ours.push(Event { kind: LineKind::Purchase, id: AnyId::of(order.payment), amount: order.amount });
     }
-    trial.later(86_400_000).await;
+    node.later(86_400_000).await;
     let theirs = |serial| {
         let id = AnyId::of(PaymentId::issue(day.start(), guangdong(), serial));
         Event { kind: LineKind::Purchase, id, amount: Money::fen(700) }
     };
-    let asked = Arc::new(Asked::default());
-    let closer = closer(&trial, asked.clone());
-    // As a new leader does, which remembers nothing.
+    let peer = Arc::new(FakePeer::default());
+    let closer = closer(&node, peer.clone());
+    // Starts without cached progress, like a new leader.
     let compare = async || {
         Peer::default().catch_up(&closer, sichuan()).await.unwrap();
         let parked = |state: &State| {
@@ -99,26 +99,30 @@ async fn what_one_side_has_alone_is_repaired_once_within_three_questions() {
                 |row: &mpss_domain::accounting::balancing::Difference| row.ours.clone().or(row.theirs.clone()).unwrap();
             state.suspense_items().map(|row| (side(row).our_id, row.class)).collect::<BTreeSet<_>>()
         };
-        (closer.read(parked), std::mem::take(&mut *asked.questions.lock()))
+        (closer.read(parked), std::mem::take(&mut *peer.requests.lock()))
     };
 
-    asked.lines.lock().clone_from(&ours);
+    peer.lines.lock().clone_from(&ours);
     assert_eq!(compare().await, (BTreeSet::new(), 1));
 
-    *asked.lines.lock() = vec![ours[0], ours[1], theirs(1)];
+    *peer.lines.lock() = vec![ours[0], ours[1], theirs(1)];
     let mut parked =
         BTreeSet::from([(ours[2].id.to_string(), Class::OursOnly), (theirs(1).id.to_string(), Class::TheirsOnly)]);
-    assert_eq!(compare().await, (parked.clone(), 2 + 1), "two find them, and one more finds the day equal");
+    assert_eq!(
+        compare().await,
+        (parked.clone(), 2 + 1),
+        "two requests find the differences, a third confirms the repair"
+    );
 
-    *asked.lines.lock() = vec![ours[0], theirs(1), theirs(2)];
-    asked.taken.lock().push(ours[1].id);
+    *peer.lines.lock() = vec![ours[0], theirs(1), theirs(2)];
+    peer.captured.lock().push(ours[1].id);
     parked.insert((theirs(2).id.to_string(), Class::TheirsOnly));
-    assert_eq!(compare().await.0, parked, "what was taken there is not taken back");
+    assert_eq!(compare().await.0, parked, "a payment captured by the peer is not reversed");
     assert_eq!(closer.read(|state| (state.suspense_items().count(), state.check_all())), (3, Ok(())));
 }
 
 #[test]
-fn buckets_are_read_in_two_questions_at_most_and_each_answer_fits() {
+fn buckets_are_split_into_at_most_two_requests_within_the_size_limit() {
     assert_eq!(pages((0..=u8::MAX).map(|bucket| (bucket, 250))), [(0..=u8::MAX).collect::<Vec<_>>()]);
     assert_eq!(pages((0..=u8::MAX).map(|bucket| (bucket, LINES_MAX / 2))), [[0, 1], [2, 3]]);
 }
