@@ -1,7 +1,7 @@
-//! Three replicas in one process, over loopback and real files, under a closed loop of callers:
+//! Replication benchmark: replicas in one process, over loopback and real files, with closed-loop clients. Run
 //! `cargo run --release -p mpss-cluster --example bench -- [callers] [seconds] [replicas] [leader|all]`.
 //!
-//! It measures replication alone: the command is a small one that leaves no journal record.
+//! It measures replication only: the command is small and produces no journal record.
 #![expect(clippy::print_stdout, reason = "a bench prints its figures")]
 #![expect(clippy::unwrap_used, reason = "a bench that cannot go on has nothing to say")]
 #![expect(clippy::float_arithmetic, reason = "figures are printed, not booked")]
@@ -21,11 +21,11 @@ use mpss_runtime::real::{FileDisk, OsRandom, TcpTransport, TokioClock, TokioSpaw
 #[tokio::main]
 async fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let number = |place: usize, usual: u64| arguments.get(place).map_or(usual, |text| text.parse().unwrap());
+    let number = |position: usize, default: u64| arguments.get(position).map_or(default, |text| text.parse().unwrap());
     let (callers, seconds, replicas) = (number(0, 1_024), number(1, 5), number(2, 3));
-    let everywhere = arguments.get(3).is_some_and(|word| word == "all");
+    let everywhere = arguments.get(3).is_some_and(|argument| argument == "all");
 
-    let folder = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".to_owned())).unwrap();
+    let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".to_owned())).unwrap();
     let mut transports = Vec::new();
     let mut founders = BTreeMap::new();
     for node in 1..=replicas {
@@ -40,7 +40,7 @@ async fn main() {
             clock: Arc::new(TokioClock::new()),
             random: Arc::new(OsRandom),
             spawner: Arc::new(TokioSpawner::new()),
-            disk: Arc::new(FileDisk::open(folder.path().join(node.to_string())).unwrap()),
+            disk: Arc::new(FileDisk::open(dir.path().join(node.to_string())).unwrap()),
             transport: Arc::new(transport),
         };
         let options = ReplicaOptions::new(node, ProvinceId::NATIONAL, founders.clone());
@@ -66,9 +66,9 @@ async fn main() {
             tokio::spawn(async move {
                 let mut times = Vec::new();
                 while !stop.load(Ordering::Relaxed) {
-                    let asked = Instant::now();
+                    let sent_at = Instant::now();
                     replica.propose(command()).await.unwrap();
-                    times.push(asked.elapsed());
+                    times.push(sent_at.elapsed());
                 }
                 times
             })

@@ -1,31 +1,31 @@
-//! Observer of applied log entries, for tests and simulations. Production has nobody; the simulator's oracle sees every
-//! entry in the moment it is applied, on every replica, and whatever a replica takes from a snapshot instead.
+//! Observer of applied log entries, for tests and simulations; unused in production. The simulator's oracle sees every
+//! entry as it is applied on every replica, and every state installed from a snapshot.
 
 use mpss_domain::{Batch, State};
 use mpss_domain::{JournalRecord, Reply};
 
-/// One entry that was applied.
+/// An applied log entry.
 #[derive(Debug, Clone, Copy)]
 pub struct AppliedEntry<'a> {
-    /// Position in the log.
+    /// Log index.
     pub index: u64,
-    /// Raft term of its leader.
+    /// Raft term of the leader that appended the entry.
     pub term: u64,
-    /// Its commands.
+    /// Commands of the entry.
     pub batch: &'a Batch,
-    /// Replies to its commands, in the same order.
+    /// Replies to the commands, in the same order.
     pub replies: &'a [Reply],
-    /// Journal records it produced, for the read side.
+    /// Journal records that the entry produced.
     pub journal: &'a [JournalRecord],
-    /// The state after it.
+    /// State after the entry.
     pub state: &'a State,
 }
 
-/// Looks on. It must neither block nor panic: it stands in the way of `apply`.
+/// Callback for applied entries. Implementations must not block or panic: they run inside `apply`.
 pub trait ApplyObserver: Send + Sync + 'static {
-    /// An entry of commands was applied. After a restart entries come again.
+    /// Called after an entry with commands is applied. Entries are reported again after a restart.
     fn applied(&self, entry: &AppliedEntry<'_>);
 
-    /// The state was replaced by that of a snapshot, from the leader or from this replica's own disk.
+    /// Called after the state is replaced by a snapshot, from the leader or from the local disk.
     fn installed(&self, state: &State);
 }

@@ -1,4 +1,4 @@
-//! Large files that are written beside the log: snapshots, papers, backups.
+//! Incremental syncing of large files that are written alongside the log: snapshots, blobs and backups.
 
 use std::io;
 use std::sync::Arc;
@@ -6,10 +6,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use mpss_runtime::{BoxFuture, DiskFile};
 
-/// Bytes written between two syncs.
+/// Bytes written between syncs.
 pub(crate) const SYNC_BYTES: u64 = 2 << 20;
 
-/// A file that is synced in steps. One sync of a whole gigabyte would hold up those of the log, and every purchase with them.
+/// A file that is synced every [`SYNC_BYTES`]. Syncing a gigabyte at once would stall the log's syncs, and so every
+/// purchase.
 pub(crate) struct BulkFile {
     file: Arc<dyn DiskFile>,
     unsynced_bytes: AtomicU64,

@@ -1,6 +1,5 @@
-//! The one place that turns values into bytes and back: version byte, size limit, no trailing
-//! bytes. What is written to disk or wire is described in [`crate::stored`] and
-//! [`crate::network::wire`]; every change of those is a new version here.
+//! Binary serialization with a version byte, a size limit and no trailing bytes. The disk and wire formats are defined
+//! in [`crate::stored`] and [`crate::network::wire`]; any change to them needs a new version here.
 
 use bincode::config::{Configuration, LittleEndian, Varint};
 use bytes::Bytes;
@@ -10,37 +9,37 @@ use mpss_domain::{Batch, Command, LogTime};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Version of everything persisted or sent by this build. A reader refuses any other.
+/// Format version of all data that this build persists or sends. Readers reject any other version.
 pub(crate) const FORMAT_VERSION: u8 = 1;
-/// Largest encoded command, in bytes.
+/// Maximum size of an encoded command, in bytes.
 pub(crate) const COMMAND_BYTES_MAX: usize = 1 << 20;
-/// A batch takes no further command from this size on, in bytes.
+/// Size at which a batch stops accepting commands, in bytes.
 pub(crate) const ENTRY_TARGET_BYTES: usize = 1 << 20;
 
-/// For streams of any length whose parts are checked by themselves (snapshots).
+/// Configuration without a size limit, for streams that have their own checksums (snapshots).
 const STREAM_CONFIG: Configuration<LittleEndian, Varint> = bincode::config::standard();
-/// Bytes that are not what they should be.
+/// A decoding error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
-    /// Written by another version.
+    /// The data has a different format version.
     #[error("version {found} cannot be read by this build, which reads version {FORMAT_VERSION}")]
     Version {
-        /// The version met.
+        /// The version found.
         found: u8,
     },
-    /// Malformed, cut off, or too large.
+    /// The data is malformed, truncated or too large.
     #[error("malformed: {0}")]
     Malformed(String),
 }
 
-/// `value` with its version byte.
+/// Encodes `value` after a version byte.
 pub(crate) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     let mut bytes = vec![FORMAT_VERSION];
     encode_onto(value, &mut bytes);
     bytes
 }
 
-/// The value `bytes` hold, version byte first, all of them.
+/// Decodes a version byte and a value, and rejects trailing bytes.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     match bytes.split_first() {
         Some((&FORMAT_VERSION, rest)) => decode_body(rest),
@@ -49,7 +48,7 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError>
     }
 }
 
-/// The value `bytes` hold, all of them, without a version byte.
+/// Decodes a value without a version byte, and rejects trailing bytes.
 pub(crate) fn decode_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     let (value, used) = decode_part(bytes)?;
     if used == bytes.len() {
@@ -59,7 +58,7 @@ pub(crate) fn decode_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecE
     }
 }
 
-/// The value at the front of `bytes` and how many bytes it takes.
+/// Decodes the value at the start of `bytes` and returns it with its encoded length.
 pub(crate) fn decode_part<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, usize), CodecError> {
     decode_prefix(bytes).map_err(|error| CodecError::Malformed(error.to_string()))
 }
@@ -72,7 +71,7 @@ pub(crate) fn encode_stream<T: Serialize>(value: &T, writer: &mut impl std::io::
     })
 }
 
-/// Reads a value back from a stream.
+/// Decodes a value from a stream.
 pub(crate) fn decode_stream<T: DeserializeOwned>(reader: &mut impl std::io::Read) -> std::io::Result<T> {
     bincode::serde::decode_from_std_read(reader, STREAM_CONFIG).map_err(|error| match error {
         bincode::error::DecodeError::Io { inner, .. } => inner,
@@ -80,19 +79,19 @@ pub(crate) fn decode_stream<T: DeserializeOwned>(reader: &mut impl std::io::Read
     })
 }
 
-/// One command, as it is put into a batch.
+/// Encodes a command for inclusion in a batch.
 pub(crate) fn encode_command(command: &Command) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(128);
     encode_onto(command, &mut bytes);
     bytes
 }
 
-/// A command as it came over the wire.
+/// Decodes a command received from another replica.
 pub(crate) fn decode_command(bytes: &[u8]) -> Result<Command, CodecError> {
     decode_body(bytes)
 }
 
-/// Commands that are encoded already, as one entry: byte for byte what encoding the [`Batch`] gives.
+/// Joins encoded commands into an entry payload. The result is identical to the encoded [`Batch`].
 pub(crate) fn join_batch(at: LogTime, commands: &[impl AsRef<[u8]>]) -> Bytes {
     let length: usize = commands.iter().map(|command| command.as_ref().len()).sum();
     let mut bytes = Vec::with_capacity(length + 32);
@@ -106,10 +105,10 @@ pub(crate) fn join_batch(at: LogTime, commands: &[impl AsRef<[u8]>]) -> Bytes {
     Bytes::from(bytes)
 }
 
-/// The commands of one entry.
+/// Decodes the commands of a log entry.
 ///
 /// # Errors
-/// When the bytes are no batch of this version.
+/// [`CodecError`] if `bytes` are not a batch in the current format version.
 pub fn decode_batch(bytes: &[u8]) -> Result<Batch, CodecError> {
     decode(bytes)
 }
@@ -122,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn joined_commands_are_the_encoded_batch() {
+    fn joined_commands_equal_encoded_batch() {
         let commands = vec![
             Command::internal(Verb::Tick),
             Command::internal(Verb::CompareDigest(command::CompareDigest { index: 300, digest: 7 << 90 })),
@@ -137,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn other_versions_trailing_bytes_and_cut_bytes_are_refused() {
+    fn decode_rejects_other_version_trailing_bytes_and_truncation() {
         let bytes = encode(&(7_u64, "text".to_owned()));
         assert_eq!(decode::<(u64, String)>(&bytes).expect("decodes"), (7, "text".to_owned()));
         let mut newer = bytes.clone();
@@ -152,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_that_lies_does_not_allocate() {
+    fn oversized_length_prefix_does_not_allocate() {
         let mut bytes = vec![FORMAT_VERSION];
         encode_onto(&u64::MAX, &mut bytes);
         assert!(decode::<Vec<u8>>(&bytes).is_err());

@@ -1,5 +1,5 @@
-//! Cold rows at a replica: reads them from the journal for whoever looks, and puts their proofs in the log before a command
-//! that names them. Which rows those are, and whether a proof holds, is for the state to say.
+//! Access to cold rows: reads them from the journal store for queries, and proposes their proofs ahead of a command
+//! that refers to them. The state determines which rows are needed and verifies the proofs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::pending_reply::Waiting;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
 
-/// Reads a replica's cold rows.
+/// Reader of a replica's cold rows.
 #[derive(Clone)]
 pub(crate) struct ColdReader {
     pub(crate) history: History,
@@ -24,17 +24,17 @@ pub(crate) struct ColdReader {
 }
 
 impl ColdReader {
-    /// Runs `read` on a copy of `state`, beside the caller; again whenever the journal has grown, until `deadline`. The journal
-    /// is fed a moment after the state, and a gap in it is filled by the other replicas.
+    /// Runs `read` on a copy of `state` on a dedicated thread, and retries whenever the journal store changes, until
+    /// `deadline`. The store lags slightly behind the state, and other replicas fill its gaps.
     pub(crate) async fn read<R: Send + 'static>(
         &self,
         state: &State,
         deadline: Duration,
         read: impl Fn(State, &dyn ColdJournal) -> Result<R, NotOnDisk> + Clone + Send + 'static,
     ) -> Result<R, ReadError> {
-        let mut fed = self.history.watch();
+        let mut changes = self.history.watch();
         loop {
-            fed.borrow_and_update();
+            changes.borrow_and_update();
             let (state, history, read) = (state.clone(), self.history.clone(), read.clone());
             let found = self.scope.on_dedicated("cold rows", Box::pin(async move { read(state, &history) })).await;
             if let Ok(found) = found.ok_or(ReadError::Stopped)? {
@@ -46,12 +46,12 @@ impl ColdReader {
                     tracing::warn!(gaps = ?self.history.gaps(), "{NotOnDisk}");
                     return Err(ReadError::Unavailable);
                 }
-                changed = fed.changed() => changed.map_err(|_| ReadError::Stopped)?,
+                changed = changes.changed() => changed.map_err(|_| ReadError::Stopped)?,
             }
         }
     }
 
-    /// Puts in line what has to come before `command`. Dropped early, it is withdrawn.
+    /// Enqueues the recalls that must precede `command`. Dropping the returned handles withdraws them.
     pub(crate) async fn recall_for(
         &self,
         state: &State,

@@ -1,5 +1,5 @@
-//! When the members of a group were last heard. Positions in the log say nothing of it: in a group that nobody uses, a dead
-//! replica stays as near as it was.
+//! Liveness of group members, based on the time of their last message. Log positions do not show liveness: in an idle
+//! group, a dead replica never falls behind.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,37 +16,38 @@ use crate::network::link::Link;
 use crate::raft_runtime::NodeRuntime;
 use crate::replica_status::{ReplicaStatus, Role};
 
-/// Shortest silence of a quorum in which a leader makes way. Who is heard answers when its disk has synced, and a disk may stand
-/// still for a moment.
-const MAKE_WAY_MIN: Duration = Duration::from_millis(1_600);
+/// Minimum time without a quorum acknowledgement before a leader steps aside. Followers respond only after syncing, and
+/// a disk may stall briefly.
+const STEP_ASIDE_MIN: Duration = Duration::from_millis(1_600);
 
-/// Contact of a replica with its group.
+/// Connectivity of a replica to its group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Contact {
-    /// True when this replica can take part in changes: it leads and hears a quorum, or it hears the leader.
+    /// `true` if this replica can take part in writes: it is a leader in contact with a quorum, or in contact with the
+    /// leader.
     pub is_led: bool,
-    /// On the leader: time since each other replica was last heard, or since this one leads. Empty elsewhere.
+    /// Time since each other replica last responded, or since this replica became leader. Empty except on the leader.
     pub replicas: BTreeMap<u64, Duration>,
-    /// Longest silence of a replica that is there.
+    /// Longest silence after which a replica still counts as reachable.
     pub patience: Duration,
-    /// Offset of this machine's clock from the group's, in ms; negative when it is behind.
+    /// Offset of the local clock from the group's clock, in ms; negative if it is behind.
     pub clock_ahead_ms: i64,
 }
 
 impl Contact {
-    /// True when the leader hears this replica; `None` when this replica can not know.
+    /// Returns whether the leader is in contact with replica `node`, or `None` if that is unknown here.
     #[must_use]
     pub fn hears(&self, node: u64) -> Option<bool> {
         self.replicas.get(&node).map(|silent| *silent <= self.patience)
     }
 }
 
-/// Monotonic times in ms; zero for never.
+/// Timestamps of contact with the leader, in monotonic ms; zero means never.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderHeard {
-    /// The leader was heard last.
+    /// Time of the last message from the leader.
     heard: AtomicU64,
-    /// This replica leads since then.
+    /// Time at which this replica became leader.
     leads: AtomicU64,
 }
 
@@ -68,7 +69,7 @@ impl LeaderHeard {
         since(&self.heard, clock)
     }
 
-    /// Notes whether this replica leads; the first time counts.
+    /// Records whether this replica is the leader, keeping the earliest timestamp while it is.
     fn leads(&self, leads: bool, clock: &dyn Clock) {
         if !leads {
             self.leads.store(0, Ordering::Relaxed);
@@ -77,27 +78,28 @@ impl LeaderHeard {
         }
     }
 
-    /// Time since this replica leads; zero for one that was elected just now.
+    /// Returns the time since this replica became leader; zero if it was just elected.
     pub(crate) fn has_led(&self, clock: &dyn Clock) -> Duration {
         since(&self.leads, clock).unwrap_or_default()
     }
 }
 
-type Moment = <NodeRuntime as AsyncRuntime>::Instant;
+type RaftInstant = <NodeRuntime as AsyncRuntime>::Instant;
 
-pub(crate) fn silent_since(at: &Moment) -> Duration {
-    Moment::now().saturating_duration_since(*at)
+pub(crate) fn silent_since(at: &RaftInstant) -> Duration {
+    RaftInstant::now().saturating_duration_since(*at)
 }
 
-/// Time since a quorum has acknowledged this leader; `None` when none did.
+/// Returns the time since a quorum last acknowledged this leader, or `None` if none has.
 pub(crate) fn quorum_silent(raft: &Raft) -> Option<Duration> {
     let metrics = raft.metrics();
     let seen = metrics.borrow_watched();
     seen.last_quorum_acked.as_ref().map(|at| silent_since(at))
 }
 
-/// Makes way for another leader. One that hears nobody may still be heard: its heartbeats and entries would keep the others from
-/// an election for as long as that lasts. So without a quorum it keeps still for two elections, and asks again for as long.
+/// Task that lets the group replace a leader that can send but not receive. Its heartbeats and entries would otherwise
+/// suppress elections indefinitely. Without a quorum it stops sending for two election timeouts, then resumes for the
+/// same time.
 pub(crate) struct StepAside {
     pub(crate) raft: Raft,
     pub(crate) link: Arc<Link>,
@@ -109,7 +111,7 @@ pub(crate) struct StepAside {
 
 impl StepAside {
     pub(crate) async fn run(mut self) {
-        let turn = (self.election_max * 2).max(MAKE_WAY_MIN);
+        let period = (self.election_max * 2).max(STEP_ASIDE_MIN);
         let leads = |status: &ReplicaStatus| status.role == Role::Leader && status.voters.len() > 1;
         loop {
             self.link.keeps_still.store(false, Ordering::Relaxed);
@@ -119,15 +121,15 @@ impl StepAside {
                 return;
             }
             self.leader_heard.leads(true, self.clock.as_ref());
-            self.clock.sleep(turn).await;
+            self.clock.sleep(period).await;
             self.leader_heard.leads(leads(&self.status.borrow()), self.clock.as_ref());
-            let is_deaf = quorum_silent(&self.raft).is_none_or(|silent| silent > turn);
+            let lacks_quorum = quorum_silent(&self.raft).is_none_or(|silent| silent > period);
             #[cfg(feature = "mutants")]
-            let is_deaf = is_deaf && !crate::mutant::Mutant::DeafLeaderStays.is_planted();
-            if leads(&self.status.borrow()) && is_deaf {
+            let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::DeafLeaderStays.is_planted();
+            if leads(&self.status.borrow()) && lacks_quorum {
                 tracing::warn!("no quorum is heard; this leader makes way for another");
                 self.link.keeps_still.store(true, Ordering::Relaxed);
-                self.clock.sleep(turn).await;
+                self.clock.sleep(period).await;
             }
         }
     }

@@ -1,10 +1,10 @@
-//! Which replica is wrong when one computes something else: bad memory, or a program that is not deterministic.
+//! Majority vote on state digests, to find the replica that has diverged (faulty memory or nondeterministic code).
 //!
 //! ```text
-//!  leader ─ your digest after entry n? ─▶ every other voter
-//!     most have the leader's      it goes into the log, and whoever has another stops there
-//!     most have another one       the leader is wrong: it hands over, and stops
-//!     neither, and all have said  nobody knows better: the leader's counts
+//!  leader ─ digest after entry n? ─▶ every other voter
+//!     majority agrees with the leader     the digest is logged; a replica with a different one stops there
+//!     majority agrees on another digest   the leader has diverged: it transfers leadership and stops
+//!     no majority, all have responded     the leader's digest is used
 //! ```
 
 use std::collections::BTreeMap;
@@ -23,36 +23,36 @@ use crate::network::link::Link;
 use crate::network::wire::{DigestAnswer, DigestAsked, Kind};
 use crate::replica_status::{ReplicaStatus, Role};
 
-/// Verdict of the group on the leader's digest.
+/// Result of the vote on the leader's digest.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    /// It counts.
+pub(crate) enum DigestResult {
+    /// The leader's digest is accepted.
     Right,
-    /// Most of the group has another one.
+    /// A majority has a different digest.
     Wrong {
-        /// The digest of the others.
+        /// The majority's digest.
         theirs: u128,
-        /// One of them.
+        /// A replica of that majority.
         node: u64,
     },
-    /// Too few have answered.
+    /// Too few voters have responded.
     Open,
 }
 
-/// Judges `ours` by what the other voters have said so far.
-fn judge(voters: usize, ours: u128, said: &BTreeMap<u64, u128>) -> Verdict {
-    let most = voters / 2 + 1;
-    let count = |digest: u128| said.values().filter(|other| **other == digest).count();
-    if count(ours) + 1 >= most {
-        return Verdict::Right;
+/// Compares `ours` with the digests that the other voters have reported so far.
+fn tally(voters: usize, ours: u128, reported: &BTreeMap<u64, u128>) -> DigestResult {
+    let majority = voters / 2 + 1;
+    let count = |digest: u128| reported.values().filter(|other| **other == digest).count();
+    if count(ours) + 1 >= majority {
+        return DigestResult::Right;
     }
-    if let Some((node, theirs)) = said.iter().find(|(_, theirs)| **theirs != ours && count(**theirs) >= most) {
-        return Verdict::Wrong { theirs: *theirs, node: *node };
+    if let Some((node, theirs)) = reported.iter().find(|(_, theirs)| **theirs != ours && count(**theirs) >= majority) {
+        return DigestResult::Wrong { theirs: *theirs, node: *node };
     }
-    if said.len() + 1 == voters { Verdict::Right } else { Verdict::Open }
+    if reported.len() + 1 == voters { DigestResult::Right } else { DigestResult::Open }
 }
 
-/// The leader's part.
+/// The leader's side of the vote.
 pub(crate) struct DigestVote {
     pub(crate) clock: Arc<GroupClock>,
     pub(crate) link: Arc<Link>,
@@ -62,37 +62,37 @@ pub(crate) struct DigestVote {
 }
 
 impl DigestVote {
-    /// Asks the group what it has after `index`, where this replica has `ours`.
-    pub(crate) async fn ask(&self, index: u64, ours: u128) -> Verdict {
+    /// Queries the other voters for their digest after entry `index` and compares them with `ours`.
+    pub(crate) async fn ask(&self, index: u64, ours: u128) -> DigestResult {
         let (voters, others): (usize, Vec<(u64, Member)>) = {
             let status = self.status.borrow();
             let others = status.voters.iter().filter(|(node, _)| **node != status.node);
             (status.voters.len(), others.map(|(node, member)| (*node, member.clone())).collect())
         };
-        let mut answers: FuturesUnordered<_> = others
+        let mut responses: FuturesUnordered<_> = others
             .iter()
-            .map(|(node, member)| async move { (*node, self.ask_one(*node, member, index).await) })
+            .map(|(node, member)| async move { (*node, self.query_voter(*node, member, index).await) })
             .collect();
-        let mut said = BTreeMap::new();
+        let mut reported = BTreeMap::new();
         loop {
-            let verdict = judge(voters, ours, &said);
-            if verdict != Verdict::Open {
+            let verdict = tally(voters, ours, &reported);
+            if verdict != DigestResult::Open {
                 return verdict;
             }
-            match answers.next().await {
-                Some((node, Some(digest))) => drop(said.insert(node, digest)),
+            match responses.next().await {
+                Some((node, Some(digest))) => drop(reported.insert(node, digest)),
                 Some((_, None)) => {}
-                None => return Verdict::Open,
+                None => return DigestResult::Open,
             }
         }
     }
 
-    async fn ask_one(&self, node: u64, member: &Member, index: u64) -> Option<u128> {
-        let asked = DigestAsked { index };
-        self.link.ask::<_, DigestAnswer>(node, member, Kind::Digest, &asked, self.ask_deadline).await.ok()?.digest
+    async fn query_voter(&self, node: u64, member: &Member, index: u64) -> Option<u128> {
+        let request = DigestAsked { index };
+        self.link.ask::<_, DigestAnswer>(node, member, Kind::Digest, &request, self.ask_deadline).await.ok()?.digest
     }
 
-    /// This replica is wrong and leads: another one goes on, and this one must not.
+    /// Transfers leadership and stops this replica, which has diverged.
     pub(crate) async fn give_up(&self, (index, ours): (u64, u128), (node, theirs): (u64, u128)) {
         tracing::error!(index, node, "most of the group has computed something else; the lead is handed over");
         let _ = self.raft.trigger().transfer_leader(node).await;
@@ -114,23 +114,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn most_of_the_group_decides_who_is_wrong() {
-        let said = |digests: &[u128]| (2..).zip(digests.iter().copied()).collect::<BTreeMap<u64, u128>>();
-        let wrong = Verdict::Wrong { theirs: 7, node: 2 };
+    fn majority_determines_diverged_replica() {
+        let reported = |digests: &[u128]| (2..).zip(digests.iter().copied()).collect::<BTreeMap<u64, u128>>();
+        let wrong = DigestResult::Wrong { theirs: 7, node: 2 };
         for (voters, digests, expected) in [
-            (1, &[][..], Verdict::Right),
-            (3, &[], Verdict::Open),
-            (3, &[1], Verdict::Right),
-            (3, &[7], Verdict::Open),
-            (3, &[7, 1], Verdict::Right),
+            (1, &[][..], DigestResult::Right),
+            (3, &[], DigestResult::Open),
+            (3, &[1], DigestResult::Right),
+            (3, &[7], DigestResult::Open),
+            (3, &[7, 1], DigestResult::Right),
             (3, &[7, 7], wrong),
-            (3, &[7, 8], Verdict::Right),
-            (5, &[7, 7, 1], Verdict::Open),
-            (5, &[7, 7, 1, 1], Verdict::Right),
-            (5, &[7, 7, 7], Verdict::Wrong { theirs: 7, node: 2 }),
-            (2, &[7], Verdict::Right),
+            (3, &[7, 8], DigestResult::Right),
+            (5, &[7, 7, 1], DigestResult::Open),
+            (5, &[7, 7, 1, 1], DigestResult::Right),
+            (5, &[7, 7, 7], DigestResult::Wrong { theirs: 7, node: 2 }),
+            (2, &[7], DigestResult::Right),
         ] {
-            assert_eq!(judge(voters, 1, &said(digests)), expected, "{digests:?} of {voters}");
+            assert_eq!(tally(voters, 1, &reported(digests)), expected, "{digests:?} of {voters}");
         }
     }
 }

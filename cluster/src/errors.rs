@@ -1,50 +1,50 @@
-//! Errors of a replica: each says whether something may have happened.
+//! Errors of a replica. Each states whether the operation may have taken effect.
 
 use std::time::Duration;
 
 use crate::member::Member;
 
-/// A proposal without a reply.
+/// An error from proposing a command.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// Too much is waiting; nothing happened.
+    /// The queue is full; the command was not applied.
     #[error("too many commands are waiting; try again in {retry_after:?}")]
     Busy {
-        /// Back-off before the next attempt.
+        /// Backoff before the next attempt.
         retry_after: Duration,
     },
-    /// There is no leader to ask; nothing happened.
+    /// No leader is reachable; the command was not applied.
     #[error("the province has no leader now; nothing was done")]
     Unavailable,
-    /// The command is too large for the log; nothing happened.
+    /// The command is too large for the log and was not applied.
     #[error("the command is {bytes} bytes; the log takes {max}")]
     TooLarge {
-        /// Its size.
+        /// Encoded size, in bytes.
         bytes: usize,
-        /// The largest taken.
+        /// Maximum size, in bytes.
         max: usize,
     },
-    /// No answer in time: it may or may not have happened. Ask again with the same request id.
+    /// The proposal timed out and may have been applied. Retry with the same request id.
     #[error("no answer in time; the outcome is unknown")]
     Unknown,
-    /// This replica has stopped for good.
+    /// This replica has stopped permanently.
     #[error("this replica has stopped")]
     Stopped,
 }
 
-/// A read that can not be answered with certainty now.
+/// An error from a consistent read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// No leader confirmed the read.
     #[error("the province has no leader to confirm the read")]
     Unavailable,
-    /// This replica has stopped for good.
+    /// This replica has stopped permanently.
     #[error("this replica has stopped")]
     Stopped,
 }
 
 impl From<ReadError> for ProposeError {
-    /// What had to be read first was not read, so nothing was proposed.
+    /// A read that precedes the proposal failed, so nothing was proposed.
     fn from(error: ReadError) -> Self {
         match error {
             ReadError::Unavailable => Self::Unavailable,
@@ -53,21 +53,21 @@ impl From<ReadError> for ProposeError {
     }
 }
 
-/// A change of the group that did not happen, or may not have.
+/// An error from a membership change.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MembershipError {
-    /// Only the leader changes the group; ask it.
+    /// This replica is not the leader. Holds the leader to retry at, if known.
     #[error("only the leader changes the group")]
     NotLeader(Option<Member>),
-    /// The change is refused; the sentence says why.
+    /// The change was refused; the message gives the reason.
     #[error("{0}")]
     Refused(String),
-    /// No answer in time.
+    /// The change timed out and may have been applied.
     #[error("no answer in time; look at the membership before trying again")]
     Unknown,
 }
 
-/// A replica that can not start.
+/// An error from starting a replica.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The disk failed.
@@ -79,7 +79,7 @@ pub enum StartError {
         #[source]
         source: std::io::Error,
     },
-    /// A durable record is damaged. The replica must not go on with it.
+    /// A durable record is corrupt. The replica must not run with this data.
     #[error("{file} is damaged at byte {offset}: {what}")]
     Damaged {
         /// The damaged file.
@@ -89,7 +89,7 @@ pub enum StartError {
         /// Description of the damage.
         what: String,
     },
-    /// The folder belongs to another replica or a newer version.
+    /// The data directory belongs to another replica or to a newer version.
     #[error("{0}")]
     Foreign(String),
     /// Replication could not be started.

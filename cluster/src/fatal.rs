@@ -1,26 +1,26 @@
-//! Fatal errors: a replica that must not go on reports why, once, and the process ends.
+//! Fatal errors: a replica that must stop reports the reason once, and the process exits.
 
 use std::sync::Arc;
 
 use tokio::sync::watch;
 
-/// Tells the process, once, that the replica must not go on; remembers that it was told.
+/// Reports a fatal error to the process at most once.
 #[derive(Clone)]
 pub(crate) struct Fatal {
     told: watch::Sender<bool>,
-    tell: Arc<dyn Fn(String) + Send + Sync>,
+    callback: Arc<dyn Fn(String) + Send + Sync>,
 }
 
 impl Fatal {
-    pub(crate) fn new(tell: Arc<dyn Fn(String) + Send + Sync>) -> Self {
-        Self { told: watch::Sender::new(false), tell }
+    pub(crate) fn new(callback: Arc<dyn Fn(String) + Send + Sync>) -> Self {
+        Self { told: watch::Sender::new(false), callback }
     }
 
-    /// Reports `reason`; only the first report is passed on.
+    /// Reports `reason`, unless an error has already been reported.
     pub(crate) fn report(&self, reason: String) {
         if !self.told.send_replace(true) {
             tracing::error!(%reason, "this replica must not go on");
-            (self.tell)(reason);
+            (self.callback)(reason);
         }
     }
 
@@ -28,9 +28,9 @@ impl Fatal {
         *self.told.borrow()
     }
 
-    /// Waits until something was told.
+    /// Waits until a fatal error is reported.
     pub(crate) async fn told(&self) {
-        // The sender is in `self`, so the channel can not close meanwhile.
+        // The sender is in `self`, so the channel cannot close.
         let _ = self.told.subscribe().wait_for(|told| *told).await;
     }
 }

@@ -1,5 +1,5 @@
-//! Golden bytes: the formats on disk and wire, frozen byte for byte. A change here is a change of format: it needs a
-//! new version, and readers of the old one.
+//! Golden tests of the disk and wire formats. A change to these bytes is a format change: it needs a new version and a
+//! reader for the old one.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -201,7 +201,7 @@ fn stored() -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-fn wired() -> Vec<(&'static str, Vec<u8>)> {
+fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
     let entries = [
         RaftEntry { log_id: log_id(3, 2, 8), payload: RaftPayload::Blank },
         RaftEntry { log_id: log_id(3, 2, 9), payload: RaftPayload::Normal(Payload(Bytes::from_static(b"batch"))) },
@@ -241,9 +241,9 @@ fn wired() -> Vec<(&'static str, Vec<u8>)> {
         ("doubt answers", body(&[DoubtAnswer::Leads { vote: vote(), last: Some(row_id(7)) }, DoubtAnswer::NotLeader])),
         ("log end", body(&LogEndAnswer { last: Some(row_id(7)) })),
         ("versions", {
-            let asked = VersionsAsked { known: BTreeMap::from([(1, versions(2)), (3, versions(300))]) };
+            let query = VersionsAsked { known: BTreeMap::from([(1, versions(2)), (3, versions(300))]) };
             let mut request = wire::begin_request(&envelope(Kind::Versions), 0).to_vec();
-            request.extend_from_slice(&body(&asked));
+            request.extend_from_slice(&body(&query));
             request
         }),
         ("versions answer", body(&VersionsAnswer { executes: versions(2) })),
@@ -277,7 +277,7 @@ fn wired() -> Vec<(&'static str, Vec<u8>)> {
 #[test]
 fn disk_and_wire_bytes_equal_the_golden_file() {
     let mut text = String::new();
-    for (name, bytes) in stored().into_iter().chain(wired()) {
+    for (name, bytes) in stored().into_iter().chain(wire_samples()) {
         let hex = bytes.iter().fold(String::new(), |mut hex, byte| {
             let _ = write!(hex, "{byte:02x}");
             hex
@@ -295,16 +295,16 @@ fn disk_and_wire_bytes_equal_the_golden_file() {
 }
 
 #[test]
-fn what_is_frozen_can_be_read_back() {
+fn golden_samples_round_trip() {
     let stored = stored();
     let bytes = |name: &str| stored.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes).expect("listed");
     assert_eq!(codec::decode_batch(bytes("command batch")), Ok(Batch { at: at(), commands: commands() }));
     assert_eq!(row::decode_rows(bytes("journal row")).expect("reads"), records());
     assert_eq!(codec::decode(bytes("log membership")), Ok(membership().membership));
     assert_eq!(sealed_file::unseal(bytes("file vote")), Ok(vote()));
-    let wired = wired();
+    let wire_samples = wire_samples();
     let bytes = |name: &str| {
-        let found = wired.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes.clone());
+        let found = wire_samples.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes.clone());
         Bytes::from(found.expect("listed"))
     };
     let mut append = bytes("append");

@@ -1,14 +1,14 @@
-//! The group's time. One machine's clock may be wrong by days. Stamped into the log it would forget request ids that are
-//! still used, let deadlines pass at once, and stop time for as long as it was ahead. So every replica knows the clocks
-//! of the others and goes by the middle one when its own differs.
+//! Group clock: the median of the voters' wall clocks. One machine's clock may be wrong by days. Written to the log, a
+//! time in the future would prune request ids that are still in use, expire deadlines at once, and freeze log time
+//! until real time caught up. Each replica therefore tracks the other clocks and uses the median if its own differs.
 //!
 //! ```text
-//!  own clock within a second of the middle one    own clock
-//!  else                                           the middle one, as it was read, and the time that has passed since
+//!  local clock within a second of the median    local clock
+//!  otherwise                                    the median as last read, plus the time elapsed since
 //! ```
 //!
-//! Of an even number the earlier of the two in the middle counts: time that stands still for a while can be mended, time
-//! that ran ahead can not.
+//! With an even number of clocks the lower median is used: log time that stalls recovers, but log time that ran ahead
+//! cannot be taken back.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,17 +25,17 @@ use crate::network::link::{Link, LinkError};
 use crate::network::wire::{ClockAnswer, Kind};
 use crate::replica_status::{ReplicaStatus, Role};
 
-/// Difference up to which a replica goes by its own clock, in ms.
+/// Maximum offset at which a replica still uses its local clock, in ms.
 const TOLERANCE_MS: i64 = 1_000;
-/// Interval at which the others are asked once all of them have answered, and before.
-const ASK_INTERVAL: Duration = Duration::from_secs(10);
-const ASK_AGAIN_INTERVAL: Duration = Duration::from_secs(1);
+/// Poll interval once all other voters have responded; the next constant applies until then.
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A replica's clock, held to those of its group.
+/// A replica's clock, corrected by the clocks of its group.
 pub(crate) struct GroupClock {
     own: Arc<dyn Clock>,
-    /// Wall clock of each other replica in ms, less this one's monotonic time when it was read. A jump of this machine's
-    /// clock does not touch it.
+    /// Wall clock of each other replica minus the local monotonic time of the reading, in ms. Unaffected by jumps of
+    /// the local wall clock.
     others: RwLock<BTreeMap<u64, i64>>,
     is_compared: AtomicBool,
 }
@@ -44,8 +44,8 @@ fn ms(time: Duration) -> i64 {
     i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// The middle one of several clocks.
-fn middle(mut clocks: Vec<i64>) -> i64 {
+/// Returns the lower median.
+fn median(mut clocks: Vec<i64>) -> i64 {
     clocks.sort_unstable();
     clocks[(clocks.len() - 1) / 2]
 }
@@ -55,17 +55,17 @@ impl GroupClock {
         Arc::new(Self { own, others: RwLock::default(), is_compared: AtomicBool::new(false) })
     }
 
-    /// This machine's clock as it stands, in ms since 1970.
+    /// Returns the uncorrected local time, in ms since the Unix epoch.
     pub(crate) fn own_wall_ms(&self) -> u64 {
         self.own.real_ms()
     }
 
-    /// True when enough of the group has been asked for its time: before that this replica stamps nothing.
+    /// Returns `true` once a majority of the clocks has been read. Until then this replica timestamps no entries.
     pub(crate) fn is_compared(&self) -> bool {
         self.is_compared.load(Ordering::Acquire)
     }
 
-    /// Offset of this machine's clock from the group's, in ms; negative when it is behind.
+    /// Returns the offset of the local clock from the group's clock, in ms; negative if it is behind.
     pub(crate) fn ahead_ms(&self) -> i64 {
         #[cfg(feature = "mutants")]
         if crate::mutant::Mutant::OwnClockTrusted.is_planted() {
@@ -76,7 +76,7 @@ impl GroupClock {
         if others.is_empty() {
             return 0;
         }
-        own - middle(others.values().copied().chain([own]).collect())
+        own - median(others.values().copied().chain([own]).collect())
     }
 }
 
@@ -97,7 +97,7 @@ impl Clock for GroupClock {
         self.own.moves()
     }
 
-    // Machines' clocks are compared, not business time: a tester who moves that is not outvoted by older readings.
+    // Compares machine time, not business time, so that older readings do not outvote a test that moves business time.
     fn real_ms(&self) -> u64 {
         let ahead = self.ahead_ms();
         let own = self.own.real_ms();
@@ -109,7 +109,7 @@ impl Clock for GroupClock {
     }
 }
 
-/// Asks the other voters for their time.
+/// Task that polls the other voters' clocks.
 pub(crate) struct Comparer {
     pub(crate) clock: Arc<GroupClock>,
     pub(crate) link: Arc<Link>,
@@ -135,38 +135,38 @@ impl Comparer {
                 );
             }
             was_wrong = is_wrong;
-            self.clock.sleep(if has_all { ASK_INTERVAL } else { ASK_AGAIN_INTERVAL }).await;
+            self.clock.sleep(if has_all { POLL_INTERVAL } else { RETRY_INTERVAL }).await;
         }
     }
 
-    /// Asks everybody once; true when all have answered.
+    /// Polls every other voter once and returns `true` if all responded.
     async fn round(&self) -> bool {
         let (voters, others): (usize, BTreeMap<u64, Member>) = {
             let status = self.status.borrow();
             let others = status.voters.iter().filter(|(node, _)| **node != status.node);
             (status.voters.len(), others.map(|(node, member)| (*node, member.clone())).collect())
         };
-        let asking = others.iter().map(|(node, member)| async move { (*node, self.ask(*node, member).await) });
-        let answers = join_all(asking).await;
-        let answered = answers.iter().filter(|(_, answer)| answer.is_ok()).count();
+        let requests = others.iter().map(|(node, member)| async move { (*node, self.read_clock(*node, member).await) });
+        let responses = join_all(requests).await;
+        let responded = responses.iter().filter(|(_, response)| response.is_ok()).count();
         {
             let mut clocks = self.clock.others.write();
-            // The clock of one that is silent goes on: it was right, or it was not.
+            // A voter that did not respond keeps its last reading.
             clocks.retain(|node, _| others.contains_key(node));
-            clocks.extend(answers.into_iter().filter_map(|(node, answer)| Some((node, answer.ok()?))));
+            clocks.extend(responses.into_iter().filter_map(|(node, response)| Some((node, response.ok()?))));
         }
-        if (answered + 1) * 2 > voters {
+        if (responded + 1) * 2 > voters {
             self.clock.is_compared.store(true, Ordering::Release);
         }
-        answered == others.len()
+        responded == others.len()
     }
 
     /// Returns the wall clock of `node` minus the local monotonic time, in milliseconds.
-    async fn ask(&self, node: u64, member: &Member) -> Result<i64, LinkError> {
-        let asked_at = self.clock.monotonic();
-        let answer = self.link.ask::<_, ClockAnswer>(node, member, Kind::Clock, &(), self.ask_deadline).await?;
-        let between = (asked_at + self.clock.monotonic()) / 2;
-        Ok(i64::try_from(answer.wall_ms).unwrap_or(i64::MAX) - ms(between))
+    async fn read_clock(&self, node: u64, member: &Member) -> Result<i64, LinkError> {
+        let sent_at = self.clock.monotonic();
+        let response = self.link.ask::<_, ClockAnswer>(node, member, Kind::Clock, &(), self.ask_deadline).await?;
+        let midpoint = (sent_at + self.clock.monotonic()) / 2;
+        Ok(i64::try_from(response.wall_ms).unwrap_or(i64::MAX) - ms(midpoint))
     }
 }
 
@@ -179,10 +179,10 @@ mod tests {
     const DAY_MS: u64 = 86_400_000;
     const NOON: u64 = 1_782_000_000_000;
 
-    /// A clock that is set by hand; its monotonic time stands at an hour.
-    struct Set(AtomicU64);
+    /// A manually set clock whose monotonic time is fixed at one hour.
+    struct FixedClock(AtomicU64);
 
-    impl Clock for Set {
+    impl Clock for FixedClock {
         fn monotonic(&self) -> Duration {
             Duration::from_secs(3_600)
         }
@@ -197,14 +197,14 @@ mod tests {
     }
 
     fn group_time(own: u64, others: &[u64]) -> u64 {
-        let clock = GroupClock::new(Arc::new(Set(AtomicU64::new(own))));
+        let clock = GroupClock::new(Arc::new(FixedClock(AtomicU64::new(own))));
         let read = |wall: u64| i64::try_from(wall).expect("a time") - ms(clock.monotonic());
         *clock.others.write() = (2..).zip(others.iter().map(|wall| read(*wall))).collect();
         clock.wall_ms()
     }
 
     #[test]
-    fn one_wrong_clock_moves_no_time() {
+    fn wrong_minority_clock_does_not_affect_group_time() {
         for wrong in [NOON + DAY_MS, NOON + 100 * DAY_MS, NOON - DAY_MS / 24, 0] {
             assert_eq!(group_time(wrong, &[NOON, NOON]), NOON, "its own");
             assert_eq!(group_time(NOON, &[wrong, NOON]), NOON, "another one's");
@@ -213,8 +213,8 @@ mod tests {
     }
 
     #[test]
-    fn business_time_that_a_tester_moves_is_not_outvoted() {
-        let own = mpss_runtime::MovableClock::new(Arc::new(Set(AtomicU64::new(NOON))), 0);
+    fn moved_business_time_is_not_outvoted() {
+        let own = mpss_runtime::MovableClock::new(Arc::new(FixedClock(AtomicU64::new(NOON))), 0);
         let clock = GroupClock::new(own.clone());
         let read = NOON.cast_signed() - ms(clock.monotonic());
         *clock.others.write() = BTreeMap::from([(2, read), (3, read)]);
@@ -224,13 +224,13 @@ mod tests {
     }
 
     #[test]
-    fn clocks_that_differ_a_little_are_left_alone() {
+    fn local_clock_within_tolerance_is_used() {
         assert_eq!(group_time(NOON + 900, &[NOON, NOON - 50]), NOON + 900);
         assert_eq!(group_time(NOON, &[]), NOON, "nobody else");
     }
 
     #[test]
-    fn of_two_clocks_the_earlier_counts() {
+    fn two_clocks_use_the_earlier() {
         assert_eq!(group_time(NOON + DAY_MS, &[NOON]), NOON);
         assert_eq!(group_time(NOON, &[NOON + DAY_MS]), NOON);
     }

@@ -1,5 +1,5 @@
-//! Identity of a data folder: the province and replica it belongs to. Written when the folder is first used and checked
-//! at every start.
+//! Identity of a data directory: the province and replica that it belongs to. Written on first use and checked at every
+//! start.
 
 use std::io;
 use std::sync::Arc;
@@ -13,11 +13,10 @@ use crate::stored::Identity;
 
 const FILE: &str = "identity";
 
-/// Reads the folder's identity, or gives it one when it is empty.
+/// Reads the identity of the data directory, or creates it if the directory is empty.
 ///
 /// # Errors
-/// [`StartError::Foreign`] when the folder is another replica's, or was used and has lost its
-/// identity.
+/// [`StartError::Foreign`] if the directory belongs to another replica, or has a log but no identity.
 pub(crate) async fn claim(
     disk: &Arc<dyn Disk>,
     random: &Arc<dyn Random>,
@@ -43,7 +42,7 @@ pub(crate) async fn claim(
     give(disk, random, options).await.map_err(io)
 }
 
-/// Gives an empty folder its identity.
+/// Writes a new identity to the data directory.
 pub(crate) async fn give(
     disk: &Arc<dyn Disk>,
     random: &Arc<dyn Random>,

@@ -1,5 +1,5 @@
-//! Decodes Raft messages and log records for an observer that checks every message and every synced byte: the
-//! simulator's oracle. Nothing here is used by a replica itself.
+//! Decoders of Raft messages and log records for the simulator's oracle, which checks every message and every synced
+//! byte. Replicas do not use this module.
 
 use std::collections::BTreeMap;
 
@@ -15,25 +15,25 @@ use crate::snapshot::store;
 use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{RaftEntry, RaftPayload};
 
-/// Log id: index and leader of an entry. Ordered by the index first.
+/// Log id: the index and leader of an entry. Ordered by index first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
-    /// Its index.
+    /// Log index.
     pub index: u64,
     /// Raft term.
     pub term: u64,
-    /// The leader.
+    /// Node id of the leader.
     pub node: u64,
 }
 
-/// A vote: the leader a replica follows, or the candidate it elects. Ordered as elections are.
+/// A Raft vote: the leader that a replica follows or the candidate that it votes for. Ordered as in elections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ballot {
     /// Raft term.
     pub term: u64,
-    /// The candidate, or the leader.
+    /// Node id of the candidate or leader.
     pub node: u64,
-    /// A quorum has elected it.
+    /// `true` if a quorum has granted the vote.
     pub committed: bool,
 }
 
@@ -49,8 +49,8 @@ impl From<VoteRow> for Ballot {
     }
 }
 
-/// A proposal of `command` as somebody would forge it who knows neither group nor disks. With `stops` it names a disk that
-/// replica `to` does not have, which stops a replica that believes it.
+/// Forges a proposal of `command` by an attacker who knows neither the group id nor the disk ids. With `stops`, it
+/// carries a wrong disk id for replica `to`, which stops a replica that trusts the message.
 #[must_use]
 pub fn forged_proposal(province: ProvinceId, [from, to]: [u64; 2], stops: bool, command: &Command) -> Bytes {
     let envelope =
@@ -58,12 +58,12 @@ pub fn forged_proposal(province: ProvinceId, [from, to]: [u64; 2], stops: bool, 
     wire::encode_propose(&envelope, 1_000, &[codec::encode_command(command)])
 }
 
-/// True when `request` is a [`forged_proposal`], and the replica has gone on to look at its disks or its command.
+/// Returns `true` if `request` is a [`forged_proposal`] and the replica went on to check its disk ids or its command.
 #[must_use]
-pub fn was_believed(request: &Bytes, answer: &Bytes) -> bool {
+pub fn was_believed(request: &Bytes, response: &Bytes) -> bool {
     wire::take_envelope(&mut request.clone()).is_ok_and(|envelope| (envelope.group, envelope.from_disk) == (0, 1))
         && !matches!(
-            wire::take_answer::<()>(answer),
+            wire::take_answer::<()>(response),
             Ok((_, Err(wire::Refusal::NotInGroup | wire::Refusal::WrongTarget { .. })))
         )
 }
@@ -71,24 +71,24 @@ pub fn was_believed(request: &Bytes, answer: &Bytes) -> bool {
 /// A Raft request from one replica to another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Question {
-    /// To have these entries, up to and with `end`.
+    /// A request to append entries up to and including `end`.
     Append {
-        /// The leader that sends them.
+        /// Vote of the sending leader.
         leader: Ballot,
-        /// The last entry that the other side has when it agrees.
+        /// The receiver's last matching entry if it accepts the request.
         end: Option<Place>,
-        /// The entries with a hash of what they carry.
+        /// The entries, each with a hash of its payload.
         entries: Vec<(Place, u64)>,
     },
-    /// For its vote.
+    /// A vote request.
     Vote(Ballot),
-    /// To take a part of a snapshot.
+    /// A snapshot chunk.
     Snapshot(Ballot),
-    /// Anything else.
+    /// Any other request.
     Other,
 }
 
-/// Reads a request; `None` when it can not be read.
+/// Decodes a request, or returns `None` if it is malformed.
 #[must_use]
 pub fn question(request: &Bytes) -> Option<Question> {
     let mut body = request.clone();
@@ -116,33 +116,33 @@ fn hash_of(entry: &RaftEntry) -> u64 {
     }
 }
 
-/// What a replica has durably on its disk when it gives an answer.
+/// The state that must be durable on a replica when it sends a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Promise {
-    /// Nothing.
+    /// The response requires no durable state.
     Nothing,
-    /// Its log holds this entry and all before it, and it follows this leader.
+    /// The log holds this entry and all earlier ones, and the replica follows this leader.
     Holds(Option<Place>, Ballot),
-    /// It has voted so.
+    /// The replica has granted this vote.
     Voted(Ballot),
-    /// It has taken a snapshot from this leader.
+    /// The replica has installed a snapshot from this leader.
     Installed(Ballot),
 }
 
-/// What a replica commits itself to by giving `answer`: durable entries, its vote, a snapshot.
+/// Returns the durable state that `response` implies: log entries, a vote or a snapshot.
 #[must_use]
-pub fn promise(asked: &Question, answer: &[u8]) -> Promise {
-    match asked {
-        Question::Append { leader, end, .. } => match wire::take_answer::<AppendAnswer>(answer) {
+pub fn promise(request: &Question, response: &[u8]) -> Promise {
+    match request {
+        Question::Append { leader, end, .. } => match wire::take_answer::<AppendAnswer>(response) {
             Ok((_, Ok(AppendAnswer::Success))) => Promise::Holds(*end, *leader),
             Ok((_, Ok(AppendAnswer::Partial(end)))) => Promise::Holds(end.map(Place::from), *leader),
             _ => Promise::Nothing,
         },
-        Question::Vote(ballot) => match wire::take_answer::<VoteAnswer>(answer) {
-            Ok((_, Ok(answer))) if answer.granted => Promise::Voted(*ballot),
+        Question::Vote(ballot) => match wire::take_answer::<VoteAnswer>(response) {
+            Ok((_, Ok(response))) if response.granted => Promise::Voted(*ballot),
             _ => Promise::Nothing,
         },
-        Question::Snapshot(leader) => match wire::take_answer::<ChunkAnswer>(answer) {
+        Question::Snapshot(leader) => match wire::take_answer::<ChunkAnswer>(response) {
             Ok((_, Ok(ChunkAnswer::Installed(_)))) => Promise::Installed(*leader),
             _ => Promise::Nothing,
         },
@@ -150,18 +150,18 @@ pub fn promise(asked: &Question, answer: &[u8]) -> Promise {
     }
 }
 
-/// The durable part of a replica's log folder, followed write by write.
+/// Model of the durable contents of a replica's log directory, updated on every write.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DurableLog {
-    /// Entries by index, with a hash of what they carry. Those that were let go stay here: what was
-    /// promised once is looked up still.
+    /// Entries by index, each with a hash of its payload. Purged entries stay, so that old promises can still be
+    /// checked.
     pub entries: BTreeMap<u64, (Place, u64)>,
-    /// The vote.
+    /// The durable vote.
     pub vote: Option<Ballot>,
 }
 
 impl DurableLog {
-    /// Bytes of file `name` of the log folder are on the disk now; gives the entries among them.
+    /// Records that `bytes` of the file `name` in the log directory are durable, and returns the entries among them.
     pub fn written(&mut self, name: &str, bytes: &[u8]) -> Vec<(Place, u64)> {
         let mut added = Vec::new();
         if name == vote_file::FILE {
@@ -182,10 +182,10 @@ impl DurableLog {
         let head = found.header;
         match head.kind {
             record::Kind::Blank | record::Kind::Commands | record::Kind::Membership => {
-                let place = Place { index: head.index, term: head.term, node: head.node };
+                let id = Place { index: head.index, term: head.term, node: head.node };
                 let hash = xxh3_64_with_seed(&found.payload, head.kind as u64);
-                self.entries.insert(head.index, (place, hash));
-                added.push((place, hash));
+                self.entries.insert(head.index, (id, hash));
+                added.push((id, hash));
             }
             record::Kind::Truncate => {
                 self.entries.split_off(&head.index);
@@ -194,20 +194,20 @@ impl DurableLog {
         }
     }
 
-    /// True when this entry is there.
+    /// Returns `true` if the log holds this entry.
     #[must_use]
-    pub fn holds(&self, place: Place) -> bool {
-        self.entries.get(&place.index).is_some_and(|(found, _)| *found == place)
+    pub fn holds(&self, id: Place) -> bool {
+        self.entries.get(&id.index).is_some_and(|(found, _)| *found == id)
     }
 }
 
-/// The last entry in a snapshot, by its file's name; `None` for other files.
+/// Parses the id of a snapshot's last entry from its file name. Returns `None` for other files.
 #[must_use]
 pub fn snapshot_place(name: &str) -> Option<Place> {
     store::place_of(name).map(Place::from)
 }
 
-/// Bytes at the front of a segment that hold records: what comes after them is not read.
+/// Returns the length of the prefix of `segment` that holds valid records, in bytes. Later bytes are never read.
 #[must_use]
 pub fn used_bytes(segment: &[u8]) -> usize {
     let mut rest = Bytes::copy_from_slice(segment);
@@ -219,10 +219,10 @@ pub fn used_bytes(segment: &[u8]) -> usize {
     used_in_all
 }
 
-/// The commands of a segment's entries with their places in the log, for a test that applies them outside of a group.
+/// Returns the command batches of a segment with their log indexes, for tests that apply them outside a group.
 ///
 /// # Errors
-/// [`CodecError`] for an entry that this program can not read.
+/// [`CodecError`] if this build cannot decode an entry.
 pub fn batches(segment: &[u8]) -> Result<Vec<(u64, Batch)>, CodecError> {
     let mut rest = Bytes::copy_from_slice(segment);
     let mut batches = Vec::new();
@@ -235,7 +235,7 @@ pub fn batches(segment: &[u8]) -> Result<Vec<(u64, Batch)>, CodecError> {
     Ok(batches)
 }
 
-/// True for files of the log folder that hold log records and are in use.
+/// Returns `true` if `name` is the file name of a log segment in use.
 #[must_use]
 pub fn is_segment(name: &str) -> bool {
     segment::segment_epoch(name).is_some()
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_is_followed_through_appends_and_cuts() {
+    fn durable_log_tracks_appends_and_truncations() {
         let mut bytes = Vec::new();
         for (index, sequence) in [(4, 1), (5, 2), (6, 3)] {
             record::put(&mut bytes, &header(record::Kind::Commands, index, sequence), &[7; 20]);
@@ -265,13 +265,13 @@ mod tests {
         record::put(&mut cut, &header(record::Kind::Truncate, 5, 4), &[]);
         log.written(&name, &cut);
         assert!(log.holds(Place { index: 4, term: 3, node: 2 }) && !log.holds(Place { index: 5, term: 3, node: 2 }));
-        // A write that is there in part holds its whole records only.
+        // A torn write contributes only its complete records.
         let mut torn = DurableLog::default();
         assert_eq!(torn.written(&name, &bytes[..bytes.len() / 2]).len(), 1);
     }
 
     #[test]
-    fn a_vote_is_followed_and_never_goes_back() {
+    fn durable_vote_never_regresses() {
         let mut log = DurableLog::default();
         let vote = |term| sealed_file::seal(&VoteRow { term, node: 1, committed: false });
         log.written(vote_file::FILE, &vote(4));
@@ -282,10 +282,10 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_names_its_last_entry() {
-        let place = Place { index: 0x2a, term: 3, node: 1 };
+    fn snapshot_name_encodes_last_entry() {
+        let id = Place { index: 0x2a, term: 3, node: 1 };
         let name = "snapshot-000000000000002a-0000000000000003-0000000000000001";
-        assert_eq!(snapshot_place(name), Some(place));
+        assert_eq!(snapshot_place(name), Some(id));
         assert_eq!(snapshot_place("building"), None);
     }
 }

@@ -1,13 +1,13 @@
-//! Replication of one province: openraft behind [`Replica`].
+//! Raft replication of one province's state: openraft behind [`Replica`].
 //!
 //! ```text
 //!  propose(command) ─▶ Proposer ─▶ one entry of many commands ─▶ log (synced on a quorum) ─▶ State::apply
 //!        ▲                                                                                    │
 //!        └────────────────────────────── Reply{outcome, index} ◀──────────────────────────────┤
-//!                                                                 history (sled) ◀── journal ─┘
+//!                                                           journal store (sled) ◀── journal ─┘
 //! ```
 //!
-//! Replication knows commands, outcomes and state; it does not know what a prize is.
+//! This crate handles commands, outcomes and state opaquely; it contains no business rules.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
@@ -53,7 +53,7 @@ mod versions;
 #[cfg(test)]
 mod golden;
 
-/// Decoders of everything persisted or sent, for fuzzing: no input may panic.
+/// Decoders of all disk and wire formats, for fuzzing. No input may cause a panic.
 pub mod fuzz {
     pub use crate::codec::{CodecError, decode_batch as batch};
     pub use crate::log::recovery::fuzz_segment as segment;

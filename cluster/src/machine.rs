@@ -1,5 +1,5 @@
-//! The state machine as openraft uses it: it decodes entries, calls [`State::apply`], answers, and
-//! passes on what has to be told. It decides nothing.
+//! Implementation of openraft's state machine interface. It decodes entries, calls [`State::apply`], and passes replies
+//! and journal records to their consumers. It contains no business logic.
 
 use std::io;
 use std::panic::AssertUnwindSafe;
@@ -27,16 +27,16 @@ use crate::types::{RaftLeader, RaftLogId, RaftPayload, Replies, SnapshotMeta, St
 /// State shared between the state machine and its readers.
 pub(crate) struct Shared {
     pub(crate) state: RwLock<State>,
-    /// The last applied entry.
+    /// Index of the last applied entry.
     pub(crate) applied: watch::Sender<u64>,
-    /// The last applied entry that added effects.
+    /// Index of the last applied entry that added effects.
     pub(crate) effects: watch::Sender<u64>,
-    /// Bytes of entries applied since the last snapshot was begun.
+    /// Size of the entries applied since the last snapshot was started, in bytes.
     pub(crate) bytes_since_snapshot: AtomicU64,
 }
 
 impl Shared {
-    /// The refusal of a command that belongs to a state version that is not active yet.
+    /// Returns a refusal if the command needs a state version that is not active yet.
     pub(crate) fn refuse_if_too_new(&self, verb: &Verb) -> Option<Reply> {
         if verb.since() == StateVersion::FIRST {
             return None;
@@ -56,7 +56,7 @@ impl Shared {
     }
 }
 
-/// The state machine.
+/// The Raft state machine.
 pub(crate) struct Machine {
     pub(crate) shared: Arc<Shared>,
     pub(crate) snapshots: Arc<SnapshotStore>,
@@ -83,7 +83,7 @@ pub(crate) struct Parts {
 }
 
 impl Machine {
-    /// The state machine that goes on from the snapshot that counts; `shared` holds its state.
+    /// Creates a state machine that resumes from the current snapshot, whose state `parts.shared` must hold.
     pub(crate) fn new(parts: Parts) -> Self {
         let Parts { shared, snapshots, history, scope, fatal, province, observer, executes } = parts;
         let head = snapshots.current().map(|snapshot| snapshot.head);
@@ -99,13 +99,13 @@ impl Machine {
     fn apply_commands(&self, id: RaftLogId, payload: &[u8]) -> io::Result<Applied> {
         let index = id.index;
         let batch = codec::decode_batch(payload).map_err(|error| {
-            // Another replica could read it, or nobody can; either way this one must not go past it.
+            // Whether or not other replicas can decode the entry, this one must not skip it.
             io::Error::other(self.refuse(format!("entry {index} cannot be read: {error}")))
         })?;
         if let Some(to) = batch.raises_to()
             && to > self.executes.range.newest
         {
-            // Before anything of the entry is applied: from here on the rules are others.
+            // Stop before applying any of the entry: the new version has different rules.
             let what = self.executes.objection(&format!("the log asks for {to} at entry {index}"), to);
             return Err(io::Error::other(self.refuse(what)));
         }
@@ -151,7 +151,7 @@ impl Machine {
     fn builder(&self) -> Builder {
         self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
         Builder {
-            // A clone copies pointers; nobody waits for more than that.
+            // The clone only copies pointers, so the lock is held briefly.
             state: Some(self.shared.state.read().clone()),
             last_log_id: self.last_applied,
             membership: self.membership.clone(),
@@ -197,12 +197,11 @@ impl RaftStateMachine<Types> for Machine {
             }
             self.last_applied = Some(entry.log_id);
             self.shared.applied.send_replace(index);
-            // Every entry has a responder to answer when someone waits, blank ones too.
+            // Any entry may have a responder, even a blank one.
             if let Some(responder) = responder {
                 responder.send(replies);
             }
-            // The read side comes last; when it lags far behind, it slows everything down instead of
-            // growing without bound.
+            // The journal store is written last. If it lags far behind, its bounded queue applies backpressure.
             self.history.entry(index, journal).await;
         }
         Ok(())
@@ -249,7 +248,7 @@ fn ended() -> io::Error {
     io::Error::other("this replica is ending")
 }
 
-/// A snapshot file as openraft has it.
+/// Converts a snapshot file to openraft's type.
 pub(crate) fn as_raft(snapshot: SnapshotFile) -> Snapshot<RaftLeader, u64, crate::Member, SnapshotFile> {
     let meta = SnapshotMeta {
         last_log_id: snapshot.head.last_log_id.map(Into::into),
@@ -258,10 +257,10 @@ pub(crate) fn as_raft(snapshot: SnapshotFile) -> Snapshot<RaftLeader, u64, crate
     Snapshot { meta, snapshot }
 }
 
-/// The state at one position, to be written.
+/// Snapshot builder that holds the state at one log index.
 pub(crate) struct Builder {
-    /// Handed to the thread that writes it, and dropped there: by then it is the last owner of all that has changed meanwhile, up to
-    /// gigabytes, and freeing that would keep a thread from its requests.
+    /// Moved to the writing thread and dropped there. By then it solely owns all data that has since changed, up to
+    /// gigabytes, and freeing that would stall a request thread.
     state: Option<State>,
     last_log_id: Option<RaftLogId>,
     membership: StoredMembership,
@@ -275,8 +274,8 @@ impl RaftSnapshotBuilder<Types> for Builder {
     type SnapshotData = SnapshotFile;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot<RaftLeader, u64, crate::Member, SnapshotFile>, io::Error> {
-        // Journal records can be computed again only while the log is there, and a snapshot lets the
-        // log go: so the read side catches up first.
+        // Journal records can be recomputed only from the log, and a snapshot allows the log to be purged. So flush the
+        // journal store first.
         self.history.flush().await;
         let state = self.state.take().ok_or_else(|| io::Error::other("a snapshot is built once"))?;
         let head = SnapshotHead {

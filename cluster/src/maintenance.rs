@@ -1,5 +1,5 @@
-//! Background work of a replica: snapshots, log compaction, and on the leader the ticks of log time and the comparison
-//! of digests.
+//! Background maintenance of a replica: snapshots and log compaction, and on the leader timer ticks and digest
+//! comparison.
 
 use mpss_domain::command;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use crate::codec;
 use crate::cold::ColdReader;
-use crate::digests::{DigestVote, Verdict};
+use crate::digests::{DigestVote, DigestResult};
 use crate::log::store::LogStore;
 use crate::machine::{Raft, Shared};
 use crate::options::ReplicaOptions;
@@ -21,20 +21,20 @@ use crate::proposer::Queue;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::store::SnapshotStore;
 
-/// Pause after an applied entry before its timers and digests are looked at, so that a burst of entries costs one look.
+/// Delay after an applied entry before timers and digests are checked, so that a burst of entries causes one check.
 const GATHER: Duration = Duration::from_millis(50);
-/// Longest wait for the next timer at once: the wall clock, which says when it is due, may jump.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// Polling interval for snapshots that are due.
+/// Maximum single wait for the next timer, because the wall clock may jump.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval between checks whether a snapshot is due.
 const SNAPSHOT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// Pause before it is looked again whether a disk that was too full has room.
-const ROOM_CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// Disk space left alone by snapshots, in bytes: the log needs it more.
+/// Interval between free-space checks while the disk is too full for a snapshot.
+const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Disk space that snapshots leave free for the log, in bytes.
 const RESERVED_BYTES: u64 = 64 << 20;
-/// Log kept behind a snapshot for replicas that lag, as a part of what makes a snapshot due.
-const KEPT_PART: u64 = 4;
+/// Divisor of `snapshot_log_bytes` that gives the amount of log kept for lagging replicas.
+const KEPT_LOG_DIVISOR: u64 = 4;
 
-/// The leader's part: fires timers and compares digests.
+/// Leader task that fires timers and compares digests.
 pub(crate) struct Timekeeper {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) shared: Arc<Shared>,
@@ -51,7 +51,7 @@ impl Timekeeper {
     pub(crate) async fn run(mut self) {
         let mut compared = 0;
         let mut applied = self.shared.applied.subscribe();
-        while self.leads().await {
+        while self.wait_for_leadership().await {
             applied.borrow_and_update();
             let (index, digest) = {
                 let state = self.shared.state.read();
@@ -65,29 +65,29 @@ impl Timekeeper {
             }
             if index >= compared + self.digest_interval_entries.max(1) {
                 match self.digests.ask(index, digest).await {
-                    Verdict::Right => {
+                    DigestResult::Right => {
                         compared = index;
                         self.propose(Verb::CompareDigest(command::CompareDigest { index, digest })).await;
                     }
-                    Verdict::Wrong { theirs, node } => {
+                    DigestResult::Wrong { theirs, node } => {
                         return self.digests.give_up((index, digest), (node, theirs)).await;
                     }
-                    Verdict::Open => {}
+                    DigestResult::Open => {}
                 }
             }
             self.wait(&mut applied).await;
         }
     }
 
-    /// Its reply is awaited, so that one moment is not announced many times.
+    /// Proposes a tick and waits for its reply, so that the same tick is not proposed repeatedly.
     async fn tick(&self) {
-        let wants_rows = Some(self.shared.state.read())
+        let cold_state = Some(self.shared.state.read())
             .filter(|state| state.names_cold_rows(&Verb::Tick))
             .map(|state| Box::new(state.clone()));
         let mut recalls = Vec::new();
-        if let Some(state) = wants_rows {
-            // No timer waits long for the disk: the next tick tries again.
-            let deadline = self.clock.monotonic() + LOOK_INTERVAL;
+        if let Some(state) = cold_state {
+            // Timers must not wait long for the disk; the next tick retries.
+            let deadline = self.clock.monotonic() + POLL_INTERVAL;
             let recall = self.cold.recall_for(&state, Command::internal(Verb::Tick), &self.queue, deadline);
             recalls = recall.await.unwrap_or_default();
         }
@@ -95,36 +95,36 @@ impl Timekeeper {
         drop(recalls);
     }
 
-    /// The policy of this replica's options, when another is in force.
+    /// Returns the configured cold policy if it differs from the active one.
     fn new_cold_policy(&self) -> Option<ColdPolicy> {
         let state = self.shared.state.read();
         self.cold_policy.filter(|ours| state.cold_policy() != Some(*ours))
     }
 
-    /// Waits until this replica leads; false when it has stopped.
-    async fn leads(&mut self) -> bool {
+    /// Waits until this replica is the leader. Returns `false` if it has stopped.
+    async fn wait_for_leadership(&mut self) -> bool {
         let settled = |status: &ReplicaStatus| matches!(status.role, Role::Leader | Role::Stopped);
         self.status.wait_for(settled).await.is_ok_and(|status| status.role == Role::Leader)
     }
 
-    /// Time until the next timer is due.
+    /// Returns the time until the next timer is due.
     fn until_due(&self) -> Option<Duration> {
         let (due, now) = {
             let state = self.shared.state.read();
             (state.next_tick()?, state.now())
         };
-        // Log time may be ahead of this clock, when another leader's was.
+        // Log time may be ahead of this clock if a previous leader's clock was.
         let now = now.max(LogTime(self.clock.wall_ms()));
         Some(Duration::from_millis(due.0.saturating_sub(now.0)))
     }
 
-    /// Waits until there may be something to do: only time and what is applied bring it.
+    /// Waits until a timer is due or an entry is applied.
     async fn wait(&self, applied: &mut watch::Receiver<u64>) {
-        // What was due and is still there was not taken.
-        let left = self.until_due().map_or(LOOK_INTERVAL, |left| left.clamp(GATHER, LOOK_INTERVAL));
+        // A timer that is still due means that its tick failed; the lower limit avoids a busy loop.
+        let left = self.until_due().map_or(POLL_INTERVAL, |left| left.clamp(GATHER, POLL_INTERVAL));
         tokio::select! {
             biased;
-            // The sender is in `self`, so the channel can not close.
+            // The sender is in `self`, so the channel cannot close.
             _ = applied.changed() => self.clock.sleep(GATHER).await,
             () = self.clock.sleep(left) => {}
         }
@@ -133,14 +133,14 @@ impl Timekeeper {
     async fn propose(&self, verb: Verb) {
         let command = codec::encode_command(&Command::internal(verb));
         let deadline = self.clock.monotonic() + self.propose_deadline;
-        // When it is not taken now, the next round proposes it again.
+        // If the queue rejects the command, the next round proposes it again.
         if let Ok(waiting) = self.queue.push(command.into(), deadline, true) {
             let _ = waiting.await;
         }
     }
 }
 
-/// Takes snapshots by bytes and time, and lets go of the log behind them.
+/// Task that triggers snapshots by log size and time, and purges the log that they cover.
 pub(crate) struct Archivist {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) raft: Raft,
@@ -158,7 +158,7 @@ impl Archivist {
         let mut not_before = taken_at;
         let mut seen = self.status.borrow().snapshot;
         loop {
-            // The status changes with every entry; nothing here is as urgent as that.
+            // Poll instead of watching: the status changes with every entry.
             self.clock.sleep(SNAPSHOT_CHECK_INTERVAL).await;
             let (snapshot, applied, stopped) = {
                 let status = self.status.borrow();
@@ -170,18 +170,18 @@ impl Archivist {
             if snapshot > seen {
                 seen = snapshot;
                 taken_at = self.clock.monotonic();
-                self.let_go(snapshot).await;
+                self.purge_covered_log(snapshot).await;
             }
             let now = self.clock.monotonic();
             let bytes = self.shared.bytes_since_snapshot.load(Ordering::Relaxed);
             let due = bytes >= self.options.snapshot_log_bytes
                 || (now >= taken_at + self.options.snapshot_interval && applied > snapshot);
             if due && now >= not_before {
-                not_before = now + ROOM_CHECK_INTERVAL;
-                if !self.has_room().await {
+                not_before = now + SPACE_CHECK_INTERVAL;
+                if !self.has_free_space().await {
                     continue;
                 }
-                // A snapshot that is being taken already makes this void.
+                // The trigger is ignored if a snapshot is already being built.
                 taken_at = now;
                 self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
                 if self.raft.trigger().snapshot().await.is_err() {
@@ -191,17 +191,18 @@ impl Archivist {
         }
     }
 
-    /// The log up to the snapshot, but for what replicas that lag a little may still need.
-    async fn let_go(&self, snapshot: u64) {
-        let kept = self.options.snapshot_log_bytes / KEPT_PART;
+    /// Purges the log up to the snapshot, except for the tail that slightly lagging replicas may need.
+    async fn purge_covered_log(&self, snapshot: u64) {
+        let kept = self.options.snapshot_log_bytes / KEPT_LOG_DIVISOR;
         if let Some(index) = self.log.index_before_newest(kept).map(|index| index.min(snapshot)) {
-            // openraft checks that the snapshot covers it and that nobody is being sent it.
+            // openraft checks that the snapshot covers the range and that no replication is using it.
             let _ = self.raft.trigger().purge_log(index).await;
         }
     }
 
-    /// A snapshot that fills the disk would stop the replica; without it only the log grows.
-    async fn has_room(&self) -> bool {
+    /// Returns `true` if a snapshot fits on the disk. Filling the disk would stop the replica; skipping a snapshot only
+    /// lets the log grow.
+    async fn has_free_space(&self) -> bool {
         let last = self.snapshots.current().map_or(0, |snapshot| snapshot.head.content_bytes);
         match self.disk.free_bytes().await {
             Ok(free) if free.saturating_add(self.snapshots.spare_bytes()) < last * 2 + RESERVED_BYTES => {

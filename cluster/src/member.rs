@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A replica as the others know it.
+/// The addresses under which other replicas know a replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
     /// Raft address: `host:port`.
     pub raft_address: String,
-    /// Base URL of its public API: `http://host:port`.
+    /// Base URL of the public API: `http://host:port`.
     pub http_url: String,
 }

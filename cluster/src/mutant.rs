@@ -1,38 +1,36 @@
-//! Deliberate faults of replication, compiled in only with the feature `mutants`: what a simulation
-//! must find.
+//! Deliberate replication bugs that the simulator must detect. Compiled only with the feature `mutants`.
 
 use std::sync::OnceLock;
 
-/// One deliberate fault.
+/// A deliberate bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
-    /// The log tells that entries are durable before they are synced.
+    /// The log acknowledges entries before they are synced.
     AckBeforeSync,
-    /// A vote is written and not synced.
+    /// A vote is written but not synced.
     VoteNotSynced,
-    /// A tail that can not be read is cut off and forgotten, although a watermark vouches for it or it
-    /// may have been acknowledged.
+    /// An unreadable log tail is silently dropped, even if a watermark covers it or it may have been acknowledged.
     TornTailTruncated,
-    /// A restarted leader goes on in its old term, without an election.
+    /// A restarted leader resumes its old term without an election.
     LeaderRestored,
-    /// A leader reads without asking whether it still leads.
+    /// A leader serves reads without confirming its leadership.
     LeaseReadByDeposedLeader,
-    /// A state that comes from a snapshot has forgotten which requests it has answered.
+    /// A state loaded from a snapshot has lost its request deduplication table.
     SnapshotForgetsRequests,
-    /// A replica stamps the log by its own clock, whatever the others have.
+    /// A replica timestamps entries with its local clock and ignores the group's clock.
     OwnClockTrusted,
-    /// Every start of a replica is taken for the next one of the same folder.
+    /// Incarnations are not checked, so a cloned or rolled-back data directory is accepted.
     StartsNotCompared,
-    /// A leader that hears nobody goes on leading.
+    /// A leader that receives no responses does not step aside.
     DeafLeaderStays,
-    /// The number in an envelope is not compared with the certificate.
+    /// The sender's node id in an envelope is not checked against its certificate.
     ClaimedReplicaBelieved,
-    /// A number that is not in the group is served like one that is.
+    /// A node that is not a member of the group is served like a member.
     OutsiderServed,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Self; 11] = [
         Self::AckBeforeSync,
         Self::VoteNotSynced,
@@ -47,7 +45,7 @@ impl Mutant {
         Self::OutsiderServed,
     ];
 
-    /// The word for it on a command line.
+    /// Returns the name used on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -65,7 +63,7 @@ impl Mutant {
         }
     }
 
-    /// True when this fault is planted.
+    /// Returns `true` if this mutant is enabled.
     #[must_use]
     pub fn is_planted(self) -> bool {
         PLANTED.get() == Some(&self)
@@ -74,7 +72,7 @@ impl Mutant {
 
 static PLANTED: OnceLock<Mutant> = OnceLock::new();
 
-/// Plants a fault in every replica of this process. The first call decides.
+/// Enables a mutant in every replica of this process. Only the first call has an effect.
 pub fn plant(mutant: Mutant) {
     let _ = PLANTED.set(mutant);
 }

@@ -10,62 +10,61 @@ use crate::errors::StartError;
 use crate::executes::Executes;
 use crate::member::Member;
 
-/// Configuration of a replica. Every figure names its unit.
+/// Configuration of a replica.
 #[derive(Debug, Clone)]
 pub struct ReplicaOptions {
-    /// This replica's number, never used again after its disk is lost.
+    /// Node id of this replica. It must not be reused after the replica's disk is lost.
     pub node: u64,
     /// The province that the replica's group serves.
     pub province: ProvinceId,
-    /// The replicas that form the group when it is first started; empty for one that will be added.
+    /// Initial members of the group; empty for a replica that joins an existing group.
     pub founders: BTreeMap<u64, Member>,
-    /// Time between two heartbeats.
+    /// Heartbeat interval.
     pub heartbeat: Duration,
-    /// Shortest time without a leader before an election.
+    /// Minimum election timeout.
     pub election_min: Duration,
-    /// Longest.
+    /// Maximum election timeout.
     pub election_max: Duration,
-    /// Commands in one log entry at most.
+    /// Maximum number of commands in one log entry.
     pub batch_commands_max: usize,
-    /// Log entries on their way at most.
+    /// Maximum number of log entries in flight.
     pub entries_in_flight_max: usize,
-    /// Commands waiting at most; more are refused as busy.
+    /// Maximum number of queued commands; further commands are refused as busy.
     pub queue_commands_max: usize,
-    /// Timeout for a command to be committed; after it the outcome is unknown.
+    /// Timeout for committing a command, after which its outcome may be unknown.
     pub propose_deadline: Duration,
-    /// Size of one log segment in bytes.
+    /// Size of a log segment, in bytes.
     pub segment_bytes: u64,
-    /// A snapshot is taken after this many bytes of log,
+    /// Log growth that triggers a snapshot, in bytes.
     pub snapshot_log_bytes: u64,
-    /// and at the latest after this time, when anything was applied.
+    /// Maximum interval between snapshots while entries are being applied.
     pub snapshot_interval: Duration,
-    /// Digests are compared every so many log entries.
+    /// Number of log entries between digest comparisons.
     pub digest_interval_entries: u64,
-    /// The newest state version this replica executes and offers to its group; what the program knows
-    /// above it stays unused.
+    /// Newest state version that this replica executes and offers to its group, even if the binary supports newer ones.
     pub state_version_max: StateVersion,
-    /// Put in force while this replica leads; `None` leaves the group's as it is.
+    /// Cold policy that this replica activates as the leader; `None` keeps the group's policy.
     pub cold_policy: Option<ColdPolicy>,
-    /// Files of the journal are compressed at this age, in log time.
+    /// Age, in log time, at which journal files are compressed.
     pub archive_after: Duration,
 }
 
 impl ReplicaOptions {
-    /// The state versions a replica with these options executes.
+    /// Returns the state versions that a replica with these options executes.
     ///
     /// # Errors
-    /// [`StartError::Foreign`] when there are none.
+    /// [`StartError::Foreign`] if there are none.
     pub(crate) fn executes(&self) -> Result<Executes, StartError> {
         let executes = Executes::up_to(self.state_version_max);
         if executes.range.newest < executes.range.oldest {
-            let program = VersionRange::THIS_PROGRAM;
-            let what = format!("state_version_max is {}, and the program executes {program}", self.state_version_max);
+            let supported = VersionRange::THIS_PROGRAM;
+            let what = format!("state_version_max is {}, and the program executes {supported}", self.state_version_max);
             return Err(StartError::Foreign(what));
         }
         Ok(executes)
     }
 
-    /// Usual figures for a replica of `province` on a local network.
+    /// Returns default options, suitable for a local network.
     #[must_use]
     pub fn new(node: u64, province: ProvinceId, founders: BTreeMap<u64, Member>) -> Self {
         Self {

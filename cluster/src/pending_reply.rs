@@ -1,5 +1,4 @@
-//! A pending reply: a caller waits on it for the result of its command, and it shows whether the command may have been
-//! executed.
+//! Reply slot of a proposed command. The caller waits on it, and it tracks whether the command may have been applied.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -12,59 +11,59 @@ use crate::errors::ProposeError;
 
 type Outcome = Result<Reply, ProposeError>;
 
-/// One command's ticket.
+/// The proposer's side of a reply slot.
 pub(crate) struct PendingReply {
-    place: Mutex<Place>,
+    state: Mutex<ReplyState>,
 }
 
-enum Place {
-    /// Nothing happened so far.
+enum ReplyState {
+    /// The command has not been submitted.
     Queued(Option<Waker>),
-    /// It may have happened from here on.
+    /// The command may have been applied.
     Submitted(Option<Waker>),
     Done(Option<Outcome>),
-    /// The caller left while nothing had happened; nothing will.
+    /// The caller cancelled before submission; the command will not be submitted.
     Abandoned,
 }
 
 impl PendingReply {
-    /// A ticket and what waits for it.
+    /// Creates a reply slot and the future that waits on it.
     pub(crate) fn issue() -> (Arc<Self>, Waiting) {
-        let pending_reply = Arc::new(Self { place: Mutex::new(Place::Queued(None)) });
+        let pending_reply = Arc::new(Self { state: Mutex::new(ReplyState::Queued(None)) });
         (pending_reply.clone(), Waiting { pending_reply })
     }
 
-    /// Marks the command as submitted; false when its caller has left or was answered.
+    /// Marks the command as submitted. Returns `false` if it is not queued: cancelled, finished or already submitted.
     pub(crate) fn submit(&self) -> bool {
-        let mut place = self.place.lock();
-        match &mut *place {
-            Place::Queued(waker) => {
-                *place = Place::Submitted(waker.take());
+        let mut state = self.state.lock();
+        match &mut *state {
+            ReplyState::Queued(waker) => {
+                *state = ReplyState::Submitted(waker.take());
                 true
             }
-            Place::Submitted(_) | Place::Done(_) | Place::Abandoned => false,
+            ReplyState::Submitted(_) | ReplyState::Done(_) | ReplyState::Abandoned => false,
         }
     }
 
-    /// The command was not taken after all: nothing happened.
+    /// Marks the command as queued again, after a submission that had no effect.
     pub(crate) fn put_back(&self) {
-        let mut place = self.place.lock();
-        if let Place::Submitted(waker) = &mut *place {
-            *place = Place::Queued(waker.take());
+        let mut state = self.state.lock();
+        if let ReplyState::Submitted(waker) = &mut *state {
+            *state = ReplyState::Queued(waker.take());
         }
     }
 
-    /// Answers the caller; only the first answer counts.
+    /// Delivers the outcome to the caller. Later calls are ignored.
     pub(crate) fn finish(&self, outcome: Outcome) {
         let waker = {
-            let mut place = self.place.lock();
-            match &mut *place {
-                Place::Queued(waker) | Place::Submitted(waker) => {
+            let mut state = self.state.lock();
+            match &mut *state {
+                ReplyState::Queued(waker) | ReplyState::Submitted(waker) => {
                     let waker = waker.take();
-                    *place = Place::Done(Some(outcome));
+                    *state = ReplyState::Done(Some(outcome));
                     waker
                 }
-                Place::Done(_) | Place::Abandoned => None,
+                ReplyState::Done(_) | ReplyState::Abandoned => None,
             }
         };
         if let Some(waker) = waker {
@@ -73,7 +72,7 @@ impl PendingReply {
     }
 }
 
-/// Waits for a ticket's answer. Dropped early, the command is withdrawn when nothing has happened yet.
+/// Future of a command's outcome. Dropping it withdraws the command if that has not been submitted.
 pub(crate) struct Waiting {
     pending_reply: Arc<PendingReply>,
 }
@@ -82,26 +81,26 @@ impl Future for Waiting {
     type Output = Outcome;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Outcome> {
-        let mut place = self.pending_reply.place.lock();
-        match &mut *place {
-            Place::Queued(waker) | Place::Submitted(waker) => {
+        let mut state = self.pending_reply.state.lock();
+        match &mut *state {
+            ReplyState::Queued(waker) | ReplyState::Submitted(waker) => {
                 if waker.as_ref().is_none_or(|waker| !waker.will_wake(context.waker())) {
                     *waker = Some(context.waker().clone());
                 }
                 Poll::Pending
             }
-            // Polled again after its end; what is true is that nobody knows any more.
-            Place::Done(outcome) => Poll::Ready(outcome.take().unwrap_or(Err(ProposeError::Unknown))),
-            Place::Abandoned => Poll::Ready(Err(ProposeError::Unavailable)),
+            // When polled again after completion, the outcome is no longer known.
+            ReplyState::Done(outcome) => Poll::Ready(outcome.take().unwrap_or(Err(ProposeError::Unknown))),
+            ReplyState::Abandoned => Poll::Ready(Err(ProposeError::Unavailable)),
         }
     }
 }
 
 impl Drop for Waiting {
     fn drop(&mut self) {
-        let mut place = self.pending_reply.place.lock();
-        if matches!(*place, Place::Queued(_)) {
-            *place = Place::Abandoned;
+        let mut state = self.pending_reply.state.lock();
+        if matches!(*state, ReplyState::Queued(_)) {
+            *state = ReplyState::Abandoned;
         }
     }
 }
@@ -113,14 +112,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_caller_that_leaves_early_withdraws_its_command() {
+    fn dropped_future_withdraws_queued_command() {
         let (pending_reply, waiting) = PendingReply::issue();
         drop(waiting);
         assert!(!pending_reply.submit());
     }
 
     #[test]
-    fn a_command_that_came_back_may_be_withdrawn_again() {
+    fn requeued_command_can_be_withdrawn() {
         let (pending_reply, waiting) = PendingReply::issue();
         assert!(pending_reply.submit() && !pending_reply.submit());
         pending_reply.put_back();
@@ -129,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_answer_counts() {
+    fn first_outcome_wins() {
         let (pending_reply, waiting) = PendingReply::issue();
         assert!(pending_reply.submit());
         pending_reply.finish(Err(ProposeError::Unknown));

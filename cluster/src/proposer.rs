@@ -1,13 +1,12 @@
-//! Group commit: many commands that wait become one log entry.
+//! Group commit: batches queued commands into log entries.
 //!
-//! A permit is taken first, then everything that waits by then goes into one entry. A command that
-//! finds nothing on its way goes at once. While an entry is on its way the next one gathers: until
-//! that one has landed, or for [`GATHER_MAX`] where a round is longer than that. An entry costs three
-//! machines the same whatever is in it, so few full ones serve everybody sooner. On a follower the
-//! same batch goes to the leader as one message.
+//! The proposer acquires a permit, then puts the queued commands into one entry. If no entry is in flight, a command is
+//! proposed immediately. Otherwise commands accumulate until that entry completes, for at most [`GATHER_MAX`]. The cost
+//! of an entry hardly depends on its size, so fewer, fuller entries reduce latency. A follower forwards the batch to
+//! the leader in one message.
 //!
-//! What a caller is told: `Unavailable` and `Busy` only when nothing happened, `Unknown` whenever it
-//! may have. A command that was never submitted is tried again until its deadline.
+//! A caller gets `Unavailable` or `Busy` only if the command was not applied, and `Unknown` if it may have been. A
+//! command that was never submitted is retried until its deadline.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -31,65 +30,65 @@ use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::types::Payload;
 
-/// The longest an entry gathers while another is on its way.
+/// Maximum batching delay while another entry is in flight.
 const GATHER_MAX: Duration = Duration::from_millis(5);
-/// Commands that are enough for an entry: a fuller one saves little more.
+/// Number of commands that ends the batching delay; larger entries gain little.
 const GATHERED_COMMANDS_MAX: usize = 256;
-/// Pause before a batch that nobody took is tried again, unless leadership changes before.
-const RETRY_PAUSE: Duration = Duration::from_millis(5);
-/// Polling interval for commands whose deadline has passed.
+/// Backoff before a rejected batch is retried, unless the replica's status changes earlier.
+const RETRY_BACKOFF: Duration = Duration::from_millis(5);
+/// Interval between checks for expired commands.
 const EXPIRY_INTERVAL: Duration = Duration::from_millis(50);
-/// Back-off suggested to callers that were refused as busy.
+/// Backoff suggested to callers that are refused as busy.
 const BUSY_RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// A command that waits.
-struct Waiter {
+/// A queued command.
+struct QueuedCommand {
     command: bytes::Bytes,
     pending_reply: Arc<PendingReply>,
-    /// In the clock's monotonic time.
+    /// Deadline in monotonic time.
     deadline: Duration,
-    /// Came from another replica: goes into the log here or back, never further.
+    /// `true` if another replica forwarded the command. It is never forwarded again.
     forwarded: bool,
-    /// Was sent to a leader that did not answer before another led: it may have happened. Only a command with a request id is
-    /// sent on like this, so that it happens once.
+    /// `true` if the command was sent to a leader that was replaced before it responded, so it may have been applied.
+    /// Only commands with a request id are resent, because they are deduplicated.
     in_doubt: bool,
 }
 
-impl Waiter {
-    /// Marks the command as submitted; false when its caller has left or was answered.
+impl QueuedCommand {
+    /// Marks the command as submitted. Returns `false` if it was cancelled or has finished.
     fn submit(&self) -> bool {
         self.in_doubt || self.pending_reply.submit()
     }
 
-    /// Nobody took it this time.
+    /// Marks the command as queued again after it was rejected.
     fn put_back(&self) {
         if !self.in_doubt {
             self.pending_reply.put_back();
         }
     }
 
-    /// Nobody took it in time.
+    /// Fails a command that no leader accepted.
     fn expire(&self) {
         let error = if self.in_doubt { ProposeError::Unknown } else { ProposeError::Unavailable };
         self.pending_reply.finish(Err(error));
     }
 }
 
-impl AsRef<[u8]> for Waiter {
+impl AsRef<[u8]> for QueuedCommand {
     fn as_ref(&self) -> &[u8] {
         &self.command
     }
 }
 
-/// Commands that wait to be proposed.
+/// Queue of commands to propose.
 pub(crate) struct Queue {
-    waiting: Mutex<VecDeque<Waiter>>,
+    waiting: Mutex<VecDeque<QueuedCommand>>,
     arrived: Notify,
-    /// A batch is at its end, or enough waits for a full one.
-    go_on: Notify,
+    /// Notified when a batch completes or enough commands for a full batch are queued.
+    batch_ready: Notify,
     commands_max: usize,
-    /// Batches that were taken and are not at their end.
-    carried: AtomicUsize,
+    /// Number of batches in flight.
+    in_flight: AtomicUsize,
     refusing: AtomicBool,
     closed: AtomicBool,
 }
@@ -99,15 +98,15 @@ impl Queue {
         Arc::new(Self {
             waiting: Mutex::new(VecDeque::new()),
             arrived: Notify::new(),
-            go_on: Notify::new(),
+            batch_ready: Notify::new(),
             commands_max,
-            carried: AtomicUsize::new(0),
+            in_flight: AtomicUsize::new(0),
             refusing: AtomicBool::new(false),
             closed: AtomicBool::new(false),
         })
     }
 
-    /// Puts an encoded command in line.
+    /// Enqueues an encoded command.
     pub(crate) fn push(
         &self,
         command: bytes::Bytes,
@@ -117,89 +116,89 @@ impl Queue {
         if command.len() > codec::COMMAND_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes: command.len(), max: codec::COMMAND_BYTES_MAX });
         }
-        let (pending_reply, answer) = PendingReply::issue();
+        let (pending_reply, reply) = PendingReply::issue();
         {
             let mut waiting = self.waiting.lock();
-            // Under the lock, so that nothing comes in behind the last look of a closing queue.
+            // Checked under the lock, so that no command is enqueued after `close` has drained the queue.
             if self.closed.load(Ordering::Acquire) || self.refusing.load(Ordering::Acquire) {
                 return Err(ProposeError::Stopped);
             }
             if waiting.len() >= self.commands_max {
                 return Err(ProposeError::Busy { retry_after: BUSY_RETRY_AFTER });
             }
-            waiting.push_back(Waiter { command, pending_reply, deadline, forwarded, in_doubt: false });
+            waiting.push_back(QueuedCommand { command, pending_reply, deadline, forwarded, in_doubt: false });
             if waiting.len() == GATHERED_COMMANDS_MAX {
-                self.go_on.notify_one();
+                self.batch_ready.notify_one();
             }
         }
         self.arrived.notify_one();
-        Ok(answer)
+        Ok(reply)
     }
 
-    /// Takes what goes into one entry.
-    fn take(&self, commands_max: usize) -> Vec<Waiter> {
+    /// Dequeues the commands for one entry.
+    fn take(&self, commands_max: usize) -> Vec<QueuedCommand> {
         let mut waiting = self.waiting.lock();
         let mut bytes = 0;
         let mut taken = 0;
-        for waiter in waiting.iter().take(commands_max) {
+        for queued in waiting.iter().take(commands_max) {
             if bytes >= codec::ENTRY_TARGET_BYTES {
                 break;
             }
-            bytes += waiter.command.len();
+            bytes += queued.command.len();
             taken += 1;
         }
         if taken > 0 {
-            self.carried.fetch_add(1, Ordering::AcqRel);
+            self.in_flight.fetch_add(1, Ordering::AcqRel);
         }
         waiting.drain(..taken).collect()
     }
 
-    /// True while it is worth to wait: something is on its way and more would fit into the next entry.
-    fn gathers(&self, commands_max: usize) -> bool {
+    /// Returns `true` if batching should continue: an entry is in flight and the next one is not full.
+    fn should_gather(&self, commands_max: usize) -> bool {
         !self.is_closed()
-            && self.carried.load(Ordering::Acquire) > 0
+            && self.in_flight.load(Ordering::Acquire) > 0
             && self.waiting.lock().len() < commands_max.min(GATHERED_COMMANDS_MAX)
     }
 
-    /// A batch is at its end.
-    fn landed(&self) {
-        self.carried.fetch_sub(1, Ordering::AcqRel);
-        self.go_on.notify_one();
+    /// Records the completion of a batch.
+    fn batch_completed(&self) {
+        self.in_flight.fetch_sub(1, Ordering::AcqRel);
+        self.batch_ready.notify_one();
     }
 
-    /// Answers everyone whose deadline is over. Nothing happened to them.
+    /// Fails the queued commands whose deadline has passed. They were never submitted.
     fn expire(&self, now: Duration) {
         let mut waiting = self.waiting.lock();
-        // Forwarded commands have deadlines of their own, so the line is not sorted by them.
-        waiting.retain(|waiter| {
-            let expired = waiter.deadline <= now;
+        // Forwarded commands have their own deadlines, so the queue is not sorted by deadline.
+        waiting.retain(|queued| {
+            let expired = queued.deadline <= now;
             if expired {
-                waiter.pending_reply.finish(Err(ProposeError::Unavailable));
+                queued.pending_reply.finish(Err(ProposeError::Unavailable));
             }
             !expired
         });
     }
 
-    /// Takes no more commands and answers those that wait.
+    /// Rejects new commands and fails the queued ones.
     pub(crate) fn close(&self) {
         let mut waiting = self.waiting.lock();
         self.closed.store(true, Ordering::Release);
-        for waiter in waiting.drain(..) {
-            waiter.pending_reply.finish(Err(ProposeError::Stopped));
+        for queued in waiting.drain(..) {
+            queued.pending_reply.finish(Err(ProposeError::Stopped));
         }
         self.arrived.notify_one();
-        self.go_on.notify_one();
+        self.batch_ready.notify_one();
     }
 
-    /// Takes no more commands; those that wait go on.
+    /// Rejects new commands; the queued ones are still proposed.
     pub(crate) fn refuse_more(&self) {
         self.refusing.store(true, Ordering::Release);
     }
 
-    /// True when everything that was accepted is at its end.
+    /// Returns `true` if all accepted commands have completed.
     pub(crate) fn is_idle(&self) -> bool {
         let waiting = self.waiting.lock();
-        waiting.is_empty() && self.carried.load(Ordering::Acquire) == 0
+        waiting.is_empty() && self.in_flight.load(Ordering::Acquire) == 0
     }
 
     fn is_closed(&self) -> bool {
@@ -207,7 +206,7 @@ impl Queue {
     }
 }
 
-/// Turns the queue into log entries.
+/// Task that turns queued commands into log entries.
 pub(crate) struct Proposer {
     pub(crate) queue: Arc<Queue>,
     pub(crate) raft: Raft,
@@ -220,44 +219,44 @@ pub(crate) struct Proposer {
 }
 
 impl Proposer {
-    /// Proposes until the queue closes.
+    /// Runs until the queue is closed.
     pub(crate) async fn run(self) {
         let this = Arc::new(self);
         let commands_max = this.batch_commands_max.clamp(1, PROPOSE_COMMANDS_MAX);
-        let mut gone_at = Duration::ZERO;
+        let mut sent_at = Duration::ZERO;
         loop {
             let Some(permit) = this.permit().await else { return };
             let batch = loop {
                 if this.queue.is_closed() {
                     return;
                 }
-                this.gather(commands_max, gone_at).await;
+                this.gather(commands_max, sent_at).await;
                 let batch = this.queue.take(commands_max);
                 if !batch.is_empty() {
                     break batch;
                 }
                 this.queue.arrived.notified().await;
             };
-            gone_at = this.clock.monotonic();
+            sent_at = this.clock.monotonic();
             let batcher = this.clone();
-            this.scope.spawn("propose", async move { batcher.carry(batch, permit).await });
+            this.scope.spawn("propose", async move { batcher.run_batch(batch, permit).await });
         }
     }
 
-    /// Lets the next entry gather while another is on its way.
-    async fn gather(&self, commands_max: usize, last_gone_at: Duration) {
-        let until = last_gone_at + GATHER_MAX;
-        while self.queue.gathers(commands_max) && self.clock.monotonic() < until {
+    /// Waits for more commands while another entry is in flight.
+    async fn gather(&self, commands_max: usize, last_sent_at: Duration) {
+        let until = last_sent_at + GATHER_MAX;
+        while self.queue.should_gather(commands_max) && self.clock.monotonic() < until {
             tokio::select! {
                 biased;
-                () = self.queue.go_on.notified() => {}
+                () = self.queue.batch_ready.notified() => {}
                 () = self.clock.sleep_until(until) => return,
             }
         }
     }
 
-    /// Waits until one more entry may be on its way. Commands wait for longer than a moment only here, so
-    /// only here it is looked whether their deadline is over.
+    /// Waits for a permit to put another entry in flight. This is the only long wait of queued commands, so their
+    /// deadlines are checked here.
     async fn permit(&self) -> Option<OwnedSemaphorePermit> {
         let permit = self.permits.clone().acquire_owned();
         tokio::pin!(permit);
@@ -270,15 +269,15 @@ impl Proposer {
         }
     }
 
-    /// Brings one batch to its end.
-    async fn carry(&self, mut batch: Vec<Waiter>, permit: OwnedSemaphorePermit) {
+    /// Proposes or forwards a batch, and retries until all its commands have completed.
+    async fn run_batch(&self, mut batch: Vec<QueuedCommand>, permit: OwnedSemaphorePermit) {
         let mut status = self.status.clone();
         loop {
             let now = self.clock.monotonic();
-            batch.retain(|waiter| {
-                let expired = waiter.deadline <= now;
+            batch.retain(|queued| {
+                let expired = queued.deadline <= now;
                 if expired {
-                    waiter.expire();
+                    queued.expire();
                 }
                 !expired
             });
@@ -298,16 +297,16 @@ impl Proposer {
                     finish_all(batch, &ProposeError::Stopped);
                     break;
                 }
-                // Log time never goes back: nothing is stamped by a clock that was not compared.
+                // Log time cannot be rolled back, so wait until the clock has been compared with the group's.
                 (Role::Leader, _) if !self.clock.is_compared() => batch,
                 (Role::Leader, _) => self.write(batch).await,
                 (_, leader) => {
-                    // Forwarded once is enough; whoever sent it knows better by now.
-                    batch.retain(|waiter| {
-                        if waiter.forwarded {
-                            waiter.pending_reply.finish(Err(ProposeError::Unavailable));
+                    // Never forward a command twice; its sender will have learned of the new leader.
+                    batch.retain(|queued| {
+                        if queued.forwarded {
+                            queued.pending_reply.finish(Err(ProposeError::Unavailable));
                         }
-                        !waiter.forwarded
+                        !queued.forwarded
                     });
                     match leader {
                         Some((node, member)) if node != self.link.node => self.forward(batch, node, &member).await,
@@ -324,17 +323,17 @@ impl Proposer {
                     finish_all(batch, &ProposeError::Stopped);
                     break;
                 },
-                () = self.clock.sleep(RETRY_PAUSE) => {}
+                () = self.clock.sleep(RETRY_BACKOFF) => {}
             }
         }
         drop(permit);
-        self.queue.landed();
+        self.queue.batch_completed();
     }
 
-    /// Writes a batch into the log here; returns those to which nothing happened.
-    async fn write(&self, mut batch: Vec<Waiter>) -> Vec<Waiter> {
-        batch.retain(Waiter::submit);
-        let Some(deadline) = batch.iter().map(|waiter| waiter.deadline).max() else { return batch };
+    /// Appends a batch to the local log. Returns the commands that had no effect and can be retried.
+    async fn write(&self, mut batch: Vec<QueuedCommand>) -> Vec<QueuedCommand> {
+        batch.retain(QueuedCommand::submit);
+        let Some(deadline) = batch.iter().map(|queued| queued.deadline).max() else { return batch };
         let payload = Payload(codec::join_batch(LogTime(self.clock.wall_ms()), &batch));
         let written = tokio::select! {
             biased;
@@ -346,12 +345,12 @@ impl Proposer {
         };
         match written {
             Ok(response) if response.data.0.len() == batch.len() => {
-                for (waiter, reply) in batch.into_iter().zip(response.data.0) {
-                    waiter.pending_reply.finish(Ok(reply));
+                for (queued, reply) in batch.into_iter().zip(response.data.0) {
+                    queued.pending_reply.finish(Ok(reply));
                 }
                 Vec::new()
             }
-            // Refused before it was appended: a leader that is not sure of itself yet, or no more.
+            // Rejected before the append: leadership is not established yet, or was lost.
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
                 put_back(&batch);
                 batch
@@ -363,43 +362,43 @@ impl Proposer {
         }
     }
 
-    /// Completes when another replica than `leader` leads.
-    async fn another_leads(&self, leader: u64) {
+    /// Waits until a replica other than `leader` is the leader.
+    async fn leader_replaced(&self, leader: u64) {
         let is_another = |status: &ReplicaStatus| status.leader.is_some_and(|now| now != leader);
         if self.status.clone().wait_for(is_another).await.is_err() {
             std::future::pending().await
         }
     }
 
-    /// Sends a batch to the leader; returns those to which nothing happened, and those that another leader has to be asked about.
-    async fn forward(&self, mut batch: Vec<Waiter>, leader: u64, member: &crate::Member) -> Vec<Waiter> {
-        batch.retain(Waiter::submit);
-        let Some(deadline) = batch.iter().map(|waiter| waiter.deadline).max() else { return batch };
+    /// Forwards a batch to the leader. Returns the commands that had no effect or must be resent to a new leader.
+    async fn forward(&self, mut batch: Vec<QueuedCommand>, leader: u64, member: &crate::Member) -> Vec<QueuedCommand> {
+        batch.retain(QueuedCommand::submit);
+        let Some(deadline) = batch.iter().map(|queued| queued.deadline).max() else { return batch };
         let left = deadline.saturating_sub(self.clock.monotonic());
-        // The leader gives up a little earlier, so that its answer still arrives.
+        // The leader times out slightly earlier, so that its response still arrives in time.
         let deadline_ms = u32::try_from((left * 9 / 10).as_millis()).unwrap_or(u32::MAX);
         let request = wire::encode_propose(&self.link.envelope(Kind::Propose, leader), deadline_ms, &batch);
-        let answer = tokio::select! {
+        let response = tokio::select! {
             biased;
-            answer = self.link.send::<ProposeAnswer>(leader, member, request, left) => answer,
-            () = self.another_leads(leader) => return ask_the_next(batch),
+            response = self.link.send::<ProposeAnswer>(leader, member, request, left) => response,
+            () = self.leader_replaced(leader) => return retry_on_new_leader(batch),
         };
-        match answer {
+        match response {
             Ok(ProposeAnswer::Results(results)) if results.len() == batch.len() => {
                 let mut again = Vec::new();
-                for (waiter, result) in batch.into_iter().zip(results) {
+                for (queued, result) in batch.into_iter().zip(results) {
                     match result {
-                        Ok(reply) => waiter.pending_reply.finish(Ok(reply)),
-                        Err(ProposeRefusal::Busy(_)) if waiter.in_doubt => waiter.expire(),
-                        Err(ProposeRefusal::Busy(ms)) => waiter
+                        Ok(reply) => queued.pending_reply.finish(Ok(reply)),
+                        Err(ProposeRefusal::Busy(_)) if queued.in_doubt => queued.expire(),
+                        Err(ProposeRefusal::Busy(ms)) => queued
                             .pending_reply
                             .finish(Err(ProposeError::Busy { retry_after: Duration::from_millis(u64::from(ms)) })),
-                        Err(ProposeRefusal::Unknown) => waiter.pending_reply.finish(Err(ProposeError::Unknown)),
-                        // A leader of an older version; trying again there would not help.
-                        Err(ProposeRefusal::Malformed) => waiter.expire(),
+                        Err(ProposeRefusal::Unknown) => queued.pending_reply.finish(Err(ProposeError::Unknown)),
+                        // The leader runs an older version; retrying there would not help.
+                        Err(ProposeRefusal::Malformed) => queued.expire(),
                         Err(ProposeRefusal::Unavailable) => {
-                            waiter.put_back();
-                            again.push(waiter);
+                            queued.put_back();
+                            again.push(queued);
                         }
                     }
                 }
@@ -417,23 +416,24 @@ impl Proposer {
     }
 }
 
-/// A leader that stands still would keep its callers waiting although another leads: whatever can be repeated goes to that one.
-fn ask_the_next(batch: Vec<Waiter>) -> Vec<Waiter> {
+/// Returns the commands that can be resent to a new leader and fails the others as unknown. A stalled leader would
+/// otherwise keep its callers waiting.
+fn retry_on_new_leader(batch: Vec<QueuedCommand>) -> Vec<QueuedCommand> {
     let is_repeatable =
-        |waiter: &Waiter| codec::decode_command(&waiter.command).is_ok_and(|command| command.request.is_some());
+        |queued: &QueuedCommand| codec::decode_command(&queued.command).is_ok_and(|command| command.request.is_some());
     let (again, once): (Vec<_>, Vec<_>) = batch.into_iter().partition(is_repeatable);
     finish_all(once, &ProposeError::Unknown);
-    again.into_iter().map(|waiter| Waiter { in_doubt: true, ..waiter }).collect()
+    again.into_iter().map(|queued| QueuedCommand { in_doubt: true, ..queued }).collect()
 }
 
-fn put_back(batch: &[Waiter]) {
-    for waiter in batch {
-        waiter.put_back();
+fn put_back(batch: &[QueuedCommand]) {
+    for queued in batch {
+        queued.put_back();
     }
 }
 
-fn finish_all(batch: Vec<Waiter>, error: &ProposeError) {
-    for waiter in batch {
-        waiter.pending_reply.finish(Err(error.clone()));
+fn finish_all(batch: Vec<QueuedCommand>, error: &ProposeError) {
+    for queued in batch {
+        queued.pending_reply.finish(Err(error.clone()));
     }
 }

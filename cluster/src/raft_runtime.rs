@@ -1,8 +1,8 @@
-//! openraft's view of the asynchronous runtime: tokio, but tasks are started through the node's
-//! [`Spawner`] and random numbers come from the node's [`Random`], so that a simulator owns both.
+//! Async runtime adapter for openraft: tokio, except that tasks are spawned through the node's [`Spawner`] and random
+//! numbers come from the node's [`Random`], so that the simulator controls both.
 //!
-//! openraft asks for tasks and numbers with plain functions. Which node asks is known from a
-//! thread-local that is set while one of the node's futures is polled, see [`NodeScope::enter`].
+//! openraft calls static functions for these. The calling node is identified by a thread-local that is set while one of
+//! its futures is polled (see [`NodeScope::enter`]).
 
 use std::cell::RefCell;
 use std::fmt;
@@ -26,11 +26,11 @@ thread_local! {
     static CURRENT: RefCell<Option<Arc<NodeScope>>> = const { RefCell::new(None) };
 }
 
-/// The node on whose behalf futures run.
+/// The spawner and random source of one node.
 pub(crate) struct NodeScope {
     spawner: Arc<dyn Spawner>,
     random: Arc<dyn Random>,
-    /// Tasks that work for as long as the node does.
+    /// Tasks that run until the node stops.
     services: Mutex<Vec<TaskHandle>>,
 }
 
@@ -39,17 +39,17 @@ impl NodeScope {
         Arc::new(Self { spawner, random, services: Mutex::new(Vec::new()) })
     }
 
-    /// Runs `future` on behalf of this node, wherever it is polled.
+    /// Wraps `future` so that it runs in this node's scope on any thread.
     pub(crate) fn enter<F: Future>(self: &Arc<Self>, future: F) -> Scoped<F> {
         Scoped { scope: self.clone(), future: Box::pin(future) }
     }
 
-    /// Starts `task` on behalf of this node.
+    /// Spawns `task` in this node's scope.
     pub(crate) fn spawn(self: &Arc<Self>, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
         self.spawner.spawn(name, Box::pin(self.enter(task)));
     }
 
-    /// Starts `task`, which blocks, on behalf of this node.
+    /// Spawns the blocking `task` on a dedicated thread in this node's scope.
     pub(crate) fn spawn_dedicated(
         self: &Arc<Self>,
         name: &'static str,
@@ -58,13 +58,13 @@ impl NodeScope {
         self.spawner.spawn_dedicated(name, Box::pin(self.enter(task)));
     }
 
-    /// Starts a task that works until [`Self::end`].
+    /// Spawns a task that runs until [`Self::end`].
     pub(crate) fn spawn_service(self: &Arc<Self>, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
         let handle = self.spawner.spawn(name, Box::pin(self.enter(task)));
         self.services.lock().push(handle);
     }
 
-    /// Starts a task, which blocks, that works until [`Self::end`].
+    /// Spawns a blocking task that runs on a dedicated thread until [`Self::end`].
     pub(crate) fn spawn_service_dedicated(
         self: &Arc<Self>,
         name: &'static str,
@@ -74,14 +74,14 @@ impl NodeScope {
         self.services.lock().push(handle);
     }
 
-    /// Ends the tasks that work for as long as the node does.
+    /// Aborts the service tasks.
     pub(crate) fn end(&self) {
         for service in self.services.lock().drain(..) {
             service.abort();
         }
     }
 
-    /// Runs `work`, which blocks, beside the caller and waits for it; `None` when the node ends first.
+    /// Runs the blocking `work` on a dedicated thread and waits for it. Returns `None` if the node stops first.
     pub(crate) async fn on_dedicated<T: Send + 'static>(
         self: &Arc<Self>,
         name: &'static str,
@@ -90,7 +90,7 @@ impl NodeScope {
         self.spawner.blocking(name, self.enter(work)).await
     }
 
-    /// The same with the processor time that requests leave.
+    /// Like [`Self::on_dedicated`], but at low CPU priority.
     pub(crate) async fn on_low_priority<T: Send + 'static>(
         self: &Arc<Self>,
         name: &'static str,
@@ -107,7 +107,7 @@ impl NodeScope {
     }
 }
 
-/// A future that runs on behalf of a node.
+/// A future that runs in a node's scope.
 pub(crate) struct Scoped<F> {
     scope: Arc<NodeScope>,
     future: Pin<Box<F>>,
@@ -128,7 +128,7 @@ impl<F: Future> Future for Scoped<F> {
     }
 }
 
-/// tokio as openraft uses it.
+/// The tokio-based runtime for openraft.
 pub(crate) struct NodeRuntime {
     runtime: tokio::runtime::Runtime,
 }
@@ -139,12 +139,12 @@ impl fmt::Debug for NodeRuntime {
     }
 }
 
-/// A task that gave no result.
+/// An error from joining a task.
 #[derive(Debug)]
 pub(crate) enum JoinError {
-    /// It panicked.
+    /// The task panicked.
     Panicked,
-    /// It was ended with its node.
+    /// The task was aborted when its node stopped.
     Ended,
 }
 
@@ -157,7 +157,7 @@ impl fmt::Display for JoinError {
     }
 }
 
-/// Waits for a task.
+/// Future of a task's result.
 pub(crate) struct JoinHandle<T>(oneshot::Receiver<Result<T, JoinError>>);
 
 impl<T> Future for JoinHandle<T> {
@@ -192,7 +192,7 @@ impl AsyncRuntime for NodeRuntime {
     {
         let (done, joined) = oneshot::channel();
         let task = async move {
-            // A panic is told to whoever joins, as tokio does; the scope's spawner may not tell.
+            // Report a panic through the join handle, as tokio does; the scope's spawner might not.
             let result = AssertUnwindSafe(future).catch_unwind().await.map_err(|_| JoinError::Panicked);
             let _ = done.send(result);
         };
@@ -201,7 +201,7 @@ impl AsyncRuntime for NodeRuntime {
                 let task = Box::pin(scope.enter(task));
                 scope.spawner.spawn("raft", task);
             }
-            // Outside any node: openraft's own test suites.
+            // No node scope: only in openraft's own test suites.
             None => drop(tokio::spawn(task)),
         }
         JoinHandle(joined)
@@ -257,7 +257,7 @@ impl AsyncRuntime for NodeRuntime {
         F: FnOnce() -> T + Send + 'static,
         T: Send + 'static,
     {
-        // In place: a thread pool would be a source of order the simulator does not own.
+        // Run inline: a thread pool would add nondeterminism that the simulator does not control.
         Ok(work())
     }
 }
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn tasks_and_numbers_of_a_node_come_from_its_seams_down_to_grandchildren() {
+    async fn nested_tasks_use_node_spawner_and_random_source() {
         let spawner = Arc::new(Counting { spawned: Mutex::new(0) });
         let scope = NodeScope::new(spawner.clone(), Arc::new(Fixed));
         let drawn = scope
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_panic_is_told_to_whoever_joins() {
+    async fn panic_is_reported_through_join_handle() {
         let joined = NodeRuntime::spawn(async { panic!("on purpose") }).await;
         assert!(matches!(&joined, Err(error) if NodeRuntime::is_panic(error)));
     }

@@ -7,55 +7,55 @@ use crate::member::Member;
 /// Role of a replica in its Raft group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// Orders the log.
+    /// Appends and replicates log entries.
     Leader,
-    /// Follows.
+    /// Receives entries from the leader and votes.
     Follower,
-    /// Asks to lead.
+    /// Is requesting votes.
     Candidate,
-    /// Follows without a vote.
+    /// Receives entries from the leader but does not vote.
     Learner,
-    /// Has stopped.
+    /// Has stopped permanently.
     Stopped,
 }
 
 /// A replica's view of its group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaStatus {
-    /// Its number.
+    /// Node id of this replica.
     pub node: u64,
-    /// Its role.
+    /// Current role.
     pub role: Role,
     /// Current Raft term.
     pub term: u64,
-    /// The current leader, as far as it knows.
+    /// Node id of the current leader, if known.
     pub leader: Option<u64>,
-    /// Last log entry it has.
+    /// Index of the last entry in the log.
     pub last_log: u64,
-    /// Last log entry known to be on a quorum.
+    /// Index of the last entry known to be committed.
     pub committed: u64,
-    /// Last log entry applied.
+    /// Index of the last applied entry.
     pub applied: u64,
-    /// Last log entry in its newest snapshot.
+    /// Index of the last entry in the newest snapshot.
     pub snapshot: u64,
-    /// Oldest log entry it still has.
+    /// Index of the oldest entry that is not purged.
     pub first_log: u64,
-    /// The voters, and the learners.
+    /// The voters, by node id.
     pub voters: BTreeMap<u64, Member>,
-    /// Replicas that follow without a vote.
+    /// The learners, by node id.
     pub learners: BTreeMap<u64, Member>,
-    /// On the leader: last log entry each replica is known to have.
+    /// Index of the last entry that each replica is known to have. Empty except on the leader.
     pub replicated: BTreeMap<u64, u64>,
 }
 
 impl ReplicaStatus {
-    /// A replica of the group.
+    /// Returns the addresses of voter or learner `node`.
     #[must_use]
     pub fn member(&self, node: u64) -> Option<&Member> {
         self.voters.get(&node).or_else(|| self.learners.get(&node))
     }
 
-    /// The other replicas of the group, with a vote or without.
+    /// Returns all voters and learners except this replica.
     pub(crate) fn others(&self) -> BTreeMap<u64, Member> {
         let all = self.voters.iter().chain(&self.learners);
         all.filter(|(node, _)| **node != self.node).map(|(node, member)| (*node, member.clone())).collect()

@@ -48,15 +48,15 @@ use crate::types::RaftMembership;
 use crate::versions::{Heard, Raiser};
 use crate::{backup, identity, settings, status};
 
-/// Time for one chunk of a snapshot to be written by the other side.
-const CHUNK_DEADLINE: Duration = Duration::from_secs(30);
-/// Polling interval while accepted commands are drained.
-const DRAIN_PAUSE: Duration = Duration::from_millis(5);
+/// Timeout for the receiver to write one snapshot chunk.
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
+/// Poll interval while accepted commands are drained.
+const DRAIN_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Room on the disk that papers leave to the log, in segments.
+/// Disk space that blobs must leave free for the log, in segments.
 const RESERVE_SEGMENTS: u64 = 4;
 
-/// Everything a replica is made of.
+/// The components of a running replica.
 pub(crate) struct ReplicaTasks {
     pub(crate) options: ReplicaOptions,
     pub(crate) clock: Arc<GroupClock>,
@@ -82,28 +82,28 @@ impl ReplicaTasks {
     pub(crate) async fn start(
         options: ReplicaOptions,
         seams: Seams,
-        tell: Arc<dyn Fn(String) + Send + Sync>,
+        on_fatal: Arc<dyn Fn(String) + Send + Sync>,
         observer: Option<Arc<dyn ApplyObserver>>,
     ) -> Result<Arc<Self>, StartError> {
         let clock = GroupClock::new(seams.clock);
         let seams = Seams { clock: clock.clone(), ..seams };
         let scope = NodeScope::new(seams.spawner.clone(), seams.random.fork("raft"));
         let entered = scope.clone();
-        entered.enter(Self::put_together(options, seams, clock, tell, scope, observer)).await
+        entered.enter(Self::assemble(options, seams, clock, on_fatal, scope, observer)).await
     }
 
-    async fn put_together(
+    async fn assemble(
         options: ReplicaOptions,
         seams: Seams,
         clock: Arc<GroupClock>,
-        tell: Arc<dyn Fn(String) + Send + Sync>,
+        on_fatal: Arc<dyn Fn(String) + Send + Sync>,
         scope: Arc<NodeScope>,
         observer: Option<Arc<dyn ApplyObserver>>,
     ) -> Result<Arc<Self>, StartError> {
-        let fatal = Fatal::new(tell);
+        let fatal = Fatal::new(on_fatal);
         let executes = options.executes()?;
-        // Reading a disk blocks, so it happens on a thread of its own.
-        let opening = Opening { options: options.clone(), executes, seams: seams.clone(), fatal: fatal.clone() };
+        // Disk reads block, so they run on a dedicated thread.
+        let opening = StorageOpener { options: options.clone(), executes, seams: seams.clone(), fatal: fatal.clone() };
         let opened = scope
             .on_dedicated("replica open", async move { opening.open().await })
             .await
@@ -115,7 +115,7 @@ impl ReplicaTasks {
         let membership: Option<RaftMembership> =
             log.last_membership().or_else(|| head.as_ref()?.membership.to_raft().map(|m| m.membership().clone()));
         if suspect_log && is_alone(membership.as_ref(), options.node) {
-            // Nobody else ever acknowledged anything, so there is nobody to ask.
+            // No other replica has a copy of the entries to recover from.
             tracing::warn!("the last batch of the log was bad and is lost; this replica is the only one");
             doubt_mark::clear(&log_disk)
                 .await
@@ -156,8 +156,8 @@ impl ReplicaTasks {
         let clients = Clients {
             link: link.clone(),
             append_deadline: options.election_max,
-            chunk_deadline: CHUNK_DEADLINE,
-            transfers: Arc::new(AtomicU64::new(draw(&seams))),
+            chunk_deadline: CHUNK_TIMEOUT,
+            transfers: Arc::new(AtomicU64::new(random_id(&seams))),
         };
         let pristine = log.is_pristine() && snapshots.current().is_none();
         let members: BTreeMap<u64, Member> = membership.as_ref().map_or_else(
@@ -202,7 +202,7 @@ impl ReplicaTasks {
             .map_err(|source| StartError::Io { what: "serving the other replicas".to_owned(), source })?;
         raft.run();
         if pristine && options.founders.keys().next() == Some(&options.node) {
-            // One founder founds, the one with the lowest number: two that did would begin two logs.
+            // Only the initial member with the lowest id initializes the group; two would create two logs.
             let founders = options.founders.clone();
             if let Err(error) = raft.initialize(founders).await {
                 tracing::warn!(%error, "the group was not founded here");
@@ -367,10 +367,10 @@ impl ReplicaTasks {
         }
     }
 
-    /// See [`crate::Replica::keep_backup`].
+    /// Spawns the tasks of [`crate::Replica::keep_backup`].
     pub(crate) fn keep_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
-        let (reached, told) = watch::channel(0);
-        let papers = backup::papers::keep(self.papers.clone(), options.disk.clone(), self.clock.clone(), told.clone());
+        let (reached, progress) = watch::channel(0);
+        let papers = backup::papers::keep(self.papers.clone(), options.disk.clone(), self.clock.clone(), progress.clone());
         self.scope.spawn_service_dedicated("backup papers", papers);
         let keeper = Keeper {
             options,
@@ -383,24 +383,23 @@ impl ReplicaTasks {
             reached,
         };
         self.scope.spawn_service_dedicated("backup", keeper.run());
-        told
+        progress
     }
 
-    /// See [`crate::Replica::shutdown`].
+    /// Implements [`crate::Replica::shutdown`].
     pub(crate) async fn shutdown(&self) {
         if self.closing.swap(true, Ordering::AcqRel) {
             return;
         }
-        // What waits is answered or submitted before the queue closes, what is on its way is waited
-        // for, both as long as any caller would wait.
+        // Drain queued and in-flight commands, for at most the time that a caller would wait.
         let deadline = self.clock.monotonic() + self.options.propose_deadline;
         self.queue.refuse_more();
         while self.clock.monotonic() < deadline && self.status.borrow().role != Role::Stopped && !self.queue.is_idle() {
-            self.clock.sleep(DRAIN_PAUSE).await;
+            self.clock.sleep(DRAIN_INTERVAL).await;
         }
         self.queue.close();
         drop(self.serving.lock().take());
-        // Joined by openraft; what it could not finish it has reported.
+        // openraft joins its tasks, and has already reported any failure.
         let _ = self.raft.shutdown().await;
         self.feed.close().await;
         self.log.close().await;
@@ -415,14 +414,14 @@ fn is_alone(membership: Option<&RaftMembership>, node: u64) -> bool {
     })
 }
 
-/// A number another incarnation hardly draws.
-fn draw(seams: &Seams) -> u64 {
+/// Returns a random number that is unlikely to repeat in another incarnation.
+fn random_id(seams: &Seams) -> u64 {
     let mut bytes = [0; 8];
     seams.random.fill(&mut bytes);
     u64::from_le_bytes(bytes) >> 8
 }
 
-struct Opening {
+struct StorageOpener {
     options: ReplicaOptions,
     executes: Executes,
     seams: Seams,
@@ -430,7 +429,7 @@ struct Opening {
 }
 
 struct Opened {
-    /// The disk's own number.
+    /// Disk id of the data directory.
     disk: u64,
     disks: Arc<Disks>,
     starts: Arc<Starts>,
@@ -443,14 +442,14 @@ struct Opened {
     shelf: Shelf,
 }
 
-impl Opening {
+impl StorageOpener {
     async fn open(self) -> Result<Opened, StartError> {
         let Self { options, executes, seams, fatal } = self;
         let disk = &seams.disk;
         let io = |source| StartError::Io { what: "opening the folders of the replica".to_owned(), source };
         let identity = identity::claim(disk, &seams.random, &options).await?;
-        let founded = disks::founded_by(options.province, &options.founders);
-        let (disks, disk_changes) = Disks::open(disk, founded).await?;
+        let group_id = disks::founded_by(options.province, &options.founders);
+        let (disks, disk_changes) = Disks::open(disk, group_id).await?;
         let snapshots_disk = disk.folder("snapshots").await.map_err(io)?;
         let (snapshots, state) = SnapshotStore::open(snapshots_disk, options.province, executes).await?;
         let log_disk = disk.folder("log").await.map_err(io)?;

@@ -1,4 +1,4 @@
-//! Atomic file replacement: written beside, synced, renamed, and the folder synced.
+//! Small checksummed files with atomic replacement: write a temporary file, sync, rename, and sync the directory.
 //!
 //! ```text
 //! crc32c u32 │ length u32 │ version u8 + value
@@ -15,15 +15,15 @@ use crate::codec;
 use crate::errors::StartError;
 
 const HEADER_BYTES: usize = 8;
-/// Largest value, in bytes.
+/// Maximum file size, in bytes.
 const VALUE_BYTES_MAX: u64 = 1 << 20;
 
-/// `value` with its length and checksum in front.
+/// Encodes `value`, prefixed with its checksum and length.
 pub(crate) fn seal<T: Serialize>(value: &T) -> Vec<u8> {
     seal_bytes(&codec::encode(value))
 }
 
-/// A version byte and a value with their length and checksum in front.
+/// Prefixes `body`, a version byte and an encoded value, with its checksum and length.
 pub(crate) fn seal_bytes(body: &[u8]) -> Vec<u8> {
     let length = u32::try_from(body.len()).expect("small values only").to_le_bytes();
     let mut bytes = Vec::with_capacity(HEADER_BYTES + body.len());
@@ -33,12 +33,12 @@ pub(crate) fn seal_bytes(body: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// The value sealed at the front of `bytes`, or what is wrong with it.
+/// Verifies and decodes the value at the start of `bytes`. The error describes the corruption.
 pub(crate) fn unseal<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     codec::decode(unseal_bytes(bytes)?).map_err(|error| error.to_string())
 }
 
-/// The version byte and the value sealed at the front of `bytes`, or what is wrong with them.
+/// Verifies the frame at the start of `bytes` and returns its body. The error describes the corruption.
 pub(crate) fn unseal_bytes(bytes: &[u8]) -> Result<&[u8], String> {
     if bytes.len() < HEADER_BYTES {
         return Err("cut off".to_owned());
@@ -52,24 +52,24 @@ pub(crate) fn unseal_bytes(bytes: &[u8]) -> Result<&[u8], String> {
     Ok(body)
 }
 
-/// How many of `bytes` the value sealed at their front takes.
+/// Returns the size of the frame at the start of `bytes`.
 pub(crate) fn sealed_bytes(bytes: &[u8]) -> Result<usize, String> {
     Ok(HEADER_BYTES + unseal_bytes(bytes)?.len())
 }
 
-/// Replaces file `name`. Durable when this returns.
+/// Atomically and durably replaces the file `name`.
 pub(crate) async fn write<T: Serialize>(disk: &Arc<dyn Disk>, name: &str, value: &T) -> io::Result<()> {
-    let beside = format!("{name}.new");
+    let temp_name = format!("{name}.new");
     let bytes = seal(value);
-    let file = disk.open(&beside).await?;
+    let file = disk.open(&temp_name).await?;
     file.write_at(0, &bytes).await?;
     file.set_len(bytes.len() as u64).await?;
     file.sync().await?;
-    disk.rename(&beside, name).await?;
+    disk.rename(&temp_name, name).await?;
     disk.sync_dir().await
 }
 
-/// Reads file `name`; `None` when there is none.
+/// Reads the file `name`, or returns `None` if it does not exist.
 pub(crate) async fn read<T: DeserializeOwned>(disk: &Arc<dyn Disk>, name: &str) -> Result<Option<T>, StartError> {
     let io = |source| StartError::Io { what: format!("reading {name}"), source };
     if !disk.list().await.map_err(io)?.iter().any(|present| present == name) {

@@ -1,24 +1,24 @@
-//! openraft's settings.
+//! Configuration of openraft.
 
 use openraft::{Config, SnapshotPolicy};
 
 use crate::errors::StartError;
 use crate::options::ReplicaOptions;
 
-/// Distance, in entries, behind which a follower is sent a snapshot although the log is there: never.
-/// Entries that are gone make a snapshot necessary by themselves.
+/// Lag, in entries, at which a follower gets a snapshot although the log is available; effectively never. A follower
+/// that needs purged entries gets one regardless.
 const LAG_ENTRIES: u64 = 1 << 40;
-/// Messages that wait for openraft's core, and commands that wait for the state machine.
+/// Capacity of the channels to openraft's core; the next constant is that of the channel to the state machine.
 const API_CHANNEL: u64 = 4_096;
 const STATE_MACHINE_CHANNEL: u64 = 256;
-/// Entries openraft hands to the log at once.
+/// Maximum number of entries that openraft passes to the log at once.
 const APPEND_ENTRIES_MAX: u64 = 256;
 
-/// Configuration of openraft for these options.
+/// Builds the openraft configuration for `options`.
 ///
 /// # Errors
-/// When the times of the options do not fit together.
-pub(crate) fn raft_config(options: &ReplicaOptions, in_doubt: bool) -> Result<Config, StartError> {
+/// [`StartError::Raft`] if the heartbeat interval and the election timeouts are inconsistent.
+pub(crate) fn raft_config(options: &ReplicaOptions, is_suspect: bool) -> Result<Config, StartError> {
     let ms = |duration: std::time::Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     let (heartbeat, election_min, election_max) =
         (ms(options.heartbeat), ms(options.election_min), ms(options.election_max));
@@ -33,16 +33,16 @@ pub(crate) fn raft_config(options: &ReplicaOptions, in_doubt: bool) -> Result<Co
         heartbeat_interval: heartbeat,
         election_timeout_min: election_min,
         election_timeout_max: election_max,
-        // With asynchronous append a restarted leader that goes on in its old term can give one log
-        // position two meanings.
+        // With asynchronous appends, a restarted leader that resumed its old term could assign one log id to two
+        // different entries.
         enable_leader_restore: Some(false),
-        // A log that is shorter than it was is a fault, but for one that said so first.
+        // A log that has shrunk is an error, unless the replica has first reported it as suspect.
         allow_log_reversion: None,
         enable_pre_vote: Some(true),
-        enable_elect: !in_doubt,
-        // By bytes and time, not by counting entries.
+        enable_elect: !is_suspect,
+        // The maintenance task triggers snapshots by size and time, not by entry count.
         snapshot_policy: SnapshotPolicy::Never,
-        // Purged by bytes, see the maintenance task.
+        // The maintenance task purges by size.
         max_in_snapshot_log_to_keep: u64::MAX,
         replication_lag_threshold: LAG_ENTRIES,
         max_payload_entries: crate::network::wire::APPEND_ENTRIES_MAX as u64,
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn the_settings_safety_rests_on_are_held() {
+    fn safety_critical_settings_are_set() {
         let config = raft_config(&options(), false).expect("the usual options are valid");
         assert_eq!(config.enable_leader_restore, Some(false));
         assert_eq!(config.allow_log_reversion, None);
@@ -89,12 +89,12 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_in_doubt_does_not_stand_for_election() {
+    fn suspect_replica_has_elections_disabled() {
         assert!(!raft_config(&options(), true).expect("valid").enable_elect);
     }
 
     #[test]
-    fn times_that_do_not_fit_together_are_refused() {
+    fn inconsistent_raft_timeouts_are_rejected() {
         let slow = ReplicaOptions { heartbeat: Duration::from_millis(300), ..options() };
         assert!(matches!(raft_config(&slow, false), Err(StartError::Raft(_))));
         let none = ReplicaOptions { election_max: Duration::from_millis(400), ..options() };

@@ -1,14 +1,14 @@
-//! Starts of each replica, known to the others. Whoever starts from a second copy of a folder, from an older one, or with
-//! the end of its log gone has forgotten what it voted and acknowledged, and looks like the replica that remembers. So
-//! every start has a random number, and a replica votes and follows only once the others have seen that this start comes
-//! after the one they know.
+//! Detects cloned or rolled-back data directories. A replica that starts from a copy of its directory, from an older
+//! version of it, or with a truncated log has lost votes or acknowledged entries, yet looks like the original. So each
+//! process start draws a random incarnation id, and a replica votes with and follows a peer only after that peer
+//! confirms that the incarnation succeeds the one it last saw.
 //!
 //! ```text
-//!  replica 2 ─ start c, after a, b; my log ends at entry 90 ─▶ every other
-//!      it knows start b, entry 80       notes c, durably; the two go on
-//!      it knows start x                 another copy of the folder was started since: replica 2 stops
-//!      it knows start b, entry 120      entries that were acknowledged are gone: replica 2 stops
-//!      another start is at its address  this folder is the copy: replica 2 stops
+//!  replica 2 ─ incarnation c, after a, b; log ends at entry 90 ─▶ every peer
+//!      peer knows b, entry 80              it durably records c; both continue
+//!      peer knows x                        another copy of the directory has run since: replica 2 stops
+//!      peer knows b, entry 120             acknowledged entries are lost: replica 2 stops
+//!      another process is at the address   this directory is the copy: replica 2 stops
 //! ```
 
 use std::collections::BTreeMap;
@@ -31,193 +31,195 @@ use crate::stored::{KnownStart, KnownStarts};
 use crate::suspect_log::Gate;
 
 const FILE: &str = "starts";
-/// Starts that a replica remembers of itself. Who knows an older one than these can not tell whether it was one of them.
-const STARTS_MAX: usize = 1_024;
-/// Interval at which the others are told how far this replica has come.
-const TELL_INTERVAL: Duration = Duration::from_secs(5);
-/// Shortest interval at which they write that down.
-const NOTE_INTERVAL: Duration = Duration::from_secs(60);
-/// Pause before a replica that did not answer is told again.
-const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// Time after which a replica that can be heard but not reached is trusted without an answer.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Maximum number of its own incarnations that a replica records. Once the list is full, a peer cannot rule out an id
+/// that is not in it.
+const INCARNATIONS_MAX: usize = 1_024;
+/// Interval at which a replica reports its applied index to its peers.
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// Minimum interval at which peers persist that index.
+const PERSIST_INTERVAL: Duration = Duration::from_secs(60);
+/// Backoff before an announcement is resent to a peer that did not confirm it.
+const RETRY_BACKOFF: Duration = Duration::from_millis(250);
+/// Time after which a peer that sends requests but cannot be reached is trusted without its confirmation.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// This start, those before it, and the newest one of every other replica.
+/// This replica's incarnations, and the newest known incarnation of every peer.
 pub(crate) struct Starts {
     disk: Arc<dyn Disk>,
     clock: Arc<dyn Clock>,
-    /// Newest last; never empty.
+    /// This replica's incarnation ids, newest last; never empty.
     own: Vec<u64>,
-    others: tokio::sync::Mutex<Others>,
-    /// Replicas that have not heard of this start, with the time at which each was first kept waiting.
-    unheard: watch::Sender<BTreeMap<u64, Option<Duration>>>,
-    kept_waiting: Notify,
+    others: tokio::sync::Mutex<PeerIncarnations>,
+    /// Peers that have not confirmed this incarnation, with the time at which each was first rejected.
+    unconfirmed: watch::Sender<BTreeMap<u64, Option<Duration>>>,
+    peer_blocked: Notify,
 }
 
-struct Others {
+struct PeerIncarnations {
     known: BTreeMap<u64, KnownStart>,
-    noted_at: Duration,
+    persisted_at: Duration,
 }
 
-/// Judges a start by the newest one known of the same replica, and by the last entry it is known to have had.
-fn judge(known: Option<KnownStart>, asked: &StartAsked, had: u64) -> StartAnswer {
+/// Checks an announcement against the sender's newest known incarnation and the last entry it is known to have had.
+fn check_announcement(known: Option<KnownStart>, request: &StartAsked, had: u64) -> StartAnswer {
     let had = known.map_or(0, |known| known.reached).max(had);
     match known {
-        // Messages of one start may overtake each other.
-        Some(known) if known.start == asked.start => StartAnswer::Known,
-        Some(known) if !asked.before.contains(&known.start) && asked.before.len() + 1 < STARTS_MAX => {
+        // Messages of the same incarnation may be reordered.
+        Some(known) if known.start == request.start => StartAnswer::Known,
+        Some(known) if !request.before.contains(&known.start) && request.before.len() + 1 < INCARNATIONS_MAX => {
             StartAnswer::OtherCopy
         }
-        _ if asked.log_end.is_some_and(|end| end < had) => StartAnswer::Shorter { had },
+        _ if request.log_end.is_some_and(|end| end < had) => StartAnswer::Shorter { had },
         _ => StartAnswer::Known,
     }
 }
 
 impl Starts {
-    /// Begins a start: its number is durable before anybody hears of it.
+    /// Starts a new incarnation. Its id is durable before it is announced.
     pub(crate) async fn open(Seams { disk, random, clock, .. }: &Seams) -> Result<Self, StartError> {
         let KnownStarts { mut own, others } = sealed_file::read(disk, FILE).await?.unwrap_or_default();
         let mut number = [0; 8];
         random.fork(FILE).fill(&mut number);
         own.push(u64::from_le_bytes(number));
-        own.drain(..own.len().saturating_sub(STARTS_MAX));
-        let others = Others { known: others, noted_at: Duration::ZERO };
+        own.drain(..own.len().saturating_sub(INCARNATIONS_MAX));
+        let others = PeerIncarnations { known: others, persisted_at: Duration::ZERO };
         let starts = Self {
             disk: disk.clone(),
             clock: clock.clone(),
             own,
             others: tokio::sync::Mutex::new(others),
-            unheard: watch::Sender::default(),
-            kept_waiting: Notify::new(),
+            unconfirmed: watch::Sender::default(),
+            peer_blocked: Notify::new(),
         };
-        let written = starts.note(&*starts.others.lock().await).await;
+        let written = starts.persist(&*starts.others.lock().await).await;
         written.map_err(|source| StartError::Io { what: "noting this start".to_owned(), source })?;
         Ok(starts)
     }
 
-    async fn note(&self, others: &Others) -> io::Result<()> {
+    async fn persist(&self, others: &PeerIncarnations) -> io::Result<()> {
         sealed_file::write(&self.disk, FILE, &KnownStarts { own: self.own.clone(), others: others.known.clone() }).await
     }
 
-    /// The number of this start.
+    /// Returns the current incarnation id.
     pub(crate) fn current(&self) -> u64 {
         *self.own.last().expect("this start is one")
     }
 
-    /// From now on each of `nodes` is kept waiting until it has heard of this start.
+    /// Blocks Raft messages with each of `nodes` until it has confirmed this incarnation.
     pub(crate) fn keep_waiting(&self, nodes: impl Iterator<Item = u64>) {
-        self.unheard.send_modify(|unheard| unheard.extend(nodes.map(|node| (node, None))));
+        self.unconfirmed.send_modify(|unconfirmed| unconfirmed.extend(nodes.map(|node| (node, None))));
     }
 
-    /// True when this replica may vote with `node` and follow it.
+    /// Returns `true` if this replica may exchange votes with `node` and follow it.
     pub(crate) fn is_heard_by(&self, node: u64) -> bool {
-        let Some(waits) = self.unheard.borrow().get(&node).copied() else { return true };
+        let Some(blocked_since) = self.unconfirmed.borrow().get(&node).copied() else { return true };
         let now = self.clock.monotonic();
-        match waits {
-            Some(since) if now.saturating_sub(since) >= PATIENCE => {
+        match blocked_since {
+            Some(since) if now.saturating_sub(since) >= CONFIRM_TIMEOUT => {
                 tracing::warn!(node, "this replica hears another that it does not reach: look at the network");
-                self.was_heard_by(node);
+                self.mark_confirmed(node);
                 return true;
             }
             Some(_) => {}
-            None => self.unheard.send_modify(|unheard| {
-                unheard.insert(node, Some(now));
+            None => self.unconfirmed.send_modify(|unconfirmed| {
+                unconfirmed.insert(node, Some(now));
             }),
         }
-        self.kept_waiting.notify_one();
+        self.peer_blocked.notify_one();
         false
     }
 
-    /// The same, and waits for it no longer than `deadline`.
+    /// Like [`Self::is_heard_by`], but waits up to `deadline` for the confirmation.
     pub(crate) async fn heard_by(&self, node: u64, deadline: Duration) -> bool {
         if self.is_heard_by(node) {
             return true;
         }
-        let mut unheard = self.unheard.subscribe();
+        let mut unconfirmed = self.unconfirmed.subscribe();
         tokio::select! {
             biased;
-            heard = unheard.wait_for(|unheard| !unheard.contains_key(&node)) => heard.is_ok(),
+            confirmed = unconfirmed.wait_for(|unconfirmed| !unconfirmed.contains_key(&node)) => confirmed.is_ok(),
             () = self.clock.sleep(deadline) => false,
         }
     }
 
-    fn keeps_waiting(&self, node: u64) -> bool {
-        self.unheard.borrow().contains_key(&node)
+    fn awaits_confirmation(&self, node: u64) -> bool {
+        self.unconfirmed.borrow().contains_key(&node)
     }
 
-    fn was_heard_by(&self, node: u64) {
-        self.unheard.send_if_modified(|unheard| unheard.remove(&node).is_some());
+    fn mark_confirmed(&self, node: u64) {
+        self.unconfirmed.send_if_modified(|unconfirmed| unconfirmed.remove(&node).is_some());
     }
 
-    /// True when this start of `node` is the newest known.
+    /// Returns `true` if `start` is the newest known incarnation of `node`.
     pub(crate) async fn knows(&self, node: u64, start: u64) -> bool {
         self.others.lock().await.known.get(&node).is_some_and(|known| known.start == start)
     }
 
-    /// Hears of a start of `node`, which is known to have had entry `had`. A new start is durable when this returns.
-    pub(crate) async fn hear(&self, node: u64, asked: &StartAsked, had: u64) -> io::Result<StartAnswer> {
+    /// Handles an announcement from `node`, which is known to have had entry `had`. An accepted new incarnation is
+    /// durable on return.
+    pub(crate) async fn hear(&self, node: u64, request: &StartAsked, had: u64) -> io::Result<StartAnswer> {
         let mut others = self.others.lock().await;
         let known = others.known.get(&node).copied();
-        let answer = judge(known, asked, had);
-        if answer != StartAnswer::Known {
-            return Ok(answer);
+        let response = check_announcement(known, request, had);
+        if response != StartAnswer::Known {
+            return Ok(response);
         }
-        let reached = known.map_or(0, |known| known.reached).max(asked.applied);
-        others.known.insert(node, KnownStart { start: asked.start, reached });
-        let is_new = known.is_none_or(|known| known.start != asked.start);
+        let reached = known.map_or(0, |known| known.reached).max(request.applied);
+        others.known.insert(node, KnownStart { start: request.start, reached });
+        let is_new = known.is_none_or(|known| known.start != request.start);
         let now = self.clock.monotonic();
-        if is_new || now.saturating_sub(others.noted_at) >= NOTE_INTERVAL {
-            others.noted_at = now;
-            self.note(&others).await?;
+        if is_new || now.saturating_sub(others.persisted_at) >= PERSIST_INTERVAL {
+            others.persisted_at = now;
+            self.persist(&others).await?;
         }
-        Ok(answer)
+        Ok(response)
     }
 }
 
-/// Tells the others of this start, and from time to time how far it has come.
+/// Task that announces this incarnation to the peers, and periodically its applied index.
 pub(crate) struct Introducer {
     pub(crate) link: Arc<Link>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) log: LogStore,
     pub(crate) gate: Arc<Gate>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    /// The group as this replica knew it when it started.
+    /// The members known at startup.
     pub(crate) members: BTreeMap<u64, Member>,
-    /// Last entry in the snapshot that it started from.
+    /// Index of the last entry in the snapshot loaded at startup.
     pub(crate) snapshot_end: u64,
     pub(crate) ask_deadline: Duration,
 }
 
 impl Introducer {
     pub(crate) async fn run(self) {
-        // Last entry that each replica was told of.
-        let mut told: BTreeMap<u64, u64> = BTreeMap::new();
-        // Last entry that is applied and survives a crash here: the others remember it.
+        // Last index reported to each peer.
+        let mut reported: BTreeMap<u64, u64> = BTreeMap::new();
+        // Last index that is applied and would survive a crash. Peers record it.
         let mut durable = 0;
-        let mut looked_at = self.clock.monotonic();
+        let mut checked_at = self.clock.monotonic();
         while self.status.borrow().role != Role::Stopped {
             let now = self.clock.monotonic();
             let (applied, mut members) = self.group();
-            if now >= looked_at + TELL_INTERVAL {
-                looked_at = now;
+            if now >= checked_at + REPORT_INTERVAL {
+                checked_at = now;
                 if applied > durable && self.log.flush().await.is_err() {
                     return;
                 }
                 durable = applied;
             }
-            members.retain(|node, _| told.get(node).is_none_or(|upto| *upto < durable));
-            let telling = members.iter().map(|(node, member)| self.tell(*node, member, durable));
-            let heard = join_all(telling).await;
-            told.extend(members.keys().zip(&heard).filter(|(_, heard)| **heard).map(|(node, _)| (*node, durable)));
+            members.retain(|node, _| reported.get(node).is_none_or(|upto| *upto < durable));
+            let announcements = members.iter().map(|(node, member)| self.announce(*node, member, durable));
+            let confirmed = join_all(announcements).await;
+            reported.extend(members.keys().zip(&confirmed).filter(|(_, confirmed)| **confirmed).map(|(node, _)| (*node, durable)));
             tokio::select! {
                 biased;
-                () = self.link.starts.kept_waiting.notified() => {}
-                () = self.clock.sleep(if heard.contains(&false) { RETRY_PAUSE } else { TELL_INTERVAL }) => {}
+                () = self.link.starts.peer_blocked.notified() => {}
+                () = self.clock.sleep(if confirmed.contains(&false) { RETRY_BACKOFF } else { REPORT_INTERVAL }) => {}
             }
         }
     }
 
-    /// The last entry applied here, and the other replicas.
+    /// Returns the applied index and the other members.
     fn group(&self) -> (u64, BTreeMap<u64, Member>) {
         let status = self.status.borrow();
         let known = status.voters.iter().chain(&status.learners).map(|(node, member)| (*node, member.clone()));
@@ -229,31 +231,31 @@ impl Introducer {
         (status.applied, members)
     }
 
-    fn introduction(&self, node: u64, applied: u64) -> StartAsked {
+    fn announcement(&self, node: u64, applied: u64) -> StartAsked {
         let (start, before) = self.link.starts.own.split_last().expect("this start is one");
-        // Who is followed already may know of entries that came since. And a log in doubt may be shorter than it was; it is
-        // mended with the leader's help.
-        let is_compared = self.link.starts.keeps_waiting(node) && !self.gate.is_in_doubt();
+        // A peer that has confirmed this incarnation may know of newer entries, and a suspect log may be shorter than
+        // it was until the leader repairs it. The log end is not compared in either case.
+        let is_compared = self.link.starts.awaits_confirmation(node) && !self.gate.is_in_doubt();
         let end = self.log.last_log_id().map_or(0, |last| last.index).max(self.snapshot_end).max(applied);
         StartAsked { start: *start, before: before.to_vec(), log_end: is_compared.then_some(end), applied }
     }
 
-    /// Tells one replica; true when it has heard.
-    async fn tell(&self, node: u64, member: &Member, applied: u64) -> bool {
-        let asked = self.introduction(node, applied);
-        let why = match self.link.ask::<_, StartAnswer>(node, member, Kind::Start, &asked, self.ask_deadline).await {
+    /// Sends the announcement to one peer. Returns `true` if the peer confirmed it.
+    async fn announce(&self, node: u64, member: &Member, applied: u64) -> bool {
+        let request = self.announcement(node, applied);
+        let why = match self.link.ask::<_, StartAnswer>(node, member, Kind::Start, &request, self.ask_deadline).await {
             Ok(StartAnswer::Known) => {
-                self.link.starts.was_heard_by(node);
+                self.link.starts.mark_confirmed(node);
                 return true;
             }
             Ok(StartAnswer::OutOfReach) | Err(_) => return false,
-            // It was trusted in the meantime, and what it knows came since.
-            Ok(StartAnswer::Shorter { .. }) if !self.link.starts.keeps_waiting(node) => return false,
+            // The peer has been trusted in the meantime, so the entry that it knows of is newer than the announcement.
+            Ok(StartAnswer::Shorter { .. }) if !self.link.starts.awaits_confirmation(node) => return false,
             Ok(StartAnswer::OtherCopy) => format!("replica {node} knows a start of another copy of this folder"),
             Ok(StartAnswer::Elsewhere) => format!("replica {node} finds another process at this replica's address"),
             Ok(StartAnswer::Shorter { had }) => format!(
                 "replica {node} knows that it had entry {had}, and its log ends at {}",
-                asked.log_end.unwrap_or_default()
+                request.log_end.unwrap_or_default()
             ),
         };
         self.link.fatal.report(format!(
@@ -270,12 +272,12 @@ impl Introducer {
 mod tests {
     use super::*;
 
-    fn asked(before: &[u64], log_end: Option<u64>) -> StartAsked {
+    fn request(before: &[u64], log_end: Option<u64>) -> StartAsked {
         StartAsked { start: 9, before: before.to_vec(), log_end, applied: 0 }
     }
 
     #[test]
-    fn a_start_follows_the_one_that_is_known_and_has_what_was_there() {
+    fn incarnation_must_succeed_known_one_and_keep_its_entries() {
         let known = |start, reached| Some(KnownStart { start, reached });
         for (known, before, end, had, expected) in [
             (None, &[][..], Some(0), 0, StartAnswer::Known),
@@ -286,9 +288,9 @@ mod tests {
             (known(2, 80), &[1, 2], Some(85), 86, StartAnswer::Shorter { had: 86 }),
             (known(2, 80), &[1, 2], None, 86, StartAnswer::Known),
             (known(9, 80), &[1, 2], Some(70), 80, StartAnswer::Known),
-            (known(7, 80), &[1; STARTS_MAX - 1], Some(80), 0, StartAnswer::Known),
+            (known(7, 80), &[1; INCARNATIONS_MAX - 1], Some(80), 0, StartAnswer::Known),
         ] {
-            assert_eq!(judge(known, &asked(before, end), had), expected, "{known:?} {before:?} {end:?} {had}");
+            assert_eq!(check_announcement(known, &request(before, end), had), expected, "{known:?} {before:?} {end:?} {had}");
         }
     }
 }

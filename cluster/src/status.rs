@@ -1,4 +1,4 @@
-//! Replica status, followed from openraft's metrics.
+//! Derives the replica status from openraft's metrics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::types::{RaftLogId, Types};
 
-/// Starts following `raft`.
+/// Spawns a task that tracks the metrics of `raft`, and returns the status receiver.
 pub(crate) fn follow(
     raft: &Raft,
     log: &LogStore,
@@ -45,23 +45,23 @@ pub(crate) fn follow(
         let mut metrics = raft.metrics();
         let mut membership_at: Option<Option<RaftLogId>> = None;
         loop {
-            let broken = {
+            let failure = {
                 let seen = metrics.borrow_and_update();
                 sender.send_if_modified(|status| update(status, &seen, &log, &mut membership_at, fatal.is_told()));
                 seen.running_state.as_ref().err().map(ToString::to_string)
             };
-            if let Some(error) = &broken
+            if let Some(error) = &failure
                 && !closing.load(Ordering::Acquire)
             {
                 fatal.report(format!("replication stopped: {error}"));
             }
-            if broken.is_some() || fatal.is_told() {
+            if failure.is_some() || fatal.is_told() {
                 queue.close();
                 sender.send_modify(|status| {
                     status.role = Role::Stopped;
                     status.leader = None;
                 });
-                // Whoever else reported it, openraft must not go on voting and acknowledging.
+                // Even if another component reported the error, openraft must stop voting and acknowledging.
                 let _ = raft.shutdown().await;
                 return;
             }
@@ -69,8 +69,8 @@ pub(crate) fn follow(
                 biased;
                 () = fatal.told() => {}
                 changed = metrics.changed() => if changed.is_err() {
-                    // The core is gone without a last word: it panicked. A node that went on would
-                    // serve, and even lead in its own eyes, without replicating anything.
+                    // The core exited without reporting an error, so it panicked. A node that kept running would serve
+                    // requests, and might consider itself the leader, without replicating anything.
                     if !closing.load(Ordering::Acquire) {
                         fatal.report("replication ended without a word: openraft's core panicked".to_owned());
                     }
@@ -87,7 +87,7 @@ pub(crate) fn follow(
     receiver
 }
 
-/// Brings `status` up to date; true when anything changed.
+/// Updates `status` and returns `true` if it changed.
 fn update(
     status: &mut ReplicaStatus,
     seen: &RaftMetrics<Types>,
@@ -125,7 +125,7 @@ fn update(
         status.replicated = replicated().collect();
         changed = true;
     }
-    // Members are copied only when they changed; this runs with every entry.
+    // This runs for every entry, so members are copied only when they change.
     let config = &seen.membership_config;
     if membership_at.as_ref() != Some(config.log_id()) {
         *membership_at = Some(*config.log_id());

@@ -1,4 +1,4 @@
-//! Formats on disk, in structures of our own: openraft's change between releases.
+//! On-disk formats. They use this crate's own types because openraft's change between releases.
 
 use std::collections::BTreeMap;
 
@@ -28,12 +28,12 @@ impl From<LogIdRow> for RaftLogId {
     }
 }
 
-/// The vote: the leader that a replica follows, or the candidate it elects.
+/// A Raft vote: the leader that a replica follows or the candidate that it votes for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VoteRow {
     pub(crate) term: u64,
     pub(crate) node: u64,
-    /// A quorum has elected it.
+    /// `true` if a quorum has granted the vote.
     pub(crate) committed: bool,
 }
 
@@ -50,12 +50,12 @@ impl From<VoteRow> for RaftVote {
     }
 }
 
-/// The replicas of the group.
+/// Membership of the group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MembershipRow {
-    /// One set of voters; two while the group changes.
+    /// One set of voters, or two during a membership change.
     pub(crate) voters: Vec<Vec<u64>>,
-    /// Everyone, learners too.
+    /// All members, including learners.
     pub(crate) members: BTreeMap<u64, Member>,
 }
 
@@ -69,7 +69,7 @@ impl From<&RaftMembership> for MembershipRow {
 }
 
 impl MembershipRow {
-    /// As openraft has it; `None` when a voter is no member.
+    /// Converts to openraft's type. Returns `None` if a voter is not a member.
     pub(crate) fn to_raft(&self) -> Option<RaftMembership> {
         let voters = self.voters.iter().map(|set| set.iter().copied().collect()).collect();
         if self.members.is_empty() && self.voters.iter().all(Vec::is_empty) {
@@ -79,7 +79,7 @@ impl MembershipRow {
     }
 }
 
-/// The membership in force and the entry that put it there.
+/// The active membership and the id of the entry that set it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredMembershipRow {
     pub(crate) log_id: Option<LogIdRow>,
@@ -93,20 +93,20 @@ impl From<&StoredMembership> for StoredMembershipRow {
 }
 
 impl StoredMembershipRow {
-    /// As openraft has it; `None` when a voter is no member.
+    /// Converts to openraft's type. Returns `None` if a voter is not a member.
     pub(crate) fn to_raft(&self) -> Option<StoredMembership> {
         Some(StoredMembership::new(self.log_id.map(Into::into), self.membership.to_raft()?))
     }
 }
 
-/// The first record of a log segment: what the log stood at when the segment was begun.
+/// Payload of a segment's first record: the purged and committed ids at the time the segment was started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SegmentStart {
     pub(crate) purged: Option<LogIdRow>,
     pub(crate) committed: Option<LogIdRow>,
 }
 
-/// Head of a snapshot file.
+/// Header of a snapshot file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SnapshotHead {
     /// The active state version. It must remain the first field: see [`crate::snapshot::head`].
@@ -114,47 +114,47 @@ pub(crate) struct SnapshotHead {
     pub(crate) province: ProvinceId,
     pub(crate) last_log_id: Option<LogIdRow>,
     pub(crate) membership: StoredMembershipRow,
-    /// Bytes of encoded state, without the framing of chunks.
+    /// Size of the encoded state without chunk framing, in bytes.
     pub(crate) content_bytes: u64,
     /// xxh3-128 of the encoded state.
     pub(crate) content_digest: u128,
-    /// The state's own running digest.
+    /// Running digest of the state.
     pub(crate) state_digest: u128,
 }
 
-/// Identity of a data folder.
+/// Identity of a data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Identity {
     pub(crate) province: ProvinceId,
     pub(crate) node: u64,
-    /// Drawn when the folder was first used: a wiped disk has another one.
+    /// Disk id, drawn at random on first use. A wiped disk gets a different one.
     pub(crate) disk: u64,
 }
 
-/// The group, and the disk each other replica was first met with.
+/// The group id, and the disk id first seen for each other replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KnownDisks {
-    /// Told by its founders; 0 when not known yet.
+    /// Group id, derived from the initial members; 0 if not known yet.
     pub(crate) group: u64,
     pub(crate) disks: BTreeMap<u64, u64>,
 }
 
-/// Starts of this replica, oldest first, and the newest one known of each other.
+/// This replica's incarnation ids, oldest first, and the newest known incarnation of each peer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KnownStarts {
     pub(crate) own: Vec<u64>,
     pub(crate) others: BTreeMap<u64, KnownStart>,
 }
 
-/// A start of another replica.
+/// An incarnation of another replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KnownStart {
     pub(crate) start: u64,
-    /// Last entry that the replica said it had applied.
+    /// Highest applied index that the replica has reported.
     pub(crate) reached: u64,
 }
 
-/// Journal rows of the entries after `after` up to `upto`, in a backup: the number of each row's first record, and its bytes.
+/// Journal rows of the entries in `(after, upto]` in a backup, each with the position of its first record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HistoryPart {
     pub(crate) after: u64,
@@ -162,11 +162,11 @@ pub(crate) struct HistoryPart {
     pub(crate) rows: Vec<(u64, Vec<u8>)>,
 }
 
-/// The log's last batch was bad: acknowledged entries up to anywhere may be missing.
+/// Marker of a suspect log: its last batch was torn or corrupt, so any number of acknowledged entries may be missing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DoubtMark {
     pub(crate) segment: String,
     pub(crate) offset: u64,
-    /// The last entry that could be read.
+    /// Id of the last readable entry.
     pub(crate) last_log_id: Option<LogIdRow>,
 }

@@ -1,18 +1,15 @@
-//! Recovery of a replica whose log tail failed its checksum: until then it neither votes nor accepts entries.
+//! Recovery of a *suspect* replica, whose last log batch failed its checksum.
 //!
-//! The batch may have been torn by a crash, so nobody was told of it; or it was acknowledged and
-//! damaged later. In the second case the replica must not help to elect a leader that lacks what it
-//! acknowledged, and the leader must not be surprised that it lacks it. So, in doubt, a replica
+//! The batch was either torn by a crash and never acknowledged, or acknowledged and corrupted later. In the second case
+//! the replica must not help to elect a leader that lacks those entries, and the leader must expect them to be missing.
+//! So a suspect replica
 //!
-//! - accepts nothing from a leader before it has told that leader of the doubt, which may then find
-//!   the log shorter than it was;
-//! - gives no vote and stands in no election, unless it has heard from so many voters where their
-//!   logs end that every entry it may have acknowledged is on one of them; then the highest of those
-//!   ends is the *floor* that a candidate must reach;
-//! - is trusted again when it has applied, and made durable, everything that the leader's log held
-//!   when the leader was told.
+//! - accepts nothing from a leader until it has notified that leader, which then allows its log to have shrunk;
+//! - neither votes nor stands for election until enough voters have reported their log ends that every entry it may
+//!   have acknowledged is on one of them; the highest end is then the *floor* that a candidate must reach;
+//! - recovers once it has applied and synced every entry that the leader had when it was notified.
 //!
-//! The vote itself is never in doubt: it is kept twice, see [`crate::log::vote_file`].
+//! The vote itself is never suspect, because it is stored twice (see [`crate::log::vote_file`]).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -35,53 +32,53 @@ use crate::replica_status::{ReplicaStatus, Role};
 use crate::stored::{LogIdRow, VoteRow};
 use crate::types::RaftVote;
 
-/// Highest known end of the group's logs; `None` inside when all logs are empty.
+/// Highest log end in the group: `None` if unknown, `Some(None)` if all logs are empty.
 type Floor = Option<Option<LogIdRow>>;
 
-/// The replicas as this one knows them.
+/// The membership as known to this replica.
 pub(crate) struct Group {
-    /// One set of voters; two while the group changes.
+    /// One set of voters, or two during a membership change.
     pub(crate) voters: Vec<BTreeSet<u64>>,
     pub(crate) members: BTreeMap<u64, Member>,
 }
 
 /// Blocks votes and appends while the replica is suspect.
 pub(crate) struct Gate {
-    in_doubt: AtomicBool,
-    known: Mutex<Known>,
-    /// A leader came that has not been told.
+    suspect: AtomicBool,
+    known: Mutex<GateState>,
+    /// Signalled when a message arrives from a leader that has not been notified.
     leader_seen: Notify,
 }
 
 #[derive(Default)]
-struct Known {
-    /// The leader that sent something last.
+struct GateState {
+    /// The leader whose message was last rejected.
     seen: Option<VoteRow>,
-    /// The leader that was told.
-    told: Option<VoteRow>,
+    /// The leader that has been notified.
+    notified: Option<VoteRow>,
     floor: Floor,
 }
 
 impl Gate {
-    pub(crate) fn new(in_doubt: bool) -> Arc<Self> {
+    pub(crate) fn new(suspect: bool) -> Arc<Self> {
         Arc::new(Self {
-            in_doubt: AtomicBool::new(in_doubt),
-            known: Mutex::new(Known::default()),
+            suspect: AtomicBool::new(suspect),
+            known: Mutex::new(GateState::default()),
             leader_seen: Notify::new(),
         })
     }
 
     pub(crate) fn is_in_doubt(&self) -> bool {
-        self.in_doubt.load(Ordering::Acquire)
+        self.suspect.load(Ordering::Acquire)
     }
 
-    /// May something from the leader of `vote` be accepted?
+    /// Returns `true` if messages from the leader of `vote` may be accepted.
     pub(crate) fn admits_leader(&self, vote: VoteRow) -> bool {
         if !self.is_in_doubt() {
             return true;
         }
         let mut known = self.known.lock();
-        if known.told == Some(vote) {
+        if known.notified == Some(vote) {
             return true;
         }
         known.seen = Some(vote);
@@ -89,24 +86,24 @@ impl Gate {
         false
     }
 
-    /// May a candidate whose log ends at `last` be voted for?
+    /// Returns `true` if this replica may vote for a candidate whose log ends at `last`.
     pub(crate) fn admits_candidate(&self, last: Option<LogIdRow>) -> bool {
         !self.is_in_doubt() || self.known.lock().floor.is_some_and(|floor| last >= floor)
     }
 }
 
-/// Enough answers that every entry this replica may have acknowledged is among them: the voters that
-/// did not answer are fewer than it would take to commit an entry together with this one.
-fn enough(voters: &[BTreeSet<u64>], this: u64, answered: &BTreeSet<u64>) -> bool {
+/// Returns `true` if every entry that this replica may have acknowledged is on a voter in `responded`: the other voters
+/// are too few to form a quorum with this replica.
+fn has_enough_responses(voters: &[BTreeSet<u64>], this: u64, responded: &BTreeSet<u64>) -> bool {
     voters.iter().all(|set| {
         let quorum = set.len() / 2 + 1;
-        let silent = set.iter().filter(|node| **node != this && !answered.contains(node)).count();
+        let silent = set.iter().filter(|node| **node != this && !responded.contains(node)).count();
         let own = usize::from(set.contains(&this));
         silent + own < quorum
     })
 }
 
-/// Works until the doubt is over.
+/// Task that runs until the replica is no longer suspect.
 pub(crate) struct Resolver {
     pub(crate) gate: Arc<Gate>,
     pub(crate) raft: Raft,
@@ -117,8 +114,8 @@ pub(crate) struct Resolver {
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) applied: watch::Receiver<u64>,
     pub(crate) group: Arc<dyn Fn() -> Group + Send + Sync>,
-    /// Time without a word from a leader before the others are asked where their logs end.
-    pub(crate) patience: Duration,
+    /// Time without a message from a leader after which the other replicas are queried for their log ends.
+    pub(crate) leader_timeout: Duration,
     pub(crate) deadline: Duration,
 }
 
@@ -129,17 +126,17 @@ impl Resolver {
             if let Some(vote) = seen
                 && self.confirm_with(vote).await
             {
-                self.settle(vote.node).await;
+                self.clear_suspect(vote.node).await;
                 return;
             }
             if self.status.borrow().role == Role::Leader && self.confirm_leading().await {
-                self.settle(self.link.node).await;
+                self.clear_suspect(self.link.node).await;
                 return;
             }
             tokio::select! {
                 biased;
                 () = self.gate.leader_seen.notified() => {}
-                () = self.clock.sleep(self.patience) => self.ask_for_ends().await,
+                () = self.clock.sleep(self.leader_timeout) => self.query_log_ends().await,
             }
         }
     }
@@ -148,31 +145,31 @@ impl Resolver {
         (self.group)().members.remove(&node)
     }
 
-    /// Tells the leader of `vote` and waits until its log as it is now is here; false when something
-    /// changed on the way.
+    /// Notifies the leader of `vote` and waits until its current log is applied and synced here. Returns `false` if
+    /// that fails or the leader changes.
     async fn confirm_with(&mut self, vote: VoteRow) -> bool {
         let Some(member) = self.member(vote.node) else { return false };
-        let asked = self.link.ask::<_, DoubtAnswer>(vote.node, &member, Kind::Doubt, &DoubtAsked::Begin, self.deadline);
-        let Ok(DoubtAnswer::Leads { vote: leads, last }) = asked.await else { return false };
-        // A leader of an older vote than this replica gave can not say what the newer one knew.
-        let given = self.log.vote();
-        if leads != vote || given.is_some_and(|given| given > RaftVote::from(vote)) {
+        let pending = self.link.ask::<_, DoubtAnswer>(vote.node, &member, Kind::Doubt, &DoubtAsked::Begin, self.deadline);
+        let Ok(DoubtAnswer::Leads { vote: leads, last }) = pending.await else { return false };
+        // A leader with an older vote than this replica's may lack entries of the newer leader.
+        let own_vote = self.log.vote();
+        if leads != vote || own_vote.is_some_and(|own_vote| own_vote > RaftVote::from(vote)) {
             return false;
         }
         {
             let mut known = self.gate.known.lock();
-            known.told = Some(vote);
+            known.notified = Some(vote);
             known.seen = None;
         }
         let caught_up = self.catch_up(vote, last.map_or(0, |last| last.index)).await;
         if !caught_up {
-            // Whoever leads now is told anew.
-            self.gate.known.lock().told = None;
+            // The current leader must be notified again.
+            self.gate.known.lock().notified = None;
         }
         caught_up && self.log.flush().await.is_ok()
     }
 
-    /// Waits until entry `index` is applied; false when another leader comes or this one is lost.
+    /// Waits until entry `index` is applied. Returns `false` if the leader changes or is lost.
     async fn catch_up(&mut self, vote: VoteRow, index: u64) -> bool {
         while *self.applied.borrow_and_update() < index {
             tokio::select! {
@@ -180,11 +177,11 @@ impl Resolver {
                 changed = self.applied.changed() => if changed.is_err() {
                     return false;
                 },
-                // A notice may be left over from before this leader was told.
+                // The signal may predate the notification of this leader.
                 () = self.gate.leader_seen.notified() => if self.gate.known.lock().seen.is_some() {
                     return false;
                 },
-                () = self.clock.sleep(self.patience * 4) => if self.status.borrow().leader != Some(vote.node) {
+                () = self.clock.sleep(self.leader_timeout * 4) => if self.status.borrow().leader != Some(vote.node) {
                     return false;
                 },
             }
@@ -192,51 +189,51 @@ impl Resolver {
         true
     }
 
-    /// Elected although in doubt, over the floor: what was acknowledged is here once an entry of this
-    /// leadership is applied.
+    /// Confirms the log of a suspect replica that reached the floor and was elected. All acknowledged entries are
+    /// present once an entry of its own term is applied.
     async fn confirm_leading(&self) -> bool {
         self.raft.ensure_linearizable(openraft::ReadPolicy::ReadIndex).await.is_ok() && self.log.flush().await.is_ok()
     }
 
-    /// Asks everyone where their logs end and sets the floor.
-    async fn ask_for_ends(&self) {
+    /// Queries all other members for their log ends and sets the floor if enough respond.
+    async fn query_log_ends(&self) {
         let Group { voters, members } = (self.group)();
         let this = self.link.node;
-        let mut asking: FuturesUnordered<_> = members
+        let mut requests: FuturesUnordered<_> = members
             .iter()
             .filter(|(node, _)| **node != this)
             .map(|(node, member)| {
-                let asked = self.link.ask::<_, LogEndAnswer>(*node, member, Kind::LogEnd, &(), self.deadline);
+                let pending = self.link.ask::<_, LogEndAnswer>(*node, member, Kind::LogEnd, &(), self.deadline);
                 let node = *node;
-                async move { (node, asked.await) }
+                async move { (node, pending.await) }
             })
             .collect();
-        let mut answered = BTreeSet::new();
+        let mut responded = BTreeSet::new();
         let own = self.log.last_log_id().map(LogIdRow::from);
         let mut highest = own;
-        while let Some((node, answer)) = asking.next().await {
-            if let Ok(answer) = answer {
-                answered.insert(node);
-                highest = highest.max(answer.last);
+        while let Some((node, response)) = requests.next().await {
+            if let Ok(response) = response {
+                responded.insert(node);
+                highest = highest.max(response.last);
             }
         }
-        if enough(&voters, this, &answered) {
+        if has_enough_responses(&voters, this, &responded) {
             self.gate.known.lock().floor = Some(highest);
             self.raft.runtime_config().elect(own >= highest);
         }
     }
 
-    /// The doubt is over.
-    async fn settle(&self, leader: u64) {
+    /// Clears the suspect state.
+    async fn clear_suspect(&self, leader: u64) {
         if let Err(error) = doubt_mark::clear(&self.log_disk).await {
             self.link.fatal.report(format!("clearing the doubt of the log failed: {error}"));
             return;
         }
-        self.gate.in_doubt.store(false, Ordering::Release);
+        self.gate.suspect.store(false, Ordering::Release);
         self.raft.runtime_config().elect(true);
         tracing::info!(leader, "the log is confirmed; this replica votes again");
         if let Some(member) = self.member(leader).filter(|_| leader != self.link.node) {
-            // Only a courtesy: the leader need no longer expect the log to be shorter than it was.
+            // Best effort: the leader no longer needs to allow a shorter log.
             let ended = self.link.ask::<_, DoubtAnswer>(leader, &member, Kind::Doubt, &DoubtAsked::End, self.deadline);
             let _ = ended.await;
         }
@@ -252,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_must_reach_the_floor() {
+    fn suspect_replica_admits_only_candidates_at_floor() {
         let gate = Gate::new(true);
         assert!(!gate.admits_candidate(Some(row(9, 9))), "no floor is known");
         gate.known.lock().floor = Some(Some(row(2, 7)));
@@ -262,26 +259,26 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_is_let_in_once_it_was_told() {
+    fn suspect_replica_admits_only_notified_leader() {
         let gate = Gate::new(true);
         let vote = VoteRow { term: 3, node: 2, committed: true };
         assert!(!gate.admits_leader(vote));
-        gate.known.lock().told = Some(vote);
+        gate.known.lock().notified = Some(vote);
         assert!(gate.admits_leader(vote));
         assert!(!gate.admits_leader(VoteRow { term: 4, ..vote }), "each leader is told by itself");
     }
 
     #[test]
-    fn of_three_both_others_must_answer_of_five_three_others() {
+    fn floor_needs_two_of_three_or_three_of_five_voters() {
         let set = |nodes: &[u64]| nodes.iter().copied().collect::<BTreeSet<_>>();
         let three = [set(&[1, 2, 3])];
-        assert!(!enough(&three, 1, &set(&[2])) && enough(&three, 1, &set(&[2, 3])));
+        assert!(!has_enough_responses(&three, 1, &set(&[2])) && has_enough_responses(&three, 1, &set(&[2, 3])));
         let five = [set(&[1, 2, 3, 4, 5])];
-        assert!(!enough(&five, 1, &set(&[2, 3])) && enough(&five, 1, &set(&[2, 3, 4])));
+        assert!(!has_enough_responses(&five, 1, &set(&[2, 3])) && has_enough_responses(&five, 1, &set(&[2, 3, 4])));
         let joint = [set(&[1, 2, 3]), set(&[2, 3, 4])];
-        assert!(enough(&joint, 1, &set(&[2, 3])));
-        assert!(!enough(&joint, 1, &set(&[3, 4])));
-        // A replica that is no voter in a set has acknowledged nothing there.
-        assert!(enough(&[set(&[2, 3, 4])], 1, &set(&[2, 3])));
+        assert!(has_enough_responses(&joint, 1, &set(&[2, 3])));
+        assert!(!has_enough_responses(&joint, 1, &set(&[3, 4])));
+        // A replica that is not a voter of a set has acknowledged nothing in it.
+        assert!(has_enough_responses(&[set(&[2, 3, 4])], 1, &set(&[2, 3])));
     }
 }

@@ -1,4 +1,4 @@
-//! The types openraft works with here.
+//! Type configuration of openraft.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use crate::Member;
 use crate::raft_runtime::NodeRuntime;
 
 openraft::declare_raft_types!(
-    /// One province's replication.
+    /// openraft's type parameters for a province's group.
     pub(crate) Types:
         D = Payload,
         R = Replies,
@@ -20,8 +20,8 @@ openraft::declare_raft_types!(
         AsyncRuntime = NodeRuntime,
 );
 
-/// Who led when an entry was made. Ordered by term, then by number, so that two candidates of one
-/// term never block each other.
+/// Id of the leader that created an entry. Ordered by term, then by node id, so that two candidates in one term never
+/// block each other.
 pub(crate) type RaftLeader = LeaderId<u64, u64>;
 pub(crate) type RaftLogId = LogId<RaftLeader>;
 pub(crate) type RaftVote = Vote<RaftLeader>;
@@ -31,8 +31,8 @@ pub(crate) type RaftMembership = openraft::Membership<u64, Member>;
 pub(crate) type StoredMembership = openraft::StoredMembership<RaftLeader, u64, Member>;
 pub(crate) type SnapshotMeta = openraft::SnapshotMeta<RaftLeader, u64, Member>;
 
-/// One log entry's commands as they were encoded by whoever proposed them: encoded once, shared by
-/// log, network and state machine.
+/// The commands of one log entry, encoded once by the proposer and shared by the log, the network and the state
+/// machine.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub(crate) struct Payload(pub(crate) Bytes);
 
@@ -44,16 +44,16 @@ impl fmt::Debug for Payload {
 
 impl fmt::Display for Payload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Commands name subscribers; logs of replication never show them.
+        // Commands contain subscriber data, which must not appear in logs.
         write!(f, "{} bytes", self.0.len())
     }
 }
 
-/// One reply for each command of an entry.
+/// The replies to the commands of an entry, in order.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Replies(pub(crate) Vec<Reply>);
 
-/// A log id from its parts.
+/// Creates a log id.
 pub(crate) fn log_id(term: u64, node: u64, index: u64) -> RaftLogId {
     RaftLogId::new(RaftLeader { term, node_id: node }, index)
 }

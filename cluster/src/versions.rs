@@ -1,14 +1,14 @@
-//! State versions that the replicas of a group can execute, and the upgrade of the one in force.
+//! Rolling upgrades: tracks the state versions that the replicas can execute, and raises the active version.
 //!
 //! ```text
-//!  leader ─ what do you execute? ─▶ every voter and learner          in every round anew
-//!         ◀─ 1 to 2 ───────────────
-//!         └─ all of them, and more than is in force ─▶ RaiseVersion in the log
+//!  leader ─ version request ─▶ every voter and learner          repeated in every round
+//!         ◀─ 1 to 2 ──────────
+//!         └─ all support a newer version than the active one ─▶ RaiseVersion in the log
 //! ```
 //!
-//! Only a round in which every replica answered counts: one that is down may come back as an older
-//! program. One that falls back between its answer and the entry stops at the entry; it never goes on
-//! by rules that are not the group's.
+//! Only a round in which every replica responded counts, because a replica that is down may return with an older
+//! binary. A replica that is downgraded between its response and the entry stops at that entry; it never continues with
+//! rules that differ from the group's.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -28,18 +28,17 @@ use crate::proposer::Queue;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::{Member, codec};
 
-/// Interval at which the leader asks for versions while an upgrade is possible.
-const ASK_INTERVAL: Duration = Duration::from_secs(1);
-/// Rounds it leaves out when there is not: then it asks only for whoever looks at the group.
-const ROUNDS_LEFT_OUT: u32 = 9;
+/// Interval at which the leader polls versions while an upgrade is possible.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of rounds skipped when no upgrade is possible and polling only serves status output.
+const SKIPPED_ROUNDS: u32 = 9;
 
-/// State versions of a group, as far as they are known here.
+/// State versions of a group, as known to one replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Versions {
-    /// The version in force in this replica's state.
+    /// The active version of this replica's state.
     pub in_force: StateVersion,
-    /// What each replica said it executes, as far as it is known here; the leader asks, and tells the
-    /// others what it heard.
+    /// The last reported version range of each replica. The leader collects them and passes them to the others.
     pub executed: BTreeMap<u64, VersionRange>,
 }
 
@@ -48,8 +47,8 @@ pub(crate) struct Heard {
     node: u64,
     executes: Executes,
     others: watch::Sender<BTreeMap<u64, VersionRange>>,
-    /// Held while the group is asked and raised, and while a replica is added, so that neither goes by
-    /// what the other is about to change.
+    /// Held during a version round and during a membership change, so that neither uses data that the other is about to
+    /// change.
     pub(crate) changing: tokio::sync::Mutex<()>,
 }
 
@@ -58,7 +57,7 @@ impl Heard {
         Arc::new(Self { node, executes, others: watch::Sender::default(), changing: tokio::sync::Mutex::new(()) })
     }
 
-    /// Everyone's, this replica's own with them.
+    /// Returns the known version ranges, including this replica's.
     pub(crate) fn all(&self) -> BTreeMap<u64, VersionRange> {
         let mut all = self.others.borrow().clone();
         all.insert(self.node, self.executes.range);
@@ -69,22 +68,22 @@ impl Heard {
         self.others.send_replace(heard);
     }
 
-    /// Changes with whatever is heard of the others.
+    /// Returns a receiver of the other replicas' version ranges.
     pub(crate) fn watch(&self) -> watch::Receiver<BTreeMap<u64, VersionRange>> {
         self.others.subscribe()
     }
 
-    /// The leader tells what it knows and wants to know what is executed here.
-    pub(crate) fn answer(&self, asked: VersionsAsked) -> VersionsAnswer {
-        self.replace(asked.known);
+    /// Stores the ranges that the leader sent and responds with this replica's.
+    pub(crate) fn handle_request(&self, request: VersionsAsked) -> VersionsAnswer {
+        self.replace(request.known);
         VersionsAnswer { executes: self.executes.range }
     }
 }
 
-/// Asks one replica.
+/// Queries one replica for its version range.
 ///
 /// # Errors
-/// When it gives no answer now.
+/// [`LinkError`] if the request fails.
 pub(crate) async fn ask(
     link: &Arc<Link>,
     node: u64,
@@ -92,11 +91,11 @@ pub(crate) async fn ask(
     known: BTreeMap<u64, VersionRange>,
     deadline: Duration,
 ) -> Result<VersionRange, LinkError> {
-    let asked = VersionsAsked { known };
-    Ok(link.ask::<_, VersionsAnswer>(node, member, Kind::Versions, &asked, deadline).await?.executes)
+    let request = VersionsAsked { known };
+    Ok(link.ask::<_, VersionsAnswer>(node, member, Kind::Versions, &request, deadline).await?.executes)
 }
 
-/// The leader's part: learns what everyone executes, and raises what is in force.
+/// Leader task that polls the replicas' version ranges and raises the active version.
 pub(crate) struct Raiser {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) link: Arc<Link>,
@@ -110,25 +109,25 @@ pub(crate) struct Raiser {
 
 impl Raiser {
     pub(crate) async fn run(self) {
-        // None is left out after leadership came here.
-        let mut leave_out = 0;
+        // A new leader skips no round.
+        let mut rounds_to_skip = 0;
         loop {
-            self.clock.sleep(ASK_INTERVAL).await;
+            self.clock.sleep(POLL_INTERVAL).await;
             match self.status.borrow().role {
                 Role::Leader => {}
                 Role::Stopped => return,
                 Role::Follower | Role::Candidate | Role::Learner => {
-                    leave_out = 0;
+                    rounds_to_skip = 0;
                     continue;
                 }
             }
-            if leave_out > 0 {
-                leave_out -= 1;
+            if rounds_to_skip > 0 {
+                rounds_to_skip -= 1;
                 continue;
             }
             self.round().await;
             let in_force = self.shared.state.read().version();
-            leave_out = if in_force < self.heard.executes.range.newest { 0 } else { ROUNDS_LEFT_OUT };
+            rounds_to_skip = if in_force < self.heard.executes.range.newest { 0 } else { SKIPPED_ROUNDS };
         }
     }
 
@@ -136,18 +135,18 @@ impl Raiser {
         let _changing = self.heard.changing.lock().await;
         let others = self.status.borrow().others();
         let known = self.heard.all();
-        let asking = others.iter().map(|(node, member)| {
+        let requests = others.iter().map(|(node, member)| {
             let known = known.clone();
             async move { (*node, ask(&self.link, *node, member, known, self.ask_deadline).await) }
         });
-        let answers = join_all(asking).await;
+        let responses = join_all(requests).await;
         let heard: BTreeMap<u64, VersionRange> =
-            answers.into_iter().filter_map(|(node, answer)| Some((node, answer.ok()?))).collect();
-        let everyone = heard.len() == others.len();
+            responses.into_iter().filter_map(|(node, response)| Some((node, response.ok()?))).collect();
+        let all_responded = heard.len() == others.len();
         self.heard.replace(heard);
         let agreed = self.heard.all().values().map(|range| range.newest).min();
         let in_force = self.shared.state.read().version();
-        if let Some(to) = agreed.filter(|to| everyone && *to > in_force) {
+        if let Some(to) = agreed.filter(|to| all_responded && *to > in_force) {
             tracing::info!(%in_force, %to, "every replica executes a newer state version; it is raised");
             self.propose(to).await;
         }
@@ -156,15 +155,15 @@ impl Raiser {
     async fn propose(&self, to: StateVersion) {
         let command = codec::encode_command(&Command::internal(Verb::RaiseVersion(command::RaiseVersion { to })));
         let deadline = self.clock.monotonic() + self.propose_deadline;
-        // When it is not taken now, the next round proposes it again.
+        // If the queue rejects the command, the next round proposes it again.
         if let Ok(waiting) = self.queue.push(command.into(), deadline, true) {
             let _ = waiting.await;
         }
     }
 }
 
-/// Why a replica that executes `offered` (`None` when it does not say) can not join a group that is
-/// decided by `in_force`.
+/// Returns the reason why a replica that executes `offered` (`None` if unknown) cannot join a group at version
+/// `in_force`, if there is one.
 pub(crate) fn why_not(node: u64, offered: Option<VersionRange>, in_force: StateVersion) -> Option<String> {
     match offered {
         Some(range) if range.contains(in_force) => None,

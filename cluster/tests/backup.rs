@@ -1,4 +1,4 @@
-//! A group whose machines are all gone begins again from a backup, or from one folder that is left.
+//! Tests of restoring a lost group from a backup or from one surviving data directory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,8 +26,8 @@ async fn check(from: &Device, to: Point) -> Result<Reached, BackupError> {
     verify(&disk, to, &mut |_| {}).await
 }
 
-/// Restores all founders of a group of the same size, and starts them.
-async fn begin_again(lost: MemoryGroup, from: &Device, to: Point) -> MemoryGroup {
+/// Restores and starts all initial members of a group of the same size.
+async fn restore_group(lost: MemoryGroup, from: &Device, to: Point) -> MemoryGroup {
     let mut group = MemoryGroup { devices: Default::default(), nodes: Default::default(), ..lost };
     let source: Arc<dyn Disk> = from.open();
     for node in group.founders.keys().copied().collect::<Vec<_>>() {
@@ -44,7 +44,7 @@ async fn begin_again(lost: MemoryGroup, from: &Device, to: Point) -> MemoryGroup
     group
 }
 
-fn end(mut group: MemoryGroup) -> MemoryGroup {
+fn crash_all(mut group: MemoryGroup) -> MemoryGroup {
     for node in group.founders.keys().copied().collect::<Vec<_>>() {
         group.crash(node, Crash::Kept);
     }
@@ -56,7 +56,7 @@ fn sps(state: &State) -> Vec<String> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_group_that_is_lost_begins_again_from_the_backup_of_a_follower() {
+async fn lost_group_is_restored_from_follower_backup() {
     let group = MemoryGroup::start_tuned(3, quick).await;
     let leader = group.leader().await;
     let (follower, backup) = (leader % 3 + 1, Device::default());
@@ -71,7 +71,7 @@ async fn a_group_that_is_lost_begins_again_from_the_backup_of_a_follower() {
         within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
     }
     let before = group.replica(follower).read(sps);
-    let group = begin_again(end(group), &backup, Point::Newest).await;
+    let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     let leader = group.leader().await;
     let after = propose(group.replica(leader), admit("afterwards")).await.index;
     assert!(after > last + (1 << 31), "entry {after} may have been given out before");
@@ -80,8 +80,8 @@ async fn a_group_that_is_lost_begins_again_from_the_backup_of_a_follower() {
         let now = group.replica(node).read(sps);
         assert_eq!((&now[..before.len()], now.len()), (&before[..], before.len() + 1), "replica {node}");
     }
-    // And once more, as after any power failure.
-    let mut group = end(group);
+    // The restored group survives an ordinary restart.
+    let mut group = crash_all(group);
     for node in 1..=3 {
         group.start_node(node).await.expect("starts again");
     }
@@ -90,7 +90,7 @@ async fn a_group_that_is_lost_begins_again_from_the_backup_of_a_follower() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_backup_goes_back_to_every_moment_since_its_oldest_snapshot() {
+async fn backup_replays_to_any_point_since_oldest_snapshot() {
     let group = MemoryGroup::start(1).await;
     let backup = Device::default();
     let mut reached = keep(&group, 1, &backup);
@@ -103,22 +103,22 @@ async fn a_backup_goes_back_to_every_moment_since_its_oldest_snapshot() {
             group.replica(1).snapshot_now().await.expect("a snapshot");
         }
     }
-    // Its next look copies the last snapshot, and keeps two.
+    // The next backup round copies the last snapshot and keeps two.
     let index = propose(group.replica(1), admit("last")).await.index;
     within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
 
     for (index, at, digest) in &states[30..] {
-        let there = check(&backup, Point::Entry(*index)).await.expect("it is in the backup");
-        assert_eq!((there.entry, there.at, there.digest), (*index, *at, *digest));
-        let then = check(&backup, Point::Time(*at)).await.expect("it is in the backup");
-        assert!(then.entry >= *index && then.at == *at, "{then:?}, not {at} and entry {index}");
+        let by_index = check(&backup, Point::Entry(*index)).await.expect("it is in the backup");
+        assert_eq!((by_index.entry, by_index.at, by_index.digest), (*index, *at, *digest));
+        let by_time = check(&backup, Point::Time(*at)).await.expect("it is in the backup");
+        assert!(by_time.entry >= *index && by_time.at == *at, "{by_time:?}, not {at} and entry {index}");
     }
     let error = check(&backup, Point::Entry(states[3].0)).await.expect_err("it was let go");
     assert!(matches!(error, BackupError::Unfit(_)), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_backup_says_that_it_lacks_cold_rows_until_its_replica_has_them_and_then_gives_them_back() {
+async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     let mut group = MemoryGroup::start_tuned(3, |options| {
         quick(options);
         options.cold_policy = Some(ColdPolicy { after_ms: 1_000, rows_max: 1_000 });
@@ -135,7 +135,7 @@ async fn a_backup_says_that_it_lacks_cold_rows_until_its_replica_has_them_and_th
         .await;
     until(replica, "the payment to leave", |_| replica.read(|state| state.may_be_cold(payment.into()))).await;
 
-    // Its journal is in memory, so it begins with its snapshot and nothing else; and it hears no answers.
+    // The journal store is in memory, so the replica restarts with only its snapshot. Drop all responses to it.
     replica.snapshot_now().await.expect("taken");
     group.crash(keeper, Crash::Kept);
     let set_deaf = |group: &MemoryGroup, deaf| {
@@ -144,27 +144,27 @@ async fn a_backup_says_that_it_lacks_cold_rows_until_its_replica_has_them_and_th
     set_deaf(&group, true);
     group.start_node(keeper).await.expect("starts again");
     let mut reached = keep(&group, keeper, &backup);
-    let mut go_on = async |group: &MemoryGroup| {
+    let mut advance = async |group: &MemoryGroup| {
         let index = propose(group.replica(leader), tick()).await.index;
         within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
     };
-    go_on(&group).await;
+    advance(&group).await;
     let error = check(&backup, Point::Newest).await.expect_err("the payment is nowhere in it");
     assert!(error.to_string().contains("lacks the journal"), "{error}");
 
     set_deaf(&group, false);
     group.replica(keeper).read_about(&[payment.into()], |_| ()).await.expect("the gap is filled");
     group.replica(keeper).snapshot_now().await.expect("taken");
-    go_on(&group).await;
-    go_on(&group).await;
+    advance(&group).await;
+    advance(&group).await;
     check(&backup, Point::Newest).await.expect("it is whole");
-    let group = begin_again(end(group), &backup, Point::Newest).await;
+    let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     let first = |state: &State| state.payment(payment).and_then(|row| row.reversal);
     assert_eq!(group.replica(group.leader().await).read_about(&[payment.into()], first).await, Ok(Some(reversal)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_folder_that_is_left_is_enough() {
+async fn group_is_restored_from_one_data_directory() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let left = leader % 3 + 1;
@@ -177,15 +177,15 @@ async fn one_folder_that_is_left_is_enough() {
     let last = propose(group.replica(leader), admit("last")).await.index;
     until(group.replica(left), "the entry", |status| status.applied >= last).await;
     let before = group.replica(left).read(sps);
-    let group = end(group);
-    let folder = group.devices[&left].copy();
-    let group = begin_again(group, &folder, Point::Newest).await;
+    let group = crash_all(group);
+    let survivor = group.devices[&left].copy();
+    let group = restore_group(group, &survivor, Point::Newest).await;
     let leader = group.leader().await;
     assert_eq!(group.replica(leader).read(sps), before);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
+async fn backup_tolerates_torn_tail_but_reports_earlier_corruption() {
     let group = MemoryGroup::start(1).await;
     let backup = Device::default();
     let mut reached = keep(&group, 1, &backup);
@@ -194,7 +194,7 @@ async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
         last = propose(group.replica(1), admit(&format!("sp {number}"))).await.index;
     }
     within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
-    // The leader goes on with entries of its own, so the damage is done to a copy, wherever that ends.
+    // The leader keeps appending its own entries, so corrupt a copy of the backup.
     let backup = backup.copy();
     let last = check(&backup, Point::Newest).await.expect("it is whole").entry;
     let disk = backup.open();
@@ -206,7 +206,7 @@ async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
     let torn = check(&backup, Point::Newest).await.expect("the rest is good");
     assert_eq!(torn.entry, last - 1);
 
-    // Another file behind it, so that its end counts.
+    // With a later file present, the torn end is corruption.
     let next = disk.open(&format!("log-{:016x}", last + 1)).await.expect("a file");
     next.set_len(0).await.expect("made");
     let error = check(&backup, Point::Newest).await.expect_err("an entry is missing");
@@ -214,7 +214,7 @@ async fn a_torn_end_is_cut_off_and_damage_before_it_is_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn papers_are_in_the_backup_and_come_back_and_a_damaged_one_is_told() {
+async fn blobs_are_backed_up_restored_and_verified() {
     let group = MemoryGroup::start(1).await;
     let backup = Device::default();
     let mut names = backup.names_changed();
@@ -226,7 +226,7 @@ async fn papers_are_in_the_backup_and_come_back_and_a_damaged_one_is_told() {
     while !ids.iter().all(|id| backup.names("papers").contains(&hex::encode(id))) {
         within("the papers", names.changed()).await.expect("the device is there");
     }
-    let group = begin_again(end(group), &backup, Point::Newest).await;
+    let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     for id in &ids {
         group.replica(1).papers().open(*id).await.expect("it is restored");
     }

@@ -1,4 +1,5 @@
-//! Cold rows in a group: any replica recalls them, one that lacks them says so, and none of them is let go too early.
+//! Tests of cold rows in a group: any replica can recall them, a replica that lacks them returns an error, and their
+//! last holders cannot be removed.
 
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{self, admit, open_account, propose, province, quick, tick, within};
@@ -12,7 +13,7 @@ use mpss_domain::{
 };
 use mpss_runtime::memory::Crash;
 
-fn forgetful(options: &mut ReplicaOptions) {
+fn quick_eviction(options: &mut ReplicaOptions) {
     quick(options);
     options.cold_policy = Some(ColdPolicy { after_ms: 1_000, rows_max: 1_000 });
 }
@@ -22,8 +23,8 @@ async fn until_state(replica: &Replica, what: &str, wanted: impl Fn(&State) -> b
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_without_its_journal_decides_nothing_about_cold_rows_and_is_not_left_alone() {
-    let mut group = MemoryGroup::start_tuned(3, forgetful).await;
+async fn replica_with_journal_gap_cannot_serve_cold_rows_or_be_sole_voter() {
+    let mut group = MemoryGroup::start_tuned(3, quick_eviction).await;
     let leader = group.leader().await;
     let other = leader % 3 + 1;
     until_state(group.replica(leader), "the policy", |state| state.cold_policy().is_some()).await;
@@ -34,10 +35,10 @@ async fn a_replica_without_its_journal_decides_nothing_about_cold_rows_and_is_no
         Command::internal(Verb::ReversePayment(command::ReversePayment { payment, reversal, order }))
     };
     assert_eq!(propose(group.replica(leader), reversal(2)).await.outcome, Outcome::Reversed);
-    let has_left = |state: &State| state.may_be_cold(payment.into());
-    until_state(group.replica(other), "the payment to leave", has_left).await;
+    let is_evicted = |state: &State| state.may_be_cold(payment.into());
+    until_state(group.replica(other), "the payment to leave", is_evicted).await;
 
-    // Its journal is in memory, so it begins with its snapshot and nothing else.
+    // The journal store is in memory, so the replica restarts with only its snapshot.
     group.replica(other).snapshot_now().await.expect("taken");
     group.crash(other, Crash::Kept);
     let set_deaf = |group: &MemoryGroup, deaf| {
@@ -60,20 +61,20 @@ async fn a_replica_without_its_journal_decides_nothing_about_cold_rows_and_is_no
     assert_eq!(group.replica(leader).change_voters(vec![other]).await, Ok(()));
 }
 
-/// Opens a shop and an account; returns a purchase there.
+/// Creates an SP, a product and a funded account, and returns a purchase command.
 async fn purchase_at(replica: &Replica) -> Command {
-    let ask = async |verb| propose(replica, Command::internal(verb)).await.outcome;
+    let apply = async |verb| propose(replica, Command::internal(verb)).await.outcome;
     let Outcome::Account(buyer) = propose(replica, open_account(1)).await.outcome else { panic!("not opened") };
     let (account, amount) = (buyer.account.id, Money::yuan(1));
-    ask(Verb::TopUpCash(command::TopUpCash { account, amount, agent: "agent".into() })).await;
+    apply(Verb::TopUpCash(command::TopUpCash { account, amount, agent: "agent".into() })).await;
     let Outcome::Sp(sp) = propose(replica, admit("shop")).await.outcome else { panic!("not admitted") };
     let (title, application, scope) = ("goods".into(), Application::PayPerUse, Scope::Local);
     let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
     let upload =
         Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms, by: "u".into() });
-    let Outcome::Product(product) = ask(upload).await else { panic!("not uploaded") };
-    ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() })).await;
-    ask(Verb::PublishProduct(command::PublishProduct { product })).await;
+    let Outcome::Product(product) = apply(upload).await else { panic!("not uploaded") };
+    apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() })).await;
+    apply(Verb::PublishProduct(command::PublishProduct { product })).await;
     let verb = Verb::PlaceOrder(command::Purchase {
         msisdn: buyer.account.msisdn,
         home: province(),
@@ -90,11 +91,11 @@ async fn purchase_at(replica: &Replica) -> Command {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_that_repeats_an_old_answer_has_the_order_that_it_names() {
-    let group = MemoryGroup::start_tuned(3, forgetful).await;
-    let leads = group.leader().await;
-    let follows = leads % 3 + 1;
-    let (leader, follower) = (group.replica(leads), group.replica(follows));
+async fn follower_replaying_old_reply_has_recalled_order() {
+    let group = MemoryGroup::start_tuned(3, quick_eviction).await;
+    let leader_id = group.leader().await;
+    let follower_id = leader_id % 3 + 1;
+    let (leader, follower) = (group.replica(leader_id), group.replica(follower_id));
     until_state(leader, "the policy", |state| state.cold_policy().is_some()).await;
     let purchase = purchase_at(leader).await;
     let first = propose(leader, purchase.clone()).await;
@@ -105,11 +106,11 @@ async fn a_follower_that_repeats_an_old_answer_has_the_order_that_it_names() {
     propose(leader, Command::internal(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects }))).await;
     until_state(follower, "the order to leave", |state| state.may_be_cold(order.into())).await;
 
-    // The leader's reply reaches it, and the entry that has brought the order back does not.
-    group.network.cut_one_way(&address(leads), &address(follows));
+    // The follower receives the leader's reply but not the entry that recalled the order.
+    group.network.cut_one_way(&address(leader_id), &address(follower_id));
     propose(leader, purchase.clone()).await;
     assert_eq!(follower.propose(purchase.clone()).await, Err(ProposeError::Unknown));
-    group.cut(follows, false);
+    group.cut(follower_id, false);
     let again = propose(follower, purchase).await;
     assert_eq!((again.replayed, again.index), (true, first.index));
     assert_eq!(follower.read_at(again.index, |state| state.order(order).is_some()).await, Ok(true));

@@ -1,9 +1,9 @@
-//! A replica alone and a group of three: proposals, reads, forwarding.
+//! Basic tests with one and three replicas: proposals, reads and forwarding.
 
 use crate::support::{TcpGroup, propose, tick, until, within};
 
 #[tokio::test(start_paused = true)]
-async fn one_replica_takes_commands_and_keeps_them_over_a_restart() {
+async fn single_replica_keeps_commands_across_restart() {
     let mut group = TcpGroup::start(1).await;
     let mut last = 0;
     for _ in 0..20 {

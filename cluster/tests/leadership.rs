@@ -1,4 +1,4 @@
-//! Leaders die, come back, hand over; nothing that was acknowledged is lost.
+//! Tests of leader failure, recovery and transfer. No acknowledged write may be lost.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ fn admitted(outcome: Outcome) -> SpId {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_leader_is_replaced_and_catches_up_when_it_is_back() {
+async fn dead_leader_is_replaced_and_catches_up_after_restart() {
     let mut group = TcpGroup::start(3).await;
     let first = group.leader().await;
     let before = admitted(propose(group.replica(first), admit("before")).await.outcome);
@@ -43,7 +43,7 @@ async fn a_dead_leader_is_replaced_and_catches_up_when_it_is_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn everything_acknowledged_is_there_after_all_were_killed_at_once() {
+async fn acknowledged_writes_survive_killing_all_replicas() {
     let mut group = TcpGroup::start(3).await;
     let leader = group.leader().await;
     let acknowledged = Arc::new(Mutex::new(BTreeSet::new()));
@@ -72,7 +72,7 @@ async fn everything_acknowledged_is_there_after_all_were_killed_at_once() {
         group.kill(node);
     }
     for client in clients {
-        // Ended tasks of a killed node never answer their callers.
+        // The aborted tasks of a killed node never respond to their callers.
         client.abort();
     }
     let expected = acknowledged.lock().clone();
@@ -82,10 +82,10 @@ async fn everything_acknowledged_is_there_after_all_were_killed_at_once() {
     for node in [1, 2, 3] {
         let missing = within("a confirmed read", async {
             loop {
-                let look = group
+                let query = group
                     .replica(node)
                     .read_linearizable(|state| expected.iter().filter(|sp| state.sp(**sp).is_none()).count());
-                if let Ok(missing) = look.await {
+                if let Ok(missing) = query.await {
                     return missing;
                 }
             }
@@ -96,7 +96,7 @@ async fn everything_acknowledged_is_there_after_all_were_killed_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn everything_acknowledged_survives_a_power_cut_of_all() {
+async fn acknowledged_writes_survive_power_failure_of_all_replicas() {
     let mut group = MemoryGroup::start(3).await;
     for round in 0..4 {
         let leader = group.leader().await;
@@ -122,7 +122,7 @@ async fn everything_acknowledged_survives_a_power_cut_of_all() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn leadership_is_handed_over_on_request() {
+async fn leadership_is_transferred_on_request() {
     let group = MemoryGroup::start(3).await;
     let first = group.leader().await;
     propose(group.replica(first), admit("first")).await;
@@ -137,7 +137,7 @@ async fn leadership_is_handed_over_on_request() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_is_cut_off_confirms_no_read_and_the_rest_go_on() {
+async fn partitioned_leader_confirms_no_stale_read_and_majority_continues() {
     let group = MemoryGroup::start_tuned(3, |options| {
         support::quick(options);
         options.propose_deadline = std::time::Duration::from_millis(1_500);
@@ -149,7 +149,7 @@ async fn a_leader_that_is_cut_off_confirms_no_read_and_the_rest_go_on() {
     group.cut(old, true);
     let new = group.leader_among(&others).await;
     let after = admitted(propose(group.replica(new), admit("after")).await.outcome);
-    // The old leader may still think it leads; what it has is stale, and it must not say otherwise.
+    // The old leader may still consider itself the leader, but must not confirm a stale read.
     let read = group.replica(old).read_linearizable(|state| state.sp(after).is_some()).await;
     assert!(!matches!(read, Ok(false)), "a stale read was confirmed");
     group.cut(old, false);
@@ -163,9 +163,9 @@ async fn a_leader_that_is_cut_off_confirms_no_read_and_the_rest_go_on() {
     .await;
 }
 
-/// Its heartbeats and entries arrive, so nobody would stand for election as long as it goes on.
+/// The leader's heartbeats and entries still arrive, so the followers would never start an election.
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_hears_nobody_makes_way_for_another() {
+async fn leader_without_responses_steps_aside() {
     let group = MemoryGroup::start_tuned(3, support::quick).await;
     let old = group.leader().await;
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|node| *node != old).collect();
@@ -178,7 +178,7 @@ async fn a_leader_that_hears_nobody_makes_way_for_another() {
         }
     };
     set_deaf(true);
-    // Entries on their way keep the others quiet as well as heartbeats do.
+    // Entries in flight suppress elections just as heartbeats do.
     let (_, new) = futures::join!(group.replica(old).propose(admit("on its way")), group.leader_among(&others));
     assert!(group.replica(new).contact().is_led);
     admitted(propose(group.replica(new), admit("after")).await.outcome);
@@ -186,16 +186,16 @@ async fn a_leader_that_hears_nobody_makes_way_for_another() {
     until(group.replica(old), "the old leader to follow", |status| status.leader == Some(new)).await;
 }
 
-/// A follower that takes back what it confirmed makes openraft's core panic. The replica must say so and
-/// stop: one that went on would serve, and lead in its own eyes, without replicating anything.
+/// A follower that retracts an acknowledgement makes openraft's core panic. The leader must report that and stop;
+/// otherwise it would keep serving without replicating anything.
 #[tokio::test(start_paused = true)]
-async fn a_replica_whose_core_panicked_says_that_it_must_not_go_on() {
+async fn raft_core_panic_is_fatal() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     let liar = [1, 2, 3].into_iter().find(|node| *node != leader).expect("there are three");
     group.network.set_lying(&support::memory_group::address(leader), &support::memory_group::address(liar));
-    // What this comes to does not matter: the leader is about to end.
+    // The outcome is irrelevant: the leader is about to stop.
     let _ = group.replica(leader).propose(admit("lied about")).await;
     let stopped = until(group.replica(leader), "the leader to stop", |status| status.role == Role::Stopped).await;
     assert_eq!(stopped.leader, None, "a stopped replica does not lead");

@@ -1,6 +1,6 @@
 //! Replication tests: groups of replicas on virtual time.
 //!
-//! All files of this directory form one test program, which is faster to build than several.
+//! All files of this directory form one test binary, which is faster to build than several.
 
 #![expect(clippy::disallowed_methods, reason = "tests do not run in the simulator")]
 

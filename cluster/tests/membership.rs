@@ -1,4 +1,4 @@
-//! The group changes: replicas are added, replaced, and those that lost their disk are refused.
+//! Tests of membership changes: adding and replacing replicas, and rejecting those that lost their disk.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use mpss_cluster::{MembershipError, Role, StartError};
 use mpss_runtime::memory::{Crash, Device};
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_replica_is_replaced_by_one_with_a_new_number() {
+async fn dead_replica_is_replaced_under_new_node_id() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let sp = propose(group.replica(leader), admit("before")).await;
@@ -23,29 +23,29 @@ async fn a_dead_replica_is_replaced_by_one_with_a_new_number() {
         .await;
     let voters: Vec<u64> = [1, 2, 3, 4].into_iter().filter(|node| *node != dead).collect();
     group.replica(leader).change_voters(voters.clone()).await.expect("changed");
-    // On the way those who voted before and those who will are voters both.
+    // During the joint configuration, both the old and the new voters are listed.
     let status = until(group.replica(4), "its vote", |status| status.voters.keys().eq(&voters)).await;
     assert_eq!(status.voters[&4], member(&address(4)));
     assert!(group.replica(4).read_at(sp.index, |state| state.index()).await.expect("caught up") >= sp.index);
-    // The new one is worth a vote: with it and one more there is a quorum.
+    // The new voter counts: it forms a quorum with one other replica.
     group.crash(leader, Crash::Lost);
     let rest: Vec<u64> = voters.into_iter().filter(|node| *node != leader).collect();
     let next = group.leader_among(&rest).await;
     propose(group.replica(next), admit("after")).await;
 }
 
-/// A leader that waits no longer for the first step of a change leaves it half done.
-fn impatient(options: &mut mpss_cluster::ReplicaOptions) {
+/// Options under which a leader times out in the first step of a membership change and leaves it incomplete.
+fn short_propose_timeout(options: &mut mpss_cluster::ReplicaOptions) {
     support::quick(options);
     options.propose_deadline = Duration::from_millis(200);
-    // It stays the leader although nobody answers for a while.
+    // The leader stays in office while it gets no responses.
     options.election_min = Duration::from_secs(3);
     options.election_max = Duration::from_secs(4);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_that_nobody_ended_is_ended_before_the_next_one() {
-    let mut group = MemoryGroup::start_tuned(3, impatient).await;
+async fn interrupted_membership_change_is_completed_before_next() {
+    let mut group = MemoryGroup::start_tuned(3, short_propose_timeout).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     let (gone, stays) = (leader % 3 + 1, (leader + 1) % 3 + 1);
@@ -59,12 +59,12 @@ async fn a_change_that_nobody_ended_is_ended_before_the_next_one() {
     let both = until(group.replica(leader), "both groups", |status| status.voters.len() == 4).await;
     assert!(both.learners.is_empty());
     group.start_node(5).await.expect("starts and waits");
-    // An entry behind the half that was done commits it.
+    // A later entry commits the joint configuration.
     propose(group.replica(leader), admit("between")).await;
     group.replica(leader).add_learner(5, member(&address(5))).await.expect("the next change");
     let ended = group.replica(leader).watch().borrow().clone();
     assert!(!ended.voters.contains_key(&gone) && !ended.learners.contains_key(&gone), "{ended:?}");
-    // A learner is taken out as it came; a voter is not.
+    // A learner can be removed directly, but a voter cannot.
     group.replica(leader).remove_learner(5).await.expect("removed");
     group.replica(leader).remove_learner(5).await.expect("it is not there any more");
     until(group.replica(leader), "no learner", |status| status.learners.is_empty()).await;
@@ -73,7 +73,7 @@ async fn a_change_that_nobody_ended_is_ended_before_the_next_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_the_leader_changes_the_group() {
+async fn membership_change_on_follower_returns_not_leader() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
@@ -84,7 +84,7 @@ async fn only_the_leader_changes_the_group() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_founder_that_comes_back_with_an_empty_disk_is_refused_by_name() {
+async fn initial_member_with_wiped_disk_is_rejected() {
     for wiped in [1, 2] {
         let mut group = MemoryGroup::start(3).await;
         let leader = group.leader().await;
@@ -108,7 +108,7 @@ async fn a_founder_that_comes_back_with_an_empty_disk_is_refused_by_name() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_folder_belongs_to_one_replica() {
+async fn data_directory_of_another_replica_is_rejected() {
     let mut group = MemoryGroup::start(1).await;
     group.leader().await;
     propose(group.replica(1), admit("before")).await;
@@ -121,7 +121,7 @@ async fn a_folder_belongs_to_one_replica() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lone_replica_grows_to_three() {
+async fn single_replica_grows_to_three() {
     let mut group = MemoryGroup::start(1).await;
     group.leader().await;
     let mut last = propose(group.replica(1), admit("alone")).await.index;

@@ -1,4 +1,4 @@
-//! One machine is wrong, and the group goes on without harm.
+//! Tests that a group tolerates one faulty machine.
 
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{self, admit, open_account, propose, quick, until};
@@ -14,7 +14,7 @@ fn compares_often(options: &mut mpss_cluster::ReplicaOptions) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_computes_something_else_gives_up_and_the_others_go_on() {
+async fn diverged_leader_stops_and_group_continues() {
     let group = MemoryGroup::start_tuned(3, compares_often).await;
     let leader = group.leader().await;
     let wrong = leader % 3 + 1;
@@ -40,7 +40,7 @@ async fn a_leader_that_computes_something_else_gives_up_and_the_others_go_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_clock_that_is_ahead_moves_no_time() {
+async fn fast_clock_does_not_advance_log_time() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let ahead = leader % 3 + 1;
@@ -59,7 +59,7 @@ async fn a_clock_that_is_ahead_moves_no_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_older_copy_of_a_folder_is_refused_though_the_leader_is_gone() {
+async fn rolled_back_data_directory_is_rejected_without_leader() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let (back, lagging) = (leader % 3 + 1, (leader + 1) % 3 + 1);
@@ -87,7 +87,7 @@ async fn an_older_copy_of_a_folder_is_refused_though_the_leader_is_gone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_snapshot_of_a_running_machine_is_refused() {
+async fn disk_image_of_running_replica_is_rejected() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let back = leader % 3 + 1;
@@ -105,7 +105,7 @@ async fn the_snapshot_of_a_running_machine_is_refused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn of_two_processes_on_copies_of_a_folder_the_one_at_its_address_stays() {
+async fn clone_at_other_address_stops_and_original_continues() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let original = leader % 3 + 1;
@@ -122,7 +122,7 @@ async fn of_two_processes_on_copies_of_a_folder_the_one_at_its_address_stays() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_log_without_its_vote_does_not_open() {
+async fn log_without_vote_file_fails_to_open() {
     let mut group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
@@ -135,9 +135,9 @@ async fn a_log_without_its_vote_does_not_open() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_speaks_as_another_stops_nobody() {
+async fn impersonating_node_cannot_stop_replica() {
     let group = MemoryGroup::start(3).await;
-    // A vote in province 44, of any group, from replica 2 to replica 1, on disks that neither has.
+    // A vote request in province 44 without a group id, from replica 2 to replica 1, with wrong disk ids for both.
     let mut envelope = vec![1, 2, 44];
     envelope.extend([0_u64, 2, 7, 1, 7].into_iter().flat_map(u64::to_le_bytes));
     let send = async |province, number| {

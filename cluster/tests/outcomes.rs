@@ -1,4 +1,4 @@
-//! Errors that callers see: "nothing happened" and "unknown" are never mixed up.
+//! Tests of proposal errors: "not applied" and "unknown" are never confused.
 
 use mpss_domain::command;
 use std::time::Duration;
@@ -16,7 +16,7 @@ fn short(options: &mut mpss_cluster::ReplicaOptions) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_leader_nothing_happens_and_that_is_said() {
+async fn proposal_and_read_without_leader_return_unavailable() {
     let mut group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
@@ -32,18 +32,18 @@ async fn without_a_leader_nothing_happens_and_that_is_said() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_without_its_followers_does_not_know() {
+async fn proposal_on_partitioned_leader_returns_unknown() {
     let group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     group.cut(leader, true);
-    // It is in this leader's log, and may come to be committed when the others are back.
-    let told = group.replica(leader).propose(admit("perhaps")).await;
-    assert!(matches!(told, Err(ProposeError::Unknown)), "{told:?}");
+    // The entry is in the leader's log and may be committed once the followers are back.
+    let result = group.replica(leader).propose(admit("perhaps")).await;
+    assert!(matches!(result, Err(ProposeError::Unknown)), "{result:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_that_is_lost_on_the_way_back_is_unknown_and_asked_again_is_the_same() {
+async fn lost_response_returns_unknown_and_retry_is_replayed() {
     let group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
     let follower = leader % 3 + 1;
@@ -51,8 +51,8 @@ async fn an_answer_that_is_lost_on_the_way_back_is_unknown_and_asked_again_is_th
     propose(group.replica(follower), admit("before")).await;
     group.network.set_deaf(&address(follower), &address(leader), true);
     let command = Command::new(Some(Request { key: 7, content: 7 }), admit("once").verb);
-    let told = group.replica(follower).propose(command.clone()).await;
-    assert_eq!(told, Err(ProposeError::Unknown));
+    let result = group.replica(follower).propose(command.clone()).await;
+    assert_eq!(result, Err(ProposeError::Unknown));
     group.network.set_deaf(&address(follower), &address(leader), false);
     let again = propose(group.replica(follower), command).await;
     assert!(again.replayed, "it had happened");
@@ -63,12 +63,12 @@ async fn an_answer_that_is_lost_on_the_way_back_is_unknown_and_asked_again_is_th
 }
 
 #[tokio::test(start_paused = true)]
-async fn too_many_at_once_are_refused_and_too_large_ones_hurt_nobody_else() {
+async fn overload_returns_busy_and_oversized_command_fails_alone() {
     let group = MemoryGroup::start_tuned(3, short).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     group.cut(leader, true);
-    // Nothing is committed now, so entries in flight and the queue fill up.
+    // Nothing can be committed now, so the in-flight slots and the queue fill up.
     let replica = group.replica(leader).clone();
     let many: Vec<_> = (0..200)
         .map(|number| {
@@ -98,7 +98,7 @@ async fn too_many_at_once_are_refused_and_too_large_ones_hurt_nobody_else() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn many_large_commands_share_entries_without_growing_past_the_bound() {
+async fn large_commands_respect_entry_size_limit() {
     let group = MemoryGroup::start_tuned(3, quick).await;
     let leader = group.leader().await;
     let follower = leader % 3 + 1;
@@ -117,7 +117,7 @@ async fn many_large_commands_share_entries_without_growing_past_the_bound() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stopped_replica_says_so() {
+async fn stopped_replica_returns_stopped() {
     let group = MemoryGroup::start(1).await;
     group.leader().await;
     propose(group.replica(1), admit("before")).await;
@@ -128,14 +128,14 @@ async fn a_stopped_replica_says_so() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_failing_disk_ends_the_replica_and_the_others_go_on() {
+async fn disk_failure_stops_replica_and_group_continues() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     group.devices[&leader].fail_sync_after(0);
-    // Who asked may be told that nobody knows; nobody is told of success by this leader alone.
-    let told = group.replica(leader).propose(admit("perhaps")).await;
-    eprintln!("{told:?}");
+    // The caller may get `Unknown`; this leader alone never reports success.
+    let result = group.replica(leader).propose(admit("perhaps")).await;
+    eprintln!("{result:?}");
     assert!(group.nodes[&leader].reason().await.contains("EIO"));
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|node| *node != leader).collect();
     let next = group.leader_among(&others).await;
@@ -143,15 +143,14 @@ async fn a_failing_disk_ends_the_replica_and_the_others_go_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_computes_something_else_stops() {
+async fn digest_mismatch_stops_replica() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let reply = propose(group.replica(leader), admit("before")).await;
-    // A wrong digest in the log is what divergence looks like to everyone.
-    let lie = Command::internal(Verb::CompareDigest(command::CompareDigest { index: reply.index, digest: 1 }));
-    let _ = group.replica(leader).propose(lie).await;
-    // A replica that stops tells the next one nothing more, so that the last of three may be left alone
-    // with an entry that it never hears to be committed.
+    // A wrong digest in the log looks like divergence to every replica.
+    let wrong_digest = Command::internal(Verb::CompareDigest(command::CompareDigest { index: reply.index, digest: 1 }));
+    let _ = group.replica(leader).propose(wrong_digest).await;
+    // A stopped replica sends nothing more, so the last of the three may never learn that the entry is committed.
     let ends = [1, 2, 3].map(|node| {
         let end = until(group.replica(node), "its end", |status| status.role == Role::Stopped);
         Box::pin(async move { (end.await, node).1 })
@@ -162,9 +161,9 @@ async fn a_replica_that_computes_something_else_stops() {
         assert!(group.nodes[&node].fatal.lock().as_ref().is_some_and(|reason| reason.contains("diverged")));
     }
     let last = group.replica(6 - first - second);
-    let of_the_last = group.nodes[&(6 - first - second)].fatal.lock().clone();
-    assert!(of_the_last.as_ref().is_none_or(|reason| reason.contains("diverged")), "{of_the_last:?}");
-    // And it leads nobody.
+    let last_reason = group.nodes[&(6 - first - second)].fatal.lock().clone();
+    assert!(last_reason.as_ref().is_none_or(|reason| reason.contains("diverged")), "{last_reason:?}");
+    // The last replica cannot commit anything either.
     let refused = last.propose(admit("after")).await;
     assert!(refused.is_err(), "{refused:?}");
 }

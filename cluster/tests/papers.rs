@@ -1,4 +1,4 @@
-//! Papers reach a majority before the log may name them, and a replica that lacks one gets it.
+//! Tests of the blob store: replication to a majority, and fetching of missing blobs.
 
 #![allow(clippy::unwrap_used, reason = "a test")]
 
@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 
 const PAPERS: &str = "papers";
 
-/// Several parts and a rest, no two of them equal.
+/// Returns contents that span several distinct parts and a remainder.
 fn statement() -> Vec<u8> {
     (0..330_001_u32).flat_map(u32::to_le_bytes).collect()
 }
@@ -23,7 +23,7 @@ fn read(mut reader: PaperReader) -> Vec<u8> {
     bytes
 }
 
-/// A group whose replicas all know each other, its leader, and the two others.
+/// Starts three replicas that know each other, and returns their ids with the leader first.
 async fn three() -> (MemoryGroup, [u64; 3]) {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
@@ -50,7 +50,7 @@ async fn until_names(device: &Device, wanted: &[String]) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_paper_is_read_before_it_is_kept_and_leaves_nothing_when_dropped() {
+async fn unstored_blob_is_readable_and_removed_on_drop() {
     let group = MemoryGroup::start(1).await;
     let (bytes, device) = (statement(), &group.devices[&1]);
     let mut draft = papers(&group, 1).begin(bytes.len() as u64).await.unwrap();
@@ -77,7 +77,7 @@ async fn a_paper_is_read_before_it_is_kept_and_leaves_nothing_when_dropped() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_of_an_inbox_is_taken_and_the_same_bytes_are_one_paper() {
+async fn inbox_file_is_imported_and_deduplicated() {
     let (group, [node, ..]) = three().await;
     let (papers, inbox) = (papers(&group, node), Device::default().open());
     inbox.open("file.csv").await.unwrap().write_at(0, &statement()).await.unwrap();
@@ -91,7 +91,7 @@ async fn a_file_of_an_inbox_is_taken_and_the_same_bytes_are_one_paper() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_follower_has_replicated_outlives_it_and_a_power_failure() {
+async fn replicated_blob_survives_loss_of_origin_and_power_failure() {
     let (mut group, [leader, follower, other]) = three().await;
     group.cut(other, true);
     let id = papers(&group, follower).put(&statement()).await.unwrap();
@@ -109,10 +109,10 @@ async fn what_a_follower_has_replicated_outlives_it_and_a_power_failure() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_minority_is_told_so_and_in_the_end_everybody_has_the_paper() {
+async fn blob_replication_fails_without_majority_and_succeeds_after_heal() {
     let (group, [_, follower, _]) = three().await;
     group.cut(follower, true);
-    // An empty one, which has no part at all.
+    // An empty blob, which has no parts.
     let id = papers(&group, follower).put(b"").await.unwrap();
     let refused = papers(&group, follower).replicate(id).await;
     assert!(matches!(refused, Err(PaperError::NoMajority { holders: 1, voters: 3 })), "{refused:?}");
@@ -124,7 +124,7 @@ async fn a_minority_is_told_so_and_in_the_end_everybody_has_the_paper() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_damaged_copy_is_neither_read_nor_taken_from_another_replica() {
+async fn corrupt_blob_is_neither_read_nor_fetched() {
     let (group, _) = three().await;
     let mut id = [0; 32];
     for node in 1..=3 {
@@ -141,10 +141,10 @@ async fn a_damaged_copy_is_neither_read_nor_taken_from_another_replica() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn papers_leave_the_last_room_of_a_disk_to_the_log() {
+async fn blobs_do_not_use_space_reserved_for_log() {
     let (group, [leader, follower, other]) = three().await;
     let id = papers(&group, leader).put(&statement()).await.unwrap();
-    // Room for the paper, but not beside the reserve of four segments.
+    // Enough space for the blob, but not in addition to the reserve of four segments.
     for device in group.devices.values() {
         device.set_capacity(Some(device.used() + (5 << 20)));
     }
@@ -160,7 +160,7 @@ async fn papers_leave_the_last_room_of_a_disk_to_the_log() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_crash_before_the_rename_leaves_nothing_after_the_next_start() {
+async fn unfinished_blob_is_removed_after_restart() {
     let mut group = MemoryGroup::start(1).await;
     let kept = papers(&group, 1).put(b"kept").await.unwrap();
     let mut draft = papers(&group, 1).begin(PAPER_BYTES_MAX).await.unwrap();
@@ -176,7 +176,7 @@ async fn a_crash_before_the_rename_leaves_nothing_after_the_next_start() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_paper_crosses_real_sockets_and_files() {
+async fn blob_replicates_over_tcp_and_real_files() {
     let group = TcpGroup::start(3).await;
     let index = propose(group.replica(group.leader().await), admit("first")).await.index;
     for node in 1..=3 {

@@ -1,4 +1,4 @@
-//! Snapshots: taken, restarted from, sent to replicas that lag; and the read side across all that.
+//! Tests of building, loading and transferring snapshots, and of the journal store throughout.
 
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{TcpGroup, member, open_account, propose, quick, until, within};
@@ -14,8 +14,8 @@ fn small(options: &mut mpss_cluster::ReplicaOptions) {
     options.digest_interval_entries = 10;
 }
 
-/// Waits until the read side of a replica is whole and holds everything up to `index`.
-async fn whole_history(replica: &Replica, index: u64) {
+/// Waits until a replica's journal store has no gaps and covers `index`.
+async fn until_journal_complete(replica: &Replica, index: u64) {
     let mut changed = replica.history().watch();
     within("the history", async {
         loop {
@@ -28,13 +28,13 @@ async fn whole_history(replica: &Replica, index: u64) {
     .await;
 }
 
-/// Every record of the history, as every replica must have it.
+/// Returns all records of a replica's journal store.
 fn records(replica: &Replica) -> Vec<mpss_domain::JournalRecord> {
     replica.history().range(RecordPosition::from_number(0), usize::MAX).expect("whole")
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_starts_again_from_its_snapshot_and_the_log_behind_it() {
+async fn replica_restarts_from_snapshot_and_later_log() {
     let mut group = TcpGroup::start(1).await;
     group.leader().await;
     for number in 0..20 {
@@ -55,12 +55,12 @@ async fn a_replica_starts_again_from_its_snapshot_and_the_log_behind_it() {
     let after = replica.view();
     assert_eq!(after.row_counts(), before.row_counts());
     assert_eq!(after.content_digest(), before.content_digest());
-    whole_history(replica, last).await;
+    until_journal_complete(replica, last).await;
     assert_eq!(records(replica).len(), 30);
 }
 
 #[tokio::test(start_paused = true)]
-async fn snapshots_come_by_themselves_and_the_log_behind_them_goes() {
+async fn snapshots_are_automatic_and_purge_log() {
     let group = MemoryGroup::start_tuned(1, small).await;
     group.leader().await;
     let mut number = 0;
@@ -81,7 +81,7 @@ async fn snapshots_come_by_themselves_and_the_log_behind_them_goes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_lags_too_far_gets_a_snapshot_and_its_history_from_the_others() {
+async fn lagging_replica_receives_snapshot_and_journal() {
     let mut group = MemoryGroup::start_tuned(3, small).await;
     let leader = group.leader().await;
     let lagging = leader % 3 + 1;
@@ -107,8 +107,8 @@ async fn a_replica_that_lags_too_far_gets_a_snapshot_and_its_history_from_the_ot
     if leader_view.index() == replica.view().index() {
         assert_eq!(leader_view.content_digest(), replica.view().content_digest());
     }
-    whole_history(replica, last).await;
-    whole_history(group.replica(leader), last).await;
+    until_journal_complete(replica, last).await;
+    until_journal_complete(group.replica(leader), last).await;
     let (ours, theirs) = (records(replica), records(group.replica(leader)));
     assert_eq!(ours, theirs[..ours.len()], "the read side is the same everywhere");
     assert!(ours.len() as u64 >= number);
@@ -116,7 +116,7 @@ async fn a_replica_that_lags_too_far_gets_a_snapshot_and_its_history_from_the_ot
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_goes_over_tcp_to_a_new_replica() {
+async fn new_replica_receives_snapshot_over_tcp() {
     let mut group = TcpGroup::start_tuned(1, small).await;
     group.leader().await;
     let mut number = 0;
@@ -133,14 +133,14 @@ async fn a_snapshot_goes_over_tcp_to_a_new_replica() {
     group.replica(1).add_learner(2, member(&new)).await.expect("added");
     let last = propose(group.replica(1), open_account(number)).await.index;
     group.replica(2).read_at(last, |_| ()).await.expect("caught up");
-    whole_history(group.replica(2), last).await;
-    whole_history(group.replica(1), last).await;
+    until_journal_complete(group.replica(2), last).await;
+    until_journal_complete(group.replica(1), last).await;
     assert_eq!(records(group.replica(2)), records(group.replica(1)));
     assert_eq!(group.replica(2).read(|state| state.row_counts()), group.replica(1).read(|state| state.row_counts()));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_history_is_rebuilt_from_another_replica() {
+async fn lost_journal_store_is_rebuilt_from_another_replica() {
     let mut group = TcpGroup::start_tuned(3, small).await;
     let leader = group.leader().await;
     let mut last = 0;
@@ -155,13 +155,13 @@ async fn a_lost_history_is_rebuilt_from_another_replica() {
     std::fs::remove_dir_all(group.path(lost).join("history")).expect("removed");
     group.restart(lost).await.expect("starts again");
     within("everything", async { while group.replica(lost).read_at(last, |_| ()).await.is_err() {} }).await;
-    whole_history(group.replica(lost), last).await;
-    whole_history(group.replica(leader), last).await;
+    until_journal_complete(group.replica(lost), last).await;
+    until_journal_complete(group.replica(leader), last).await;
     assert_eq!(records(group.replica(lost)), records(group.replica(leader)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_damaged_snapshot_is_refused_by_name() {
+async fn corrupt_snapshot_fails_startup_with_file_name() {
     let mut group = MemoryGroup::start_tuned(1, quick).await;
     group.leader().await;
     for number in 0..20 {
@@ -174,21 +174,21 @@ async fn a_damaged_snapshot_is_refused_by_name() {
     assert_eq!(names.len(), 1);
     let whole = group.devices[&1].clone();
     let length = whole.edit("snapshots", &names[0], |bytes| bytes.len());
-    for place in (0..length).step_by(length / 97) {
+    for offset in (0..length).step_by(length / 97) {
         let copy = whole.copy();
-        copy.edit("snapshots", &names[0], |bytes| bytes[place] ^= 1 << (place % 8));
+        copy.edit("snapshots", &names[0], |bytes| bytes[offset] ^= 1 << (offset % 8));
         group.devices.insert(1, copy);
         let refused = group.start_node(1).await.expect_err("a bit is flipped");
-        assert!(matches!(&refused, StartError::Damaged { file, .. } if *file == names[0]), "byte {place}: {refused}");
+        assert!(matches!(&refused, StartError::Damaged { file, .. } if *file == names[0]), "byte {offset}: {refused}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_disk_takes_no_snapshot_and_harms_nothing() {
+async fn snapshot_is_deferred_while_disk_is_full() {
     let group = MemoryGroup::start_tuned(1, small).await;
     group.leader().await;
     group.devices[&1].set_capacity(Some(group.devices[&1].used() + (10 << 20)));
-    // Far past the bytes that make a snapshot due.
+    // Write far more than the size that triggers a snapshot.
     for number in 0..120 {
         propose(group.replica(1), open_account(number)).await;
     }

@@ -1,5 +1,5 @@
-//! Programs of two state versions in one group: it stays at the older one until every replica can do
-//! more, then the rules change at one entry; whoever can not follow is refused or stops, and says why.
+//! Tests of rolling upgrades. A group stays at the older state version until every replica supports the newer one, then
+//! switches at one entry. A replica that cannot follow is rejected or stops with a reason.
 
 use mpss_domain::command;
 use std::sync::Arc;
@@ -35,40 +35,40 @@ fn raise(to: u16) -> Command {
     Command::internal(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion(to) }))
 }
 
-/// Waits until a replica knows of its group what is wanted.
+/// Waits until a replica's view of the group's versions satisfies `wanted`.
 async fn until_known(replica: &Replica, what: &str, wanted: impl Fn(&Versions) -> bool) -> Versions {
-    let (mut status, mut heard) = (replica.watch(), replica.versions_heard());
+    let (mut status, mut reports) = (replica.watch(), replica.versions_heard());
     within(what, async {
         loop {
             status.borrow_and_update();
-            heard.borrow_and_update();
+            reports.borrow_and_update();
             let known = replica.versions();
             if wanted(&known) {
                 return known;
             }
-            // What is in force changes with an entry that is applied.
+            // The active version changes only when an entry is applied.
             tokio::select! {
                 changed = status.changed() => changed.expect("the replica tells its status"),
-                changed = heard.changed() => changed.expect("the replica tells what it hears"),
+                changed = reports.changed() => changed.expect("the replica tells what it hears"),
             }
         }
     })
     .await
 }
 
-async fn until_in_force(group: &MemoryGroup, nodes: &[u64], version: StateVersion) {
+async fn until_active(group: &MemoryGroup, nodes: &[u64], version: StateVersion) {
     for node in nodes {
         until_known(group.replica(*node), "the version in force", |known| known.in_force == version).await;
     }
 }
 
-/// Waits until the leader has heard once more from everyone, whatever they say.
-async fn heard_again(group: &MemoryGroup, nodes: &[u64]) -> Versions {
+/// Waits until the leader knows the version range of every replica in `nodes`.
+async fn until_all_reported(group: &MemoryGroup, nodes: &[u64]) -> Versions {
     let leader = group.leader_among(nodes).await;
     until_known(group.replica(leader), "everyone's versions", |known| known.executed.len() == nodes.len()).await
 }
 
-/// Every replica has the same state at the same entry, and compared digests on the way.
+/// Asserts that the replicas agree on the state, after enough entries for digest comparisons.
 async fn all_equal(group: &MemoryGroup, nodes: &[u64]) {
     let leader = group.leader_among(nodes).await;
     let mut last = 0;
@@ -96,20 +96,20 @@ async fn stop_and_start(group: &mut MemoryGroup, node: u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_group_of_one_program_is_raised_by_itself() {
+async fn uniform_group_raises_version_automatically() {
     for count in [1, 3] {
         let group = MemoryGroup::start_tuned(count, quick).await;
         let nodes: Vec<u64> = (1..=count).collect();
-        until_in_force(&group, &nodes, NEWEST).await;
+        until_active(&group, &nodes, NEWEST).await;
         assert_eq!(propose(group.replica(1), Verb::NoOp.into()).await.outcome, Outcome::Done);
         all_equal(&group, &nodes).await;
     }
 }
 
-/// An older program would have to stop at an entry that it can not read.
+/// An older binary would have to stop at an entry that it cannot decode.
 #[tokio::test(start_paused = true)]
-async fn what_an_older_program_can_not_read_never_comes_into_the_log() {
-    // Digests are compared every so many entries: here nothing else is proposed meanwhile.
+async fn command_of_inactive_version_never_enters_log() {
+    // Use the default digest interval, so that no other entry is proposed in between.
     let group = MemoryGroup::start_held(3, &ALL, support::quick).await;
     let leader = group.leader_among(&ALL).await;
     let before = propose(group.replica(leader), admit("before")).await.index;
@@ -123,50 +123,50 @@ async fn what_an_older_program_can_not_read_never_comes_into_the_log() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_old_program_keeps_the_group_at_its_rules() {
+async fn one_old_binary_blocks_version_raise() {
     let mut group = MemoryGroup::start_held(3, &[2], quick).await;
-    let known = heard_again(&group, &ALL).await;
+    let known = until_all_reported(&group, &ALL).await;
     assert_eq!(known.in_force, FIRST);
     assert_eq!(known.executed, [(1, up_to(NEWEST)), (2, up_to(FIRST)), (3, up_to(NEWEST))].into());
     all_equal(&group, &ALL).await;
     assert_eq!(group.replica(1).versions().in_force, FIRST);
-    // The others are told by whoever leads.
+    // The leader passes the ranges to the other replicas.
     for node in ALL {
         until_known(group.replica(node), "what the leader knows", |known| known.executed.len() == 3).await;
     }
     group.state_version_max.clear();
     stop_and_start(&mut group, 2).await;
-    until_in_force(&group, &ALL, NEWEST).await;
+    until_active(&group, &ALL, NEWEST).await;
     all_equal(&group, &ALL).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_is_down_keeps_the_group_where_it_is() {
+async fn unreachable_replica_blocks_version_raise() {
     let mut group = MemoryGroup::start_held(3, &ALL, quick).await;
     let leader = group.leader().await;
     let down = leader % 3 + 1;
     propose(group.replica(leader), admit("before")).await;
     group.crash(down, Crash::Kept);
-    // Both that run are new programs; nobody knows which one the third comes back as.
+    // Both running replicas are upgraded, but the third may return with either binary.
     group.state_version_max.clear();
     let up: Vec<u64> = ALL.into_iter().filter(|node| *node != down).collect();
     for node in &up {
         stop_and_start(&mut group, *node).await;
     }
-    let known = heard_again(&group, &up).await;
+    let known = until_all_reported(&group, &up).await;
     assert!(known.executed.values().all(|range| *range == up_to(NEWEST)));
     all_equal(&group, &up).await;
     assert_eq!(known.in_force, FIRST);
     group.start_node(down).await.expect("starts again");
-    until_in_force(&group, &ALL, NEWEST).await;
+    until_active(&group, &ALL, NEWEST).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn replicas_are_upgraded_one_by_one_under_load_and_back_down_before_the_last() {
+async fn rolling_upgrade_with_rollback_under_load_loses_nothing() {
     let mut group = MemoryGroup::start_held(3, &ALL, small).await;
     group.leader().await;
     let acknowledged = Arc::new(watch::Sender::new(Vec::<SpId>::new()));
-    // Each replica's callers come back when it does.
+    // Callers switch to a replica's new handle after it restarts.
     let callers = Arc::new(watch::Sender::new(ALL.map(|node| group.replica(node).clone())));
     let load: Vec<_> = (0..6_usize)
         .map(|caller| {
@@ -181,15 +181,15 @@ async fn replicas_are_upgraded_one_by_one_under_load_and_back_down_before_the_la
                             let Outcome::Sp(sp) = reply.outcome else { panic!("{reply:?}") };
                             acknowledged.send_modify(|all| all.push(sp));
                         }
-                        // Until it is another one, or in another mood.
+                        // Wait until the replica is restarted or its status changes.
                         Err(_) => {
-                            let mood = async {
+                            let status_change = async {
                                 if status.changed().await.is_err() {
                                     std::future::pending::<()>().await;
                                 }
                             };
                             tokio::select! {
-                                () = mood => {}
+                                () = status_change => {}
                                 changed = back.changed() => changed.expect("callers go on"),
                             }
                         }
@@ -203,7 +203,7 @@ async fn replicas_are_upgraded_one_by_one_under_load_and_back_down_before_the_la
         let wanted = acknowledged.borrow().len() + count;
         within("load", acknowledged.wait_for(|all| all.len() >= wanted)).await.expect("callers go on");
     };
-    // Two up, one of them back down, then all three.
+    // Upgrade two replicas, downgrade one of them, then upgrade all three.
     for (node, max) in [(1, NEWEST), (2, NEWEST), (1, FIRST), (1, NEWEST), (3, NEWEST)] {
         more(40).await;
         for other in ALL {
@@ -214,7 +214,7 @@ async fn replicas_are_upgraded_one_by_one_under_load_and_back_down_before_the_la
         let back = group.replica(node).clone();
         callers.send_modify(|all| all[usize::try_from(node - 1).expect("small")] = back);
     }
-    until_in_force(&group, &ALL, NEWEST).await;
+    until_active(&group, &ALL, NEWEST).await;
     more(40).await;
     for caller in load {
         caller.abort();
@@ -228,9 +228,9 @@ async fn replicas_are_upgraded_one_by_one_under_load_and_back_down_before_the_la
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_is_too_old_is_not_let_in() {
+async fn learner_with_old_binary_is_refused() {
     let mut group = MemoryGroup::start_held(1, &[2, 3], small).await;
-    until_in_force(&group, &[1], NEWEST).await;
+    until_active(&group, &[1], NEWEST).await;
     let refused = |node: u64, why: &str| Err(MembershipError::Refused(format!("replica {node} {why}")));
 
     let executes =
@@ -242,7 +242,7 @@ async fn a_replica_that_is_too_old_is_not_let_in() {
     let status = group.replica(1).watch().borrow().clone();
     assert!(status.learners.is_empty(), "nothing was changed: {:?}", status.learners);
 
-    // The newer program is, and comes to the version by a snapshot or by the log.
+    // A newer binary is accepted, and reaches the version through a snapshot or the log.
     let mut last = 0;
     within("the log to be gone", async {
         for number in 0.. {
@@ -271,9 +271,9 @@ async fn a_replica_that_is_too_old_is_not_let_in() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_does_not_answer_is_not_let_in_above_the_first_version() {
+async fn unreachable_learner_is_refused_above_first_version() {
     let group = MemoryGroup::start_tuned(1, quick).await;
-    until_in_force(&group, &[1], NEWEST).await;
+    until_active(&group, &[1], NEWEST).await;
     let refused = group.replica(1).add_learner(2, member(&address(2))).await;
     let why = format!(
         "replica 2 does not say which state versions it executes, and the group is at {NEWEST}: start it before it is \
@@ -283,11 +283,11 @@ async fn a_replica_that_does_not_answer_is_not_let_in_above_the_first_version() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_program_that_is_too_old_stops_before_the_entry_and_names_it() {
+async fn old_binary_stops_before_version_raise_entry() {
     let mut group = MemoryGroup::start_held(3, &[3], quick).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
-    // As if it had said that it can, and was put back to the older program since.
+    // Simulate a replica that reported support for the version and was then downgraded.
     let index = propose(group.replica(leader), raise(NEWEST.0)).await.index;
     until(group.replica(3), "its end", |status| status.role == Role::Stopped).await;
     let reason = group.nodes[&3].fatal.lock().clone().expect("told");
@@ -299,12 +299,12 @@ async fn a_program_that_is_too_old_stops_before_the_entry_and_names_it() {
         )
     );
     group.replica(3).read(|state| assert_eq!((state.version(), state.index()), (FIRST, index - 1)));
-    until_in_force(&group, &[1, 2], NEWEST).await;
+    until_active(&group, &[1, 2], NEWEST).await;
     all_equal(&group, &[1, 2]).await;
-    // Started as it is it stops again; as the program it has to be it goes on.
+    // A restart with the same binary stops again; an upgraded binary continues.
     group.crash(3, Crash::Kept);
     match group.start_node(3).await {
-        // What it knew to be committed is applied before it is started.
+        // Entries known to be committed are applied during startup.
         Err(StartError::Raft(what)) => assert!(what.contains(&reason), "{what}"),
         Err(other) => panic!("{other}"),
         Ok(()) => {
@@ -314,19 +314,19 @@ async fn a_program_that_is_too_old_stops_before_the_entry_and_names_it() {
     }
     group.state_version_max.clear();
     group.start_node(3).await.expect("starts again");
-    until_in_force(&group, &ALL, NEWEST).await;
+    until_active(&group, &ALL, NEWEST).await;
     all_equal(&group, &ALL).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_log_of_a_later_program_asks_for_that_program() {
+async fn unknown_version_in_log_stops_replica_with_upgrade_hint() {
     let group = MemoryGroup::start_tuned(1, quick).await;
     group.leader().await;
-    until_in_force(&group, &[1], NEWEST).await;
+    until_active(&group, &[1], NEWEST).await;
     let before = propose(group.replica(1), admit("before")).await.index;
     let later = NEWEST.0 + 1;
     let replica = group.replica(1).clone();
-    let asked = tokio::spawn(async move { replica.propose(raise(later)).await });
+    let proposal = tokio::spawn(async move { replica.propose(raise(later)).await });
     until(group.replica(1), "its end", |status| status.role == Role::Stopped).await;
     let reason = group.nodes[&1].fatal.lock().clone().expect("told");
     let entry = group.replica(1).read(State::index) + 1;
@@ -338,23 +338,23 @@ async fn a_log_of_a_later_program_asks_for_that_program() {
              the newer program"
         )
     );
-    asked.abort();
+    proposal.abort();
     group.replica(1).read(|state| assert_eq!(state.version(), NEWEST));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_of_a_newer_version_is_refused_at_the_start() {
+async fn snapshot_of_newer_version_fails_startup() {
     let mut group = MemoryGroup::start_tuned(1, quick).await;
-    until_in_force(&group, &[1], NEWEST).await;
+    until_active(&group, &[1], NEWEST).await;
     propose(group.replica(1), admit("before")).await;
     group.replica(1).snapshot_now().await.expect("taken");
     group.replica(1).shutdown().await;
     drop(group.nodes.remove(&1));
     group.state_version_max.insert(1, FIRST);
     let refused = group.start_node(1).await.expect_err("too old");
-    let said =
+    let is_reported =
         matches!(&refused, StartError::Foreign(what) if what.contains(&format!("the snapshot is of version {NEWEST}")));
-    assert!(said, "{refused}");
+    assert!(is_reported, "{refused}");
     group.state_version_max.insert(1, StateVersion(0));
     let refused = group.start_node(1).await.expect_err("none at all");
     assert!(matches!(&refused, StartError::Foreign(what) if what.contains("state_version_max is 0")), "{refused}");

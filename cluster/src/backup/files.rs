@@ -1,11 +1,11 @@
-//! Files of a backup.
+//! File formats of a backup directory.
 //!
 //! ```text
-//!  backup                     whose it is
-//!  snapshot-INDEX-TERM-NODE   the state after that entry, as the replica keeps it
-//!  log-INDEX                  the entries from that one on, each a record as in the log, with its checksum
-//!  history-AFTER-UPTO         the journal of the entries in between, in sealed parts
-//!  papers/SHA-256             the papers, as the replica keeps them
+//!  backup                     identity of the replica that owns the backup
+//!  snapshot-INDEX-TERM-NODE   state after that entry, in the replica's snapshot format
+//!  log-INDEX                  entries from that index on, as checksummed log records
+//!  history-AFTER-UPTO         journal of the entries in (AFTER, UPTO], in checksummed parts
+//!  papers/SHA-256             blobs, in the replica's layout
 //! ```
 
 use std::io;
@@ -21,20 +21,20 @@ use crate::stored::{HistoryPart, MembershipRow};
 use crate::types::{RaftEntry, RaftPayload};
 
 pub(super) const IDENTITY: &str = "backup";
-/// A file that is being written and has no name of its own yet.
+/// Temporary name of a file that is being written.
 pub(super) const UNFINISHED: &str = "unfinished";
 const LOG: &str = "log-";
 const HISTORY: &str = "history-";
-/// Bytes read at once.
+/// Read chunk size, in bytes.
 const READ_BYTES: usize = 4 << 20;
-/// No record is longer.
+/// Maximum record size, in bytes.
 const RECORD_BYTES_MAX: usize = 64 << 20;
 
 pub(super) fn log_name(first: u64) -> String {
     format!("{LOG}{first:016x}")
 }
 
-/// Index of the first entry in the log file of this name.
+/// Parses the index of the first entry from a log file name.
 pub(super) fn log_first(name: &str) -> Option<u64> {
     u64::from_str_radix(name.strip_prefix(LOG)?, 16).ok()
 }
@@ -48,7 +48,7 @@ pub(super) fn history_range(name: &str) -> Option<(u64, u64)> {
     Some((u64::from_str_radix(after, 16).ok()?, u64::from_str_radix(upto, 16).ok()?))
 }
 
-/// The ranges of the entries behind `after` up to `upto` that none of `ranges` has, each likewise as after and up to.
+/// Returns the parts of the range `(after, upto]` that `ranges` do not cover. All ranges exclude their start.
 pub(super) fn holes(ranges: impl IntoIterator<Item = (u64, u64)>, mut after: u64, upto: u64) -> Vec<(u64, u64)> {
     let mut ranges: Vec<_> = ranges.into_iter().chain([(upto, upto)]).collect();
     ranges.sort_unstable();
@@ -62,7 +62,7 @@ pub(super) fn holes(ranges: impl IntoIterator<Item = (u64, u64)>, mut after: u64
     holes
 }
 
-/// The log file that grows.
+/// The log file that is being appended to.
 pub(super) struct LogFile {
     file: Arc<dyn DiskFile>,
     first: u64,
@@ -78,14 +78,14 @@ impl LogFile {
         Ok(Self { file, first, offset: 0, next_record: 0 })
     }
 
-    /// Goes on behind the last whole record.
+    /// Reopens a log file for appending after its last complete record.
     pub(super) async fn reopen(disk: &Arc<dyn Disk>, read: &LogReader) -> io::Result<Self> {
         let file = disk.open(&log_name(read.first)).await?;
-        file.set_len(read.good_bytes).await?;
-        Ok(Self { file, first: read.first, offset: read.good_bytes, next_record: read.next_record })
+        file.set_len(read.valid_bytes).await?;
+        Ok(Self { file, first: read.first, offset: read.valid_bytes, next_record: read.next_record })
     }
 
-    /// Durable when this returns.
+    /// Appends `entries` and syncs the file.
     pub(super) async fn append(&mut self, entries: &[RaftEntry]) -> io::Result<()> {
         let mut buffer = Vec::new();
         for (entry, sequence) in entries.iter().zip(self.next_record..) {
@@ -117,14 +117,14 @@ impl LogFile {
     }
 }
 
-/// Reads a log file from its beginning.
+/// Sequential reader of a log file.
 pub(super) struct LogReader {
     file: Arc<dyn DiskFile>,
     pub(super) first: u64,
     file_bytes: u64,
     read_bytes: u64,
     buffer: Bytes,
-    good_bytes: u64,
+    valid_bytes: u64,
     next_record: u64,
 }
 
@@ -132,11 +132,11 @@ impl LogReader {
     pub(super) async fn open(disk: &Arc<dyn Disk>, first: u64) -> io::Result<Self> {
         let file = disk.open(&log_name(first)).await?;
         let file_bytes = file.len().await?;
-        let (read_bytes, buffer, good_bytes, next_record) = Default::default();
-        Ok(Self { file, first, file_bytes, read_bytes, buffer, good_bytes, next_record })
+        let (read_bytes, buffer, valid_bytes, next_record) = Default::default();
+        Ok(Self { file, first, file_bytes, read_bytes, buffer, valid_bytes, next_record })
     }
 
-    /// The next record; `None` behind the last one that is whole.
+    /// Returns the next record, or `None` after the last complete one.
     pub(super) async fn next(&mut self) -> io::Result<Option<Record>> {
         loop {
             if let Some((record, bytes)) = record::take(&self.buffer) {
@@ -144,7 +144,7 @@ impl LogReader {
                     return Ok(None);
                 }
                 self.buffer.advance(bytes);
-                self.good_bytes += bytes as u64;
+                self.valid_bytes += bytes as u64;
                 self.next_record += 1;
                 return Ok(Some(record));
             }
@@ -152,7 +152,7 @@ impl LogReader {
             if left == 0 || self.buffer.len() > RECORD_BYTES_MAX {
                 return Ok(None);
             }
-            // A record that is longer than what is read at once doubles it.
+            // The buffer doubles while a record is longer than the chunk size.
             let step = usize::try_from(left).unwrap_or(usize::MAX).min(READ_BYTES.max(self.buffer.len()));
             let mut bytes = vec![0; self.buffer.len() + step];
             bytes[..self.buffer.len()].copy_from_slice(&self.buffer);
@@ -162,13 +162,13 @@ impl LogReader {
         }
     }
 
-    /// Where the last whole record ends, when there is something behind it.
+    /// Returns the end offset of the last complete record if more bytes follow it.
     pub(super) fn torn_at(&self) -> Option<u64> {
-        (self.good_bytes < self.file_bytes).then_some(self.good_bytes)
+        (self.valid_bytes < self.file_bytes).then_some(self.valid_bytes)
     }
 }
 
-/// Reads a history file part by part.
+/// Sequential reader of the parts of a journal file.
 pub(super) struct HistoryReader {
     bytes: Bytes,
 }
@@ -181,7 +181,7 @@ impl HistoryReader {
         Ok(Self { bytes: bytes.into() })
     }
 
-    /// The next part; what is wrong with it when it can not be read.
+    /// Returns the next part, or a description of the corruption if it cannot be decoded.
     pub(super) fn next(&mut self) -> Result<Option<HistoryPart>, String> {
         if self.bytes.is_empty() {
             return Ok(None);

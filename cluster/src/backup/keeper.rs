@@ -1,4 +1,5 @@
-//! Keeps a replica's backup: the log as it is applied, and now and then a snapshot with the journal up to it.
+//! Continuous backup of a replica: copies the log as it is applied, and periodically a snapshot with the journal up to
+//! it.
 
 use std::io;
 use std::sync::Arc;
@@ -18,18 +19,18 @@ use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::{self, SnapshotStore};
 use crate::stored::{HistoryPart, Identity};
 
-/// Pause between two looks at what was applied: what is lost at worst with the whole group.
+/// Poll interval for applied entries. This much is lost at worst if the whole group is lost.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Pause after an error.
-const PAUSE: Duration = Duration::from_secs(10);
-/// Entries written at once, in bytes.
+/// Backoff after an error.
+const BACKOFF: Duration = Duration::from_secs(10);
+/// Maximum size of the entries in one write, in bytes.
 const WRITE_BYTES: u64 = 8 << 20;
-/// Journal rows in one part, in bytes.
+/// Target size of the journal rows in one part, in bytes.
 const HISTORY_BYTES: usize = 512 << 10;
-/// Size at which a file of the journal ends, in bytes: it is read whole.
+/// Size at which a journal file is closed, in bytes. Each file is read into memory whole.
 const HISTORY_FILE_BYTES: u64 = 64 << 20;
 
-/// See the module.
+/// Background task that writes the backup.
 pub(crate) struct Keeper {
     pub(crate) options: BackupOptions,
     pub(crate) identity: Identity,
@@ -42,21 +43,21 @@ pub(crate) struct Keeper {
     pub(crate) reached: watch::Sender<u64>,
 }
 
-/// The log file that grows, and the next entry for it.
-struct Open {
+/// The log file that is being appended to, and the index of its next entry.
+struct OpenLog {
     file: LogFile,
     next: u64,
     snapshot_at: Duration,
 }
 
 impl Keeper {
-    /// Works for as long as the replica does.
+    /// Runs until the replica stops.
     pub(crate) async fn run(self) {
         let mut open = None;
         let mut is_behind = false;
         while self.status.borrow().role != Role::Stopped {
-            let went = self.go_on(&mut open).await;
-            if let Err(error) = &went {
+            let result = self.catch_up(&mut open).await;
+            if let Err(error) = &result {
                 open = None;
                 if !is_behind {
                     tracing::error!(%error, "the backup is not kept; it is tried again every 10 s");
@@ -64,12 +65,12 @@ impl Keeper {
             } else if is_behind {
                 tracing::info!("the backup is kept again");
             }
-            is_behind = went.is_err();
-            self.clock.sleep(if is_behind { PAUSE } else { INTERVAL }).await;
+            is_behind = result.is_err();
+            self.clock.sleep(if is_behind { BACKOFF } else { INTERVAL }).await;
         }
     }
 
-    async fn go_on(&self, open: &mut Option<Open>) -> io::Result<()> {
+    async fn catch_up(&self, open: &mut Option<OpenLog>) -> io::Result<()> {
         if open.is_none() {
             *open = Some(self.begin().await?);
         }
@@ -82,10 +83,10 @@ impl Keeper {
             open.snapshot_at = now;
             self.copy(&snapshot).await?;
             open.file = LogFile::create(&self.options.disk, open.next).await?;
-            self.let_go().await?;
+            self.prune().await?;
         }
         let applied = self.status.borrow().applied;
-        // Until something is applied the founding entry may not be here yet.
+        // The initial membership entry may be absent until something has been applied.
         while applied > 0 && open.next <= applied {
             let entries = self.log.applied(open.next..=applied, WRITE_BYTES);
             if entries.first().is_none_or(|first| first.log_id.index != open.next) {
@@ -98,8 +99,8 @@ impl Keeper {
         Ok(())
     }
 
-    /// Goes on where the backup ends, or begins it with the snapshot that counts.
-    async fn begin(&self) -> io::Result<Open> {
+    /// Resumes at the end of the backup, or starts from the current snapshot.
+    async fn begin(&self) -> io::Result<OpenLog> {
         let disk = &self.options.disk;
         match sealed_file::read::<Identity>(disk, files::IDENTITY).await.map_err(io::Error::other)? {
             Some(found) if found != self.identity => {
@@ -121,7 +122,7 @@ impl Keeper {
                 next = record.header.index + 1;
             }
             if first.is_some_and(|first| first <= next) {
-                return Ok(Open { file: LogFile::reopen(disk, &read).await?, next, snapshot_at });
+                return Ok(OpenLog { file: LogFile::reopen(disk, &read).await?, next, snapshot_at });
             }
         }
         let next = match self.snapshots.current() {
@@ -132,7 +133,7 @@ impl Keeper {
             None if first.is_none_or(|first| first == 0) => 0,
             None => return Err(io::Error::other("there is no snapshot yet")),
         };
-        Ok(Open { file: LogFile::create(disk, next).await?, next, snapshot_at })
+        Ok(OpenLog { file: LogFile::create(disk, next).await?, next, snapshot_at })
     }
 
     async fn logs(&self) -> io::Result<Vec<u64>> {
@@ -155,7 +156,8 @@ impl Keeper {
         disk.sync_dir().await
     }
 
-    /// Copies what the backup lacks of the journal, and this replica has: one that is new fills its own gaps for a long time.
+    /// Copies the journal ranges that the backup lacks and this replica has. A new replica may have gaps for a long
+    /// time.
     async fn copy_history(&self, upto: u64) -> io::Result<()> {
         let names = self.options.disk.list().await?;
         for (mut after, upto) in files::holes(names.iter().filter_map(|name| files::history_range(name)), 0, upto) {
@@ -166,7 +168,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// Writes one file without a gap, and returns its last entry; `None` when there is nothing to copy in the range.
+    /// Writes one gapless file and returns the index of its last entry, or `None` if the range has nothing to copy.
     async fn copy_history_file(&self, after: u64, upto: u64) -> io::Result<Option<u64>> {
         let read = |after| self.history.part(after, upto, HISTORY_BYTES).map_err(io::Error::other);
         let (begin, mut to, mut rows) = read(after)?;
@@ -190,8 +192,8 @@ impl Keeper {
         Ok(Some(end))
     }
 
-    /// Removes the oldest snapshots above the number kept, and the log before those that stay.
-    async fn let_go(&self) -> io::Result<()> {
+    /// Removes the oldest snapshots beyond `snapshots_kept`, and the log files that precede the remaining ones.
+    async fn prune(&self) -> io::Result<()> {
         let disk = &self.options.disk;
         let names = disk.list().await?;
         let mut snapshots: Vec<_> =

@@ -1,9 +1,10 @@
-//! Backups: what one replica has applied, in another folder, a second behind; and a new group that begins with it.
+//! Backup and point-in-time restore. A replica copies its applied entries to another directory with a lag of about a
+//! second; a restore creates a new group from that copy.
 //!
 //! ```text
-//!  replica ─▶ keeper ─▶ folder of a backup ─┐
-//!                                           ├─▶ replay up to a point ─▶ verify, or folders of a new group
-//!  folder of a replica that has ended ──────┘
+//!  replica ─▶ backup task ─▶ backup directory ─┐
+//!                                              ├─▶ replay to a point ─▶ verify, or restore as a new group
+//!  data directory of a stopped replica ────────┘
 //! ```
 
 pub(crate) mod files;
@@ -25,32 +26,32 @@ use crate::options::ReplicaOptions;
 
 pub use reached::Reached;
 
-/// Where a replica keeps its backup, and how much of it.
+/// Location and retention of a replica's backup.
 #[derive(Clone)]
 pub struct BackupOptions {
-    /// A folder for this replica alone, best on another machine.
+    /// Backup directory, used by this replica only and preferably on another machine.
     pub disk: Arc<dyn Disk>,
-    /// Time between two copies of a snapshot. The log is copied every second.
+    /// Interval between snapshot copies. The log is copied every second.
     pub snapshot_interval: Duration,
-    /// Snapshots kept; a point before the oldest one can not be gone back to.
+    /// Number of snapshots to keep. A point before the oldest snapshot cannot be restored.
     pub snapshots_kept: usize,
 }
 
-/// A moment to go back to.
+/// A recovery target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Point {
-    /// As far as there is anything.
+    /// The end of the backup.
     Newest,
-    /// Everything up to this log time.
+    /// All entries up to and including this log time.
     Time(LogTime),
-    /// Everything up to this log entry.
+    /// All entries up to and including this log index.
     Entry(u64),
 }
 
-/// A backup that can not be read or restored.
+/// An error from verifying or restoring a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// A folder can not be read or written.
+    /// A directory cannot be read or written.
     #[error("{what}")]
     Io {
         /// The operation that failed.
@@ -59,7 +60,7 @@ pub enum BackupError {
         #[source]
         source: io::Error,
     },
-    /// Something in it is not as it was written.
+    /// A file is corrupt.
     #[error("{file} is damaged: {what}")]
     Damaged {
         /// The damaged file.
@@ -67,10 +68,10 @@ pub enum BackupError {
         /// Description of the damage.
         what: String,
     },
-    /// A new group begins in empty folders.
+    /// The target directory of a restore is not empty.
     #[error("the folder of the new replica is not empty")]
     NotEmpty,
-    /// It does not serve for what was asked; the sentence says why.
+    /// The source is unsuitable for the request; the message gives the reason.
     #[error("{0}")]
     Unfit(String),
 }
@@ -82,16 +83,15 @@ impl BackupError {
     }
 }
 
-/// Reads a backup, or the folder of a replica that has ended, up to `to`, builds the state, and checks every row of it,
-/// every paper, and a backup's journal.
-/// `tell` hears of every so many entries.
+/// Verifies a backup, or the data directory of a stopped replica: replays it up to `to`, then checks every row of the
+/// state, every blob and, for a backup, the journal. Calls `on_progress` every 10 000 entries.
 ///
 /// # Errors
-/// See [`BackupError`].
+/// [`BackupError`] if the source is unreadable, corrupt or incomplete, or does not reach back to `to`.
 pub fn verify<'a>(
     from: &'a Arc<dyn Disk>,
     to: Point,
-    tell: &'a mut (dyn FnMut(Reached) + Send),
+    on_progress: &'a mut (dyn FnMut(Reached) + Send),
 ) -> BoxFuture<'a, Result<Reached, BackupError>> {
     Box::pin(async move {
         let source = source::Source::open(from).await?;
@@ -100,7 +100,7 @@ pub fn verify<'a>(
             first.get_or_insert(index);
             Ok(())
         };
-        let replayed = replay::replay(&source, to, &mut note, tell).await?;
+        let replayed = replay::replay(&source, to, &mut note, on_progress).await?;
         let in_snapshot = first.map_or(replayed.last.index, |first: u64| first.saturating_sub(1));
         source.verify_history(replayed.state.cold_since(), in_snapshot).await?;
         papers::verify(from).await?;
@@ -108,17 +108,18 @@ pub fn verify<'a>(
     })
 }
 
-/// Makes the empty folder in `seams` that of replica `options.node` in a new group of `options.founders`, which begins with
-/// what `from` has up to `to`. Each founder is made so, from the same point.
+/// Restores `from` up to `to` into the empty directory of `seams`, as replica `options.node` of a new group with the
+/// initial members `options.founders`. Every initial member must be restored to the same point.
 ///
 /// # Errors
-/// See [`BackupError`]; the folder is of no use then.
+/// [`BackupError`] if the source is unusable, or the target is not empty or not writable. A partly restored directory
+/// cannot be used.
 pub fn restore<'a>(
     from: &'a Arc<dyn Disk>,
     to: Point,
     options: &'a ReplicaOptions,
     seams: &'a Seams,
-    tell: &'a mut (dyn FnMut(Reached) + Send),
+    on_progress: &'a mut (dyn FnMut(Reached) + Send),
 ) -> BoxFuture<'a, Result<Reached, BackupError>> {
-    Box::pin(restore::restore(from, to, options, seams, tell))
+    Box::pin(restore::restore(from, to, options, seams, on_progress))
 }

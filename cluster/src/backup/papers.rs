@@ -1,5 +1,5 @@
-//! Papers in a backup: the folder `papers`, as a replica has it. None is ever let go, and a restore takes all of them
-//! whatever its point: a paper that the log does not name decides nothing.
+//! Backup of blobs, in the directory `papers` with the same layout as on a replica. Blobs are never pruned, and a
+//! restore copies all of them regardless of its target: a blob that the log does not refer to has no effect.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +12,13 @@ use crate::papers::PaperId;
 use crate::papers::shelf::{self, Shelf};
 use crate::papers::{PaperError, Papers};
 
-/// Pause after an error.
-const PAUSE: Duration = Duration::from_secs(10);
+/// Backoff after an error.
+const BACKOFF: Duration = Duration::from_secs(10);
 
-/// Copies a replica's papers into its backup as they come; apart from the log, which must not wait for a large one.
+/// Copies a replica's blobs to its backup as they arrive. Runs apart from the log backup, which must not wait for a
+/// large blob.
 pub(crate) async fn keep(papers: Papers, to: Arc<dyn Disk>, clock: Arc<dyn Clock>, mut reached: watch::Receiver<u64>) {
-    // Once an entry is in it, the folder is known to be this replica's.
+    // The directory is known to belong to this replica only after the first entry is written to it.
     if reached.changed().await.is_err() {
         return;
     }
@@ -35,22 +36,22 @@ pub(crate) async fn keep(papers: Papers, to: Arc<dyn Disk>, clock: Arc<dyn Clock
                 if !std::mem::replace(&mut is_behind, true) {
                     tracing::error!(?error, "papers are missing in the backup; it is tried again every 10 s");
                 }
-                clock.sleep(PAUSE).await;
+                clock.sleep(BACKOFF).await;
             }
         }
     }
 }
 
-/// One paper that fails keeps no other out.
+/// Copies the blobs that the backup lacks. A failure of one blob does not stop the others.
 async fn copy_new(papers: &Papers, to: &Arc<dyn Disk>) -> Result<(), PaperError> {
     let all = papers.shelf().list().await?;
     if all.is_empty() {
         return Ok(());
     }
     let backup = Shelf::open(to, 0).await?;
-    let there = backup.list().await?;
+    let backed_up = backup.list().await?;
     let mut outcome = Ok(());
-    for id in all.into_iter().filter(|id| there.binary_search(id).is_err()) {
+    for id in all.into_iter().filter(|id| backed_up.binary_search(id).is_err()) {
         let copied =
             async { backup.copy_in(id, &papers.open(id).await?).await?.then_some(()).ok_or(PaperError::Missing) };
         outcome = outcome.and(copied.await);
@@ -58,7 +59,7 @@ async fn copy_new(papers: &Papers, to: &Arc<dyn Disk>) -> Result<(), PaperError>
     outcome
 }
 
-/// Checks the hash of every paper in a backup, or in the folder of a replica that has ended.
+/// Checks the hash of every blob in a backup or in the data directory of a stopped replica.
 pub(super) async fn verify(from: &Arc<dyn Disk>) -> Result<(), BackupError> {
     let io = || BackupError::io("reading the papers");
     let source = Shelf::to_read(from).await.map_err(io())?;
@@ -71,7 +72,7 @@ pub(super) async fn verify(from: &Arc<dyn Disk>) -> Result<(), BackupError> {
     Ok(())
 }
 
-/// Copies every paper into the folder of a new replica, checking its hash.
+/// Copies every blob to the data directory of a new replica and checks its hash.
 pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> Result<(), BackupError> {
     let io = || BackupError::io("copying the papers");
     let source = Shelf::to_read(from).await.map_err(io())?;

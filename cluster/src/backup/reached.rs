@@ -2,14 +2,14 @@
 
 use mpss_domain::{LogTime, State};
 
-/// The last moment in a backup.
+/// The position reached by a replay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reached {
-    /// The last log entry.
+    /// Index of the last replayed entry.
     pub entry: u64,
-    /// Its log time.
+    /// Log time of that entry.
     pub at: LogTime,
-    /// The digest of the state after it: equal for the same entry of every replica.
+    /// State digest after that entry; the same on every replica.
     pub digest: u128,
 }
 

@@ -1,4 +1,4 @@
-//! Builds the state of an earlier moment: the newest snapshot before it, and the log from there on.
+//! Rebuilds the state at a recovery target from the newest snapshot before it and the subsequent log.
 
 use std::panic::AssertUnwindSafe;
 
@@ -11,25 +11,25 @@ use crate::executes::Executes;
 use crate::snapshot::file;
 use crate::stored::LogIdRow;
 
-/// Entries between two reports of progress.
-const TELL_ENTRIES: u64 = 10_000;
+/// Number of entries between progress reports.
+const PROGRESS_ENTRIES: u64 = 10_000;
 
-/// A state and the last entry in it.
-pub(super) struct Replayed {
+/// A replayed state and the id of its last entry.
+pub(super) struct ReplayResult {
     pub(super) state: State,
     pub(super) last: LogIdRow,
 }
 
-/// Receives the journal of each entry behind the snapshot.
+/// Callback for the journal records of each entry after the snapshot.
 pub(super) type OnJournal<'a> = dyn FnMut(u64, Vec<JournalRecord>) -> Result<(), BackupError> + Send + 'a;
 
 pub(super) async fn replay(
     source: &Source,
     to: Point,
     on_journal: &mut OnJournal<'_>,
-    tell: &mut (dyn FnMut(Reached) + Send),
-) -> Result<Replayed, BackupError> {
-    let Replayed { mut state, mut last } = begin(source, to).await?;
+    on_progress: &mut (dyn FnMut(Reached) + Send),
+) -> Result<ReplayResult, BackupError> {
+    let ReplayResult { mut state, mut last } = load_base(source, to).await?;
     let mut entries = source.entries(if last.term == 0 { 0 } else { last.index + 1 }).await?;
     while let Some(entry) = entries.next().await? {
         let index = entry.id.index;
@@ -46,28 +46,28 @@ pub(super) async fn replay(
                 return Err(BackupError::Unfit(what));
             }
             let applied = std::panic::catch_unwind(AssertUnwindSafe(|| state.apply(index, &batch)));
-            let applied = applied.map_err(|_| broken(format!("entry {index} breaks an invariant")))?;
+            let applied = applied.map_err(|_| corrupt_state(format!("entry {index} breaks an invariant")))?;
             if applied.diverged.is_some() {
-                return Err(broken(format!("the state is another one than its group had at entry {index}")));
+                return Err(corrupt_state(format!("the state is another one than its group had at entry {index}")));
             }
             journal = applied.journal;
         }
         last = entry.id;
         on_journal(index, journal)?;
-        if index > 0 && index.is_multiple_of(TELL_ENTRIES) {
-            tell(Reached::by(&state, index));
+        if index > 0 && index.is_multiple_of(PROGRESS_ENTRIES) {
+            on_progress(Reached::by(&state, index));
         }
     }
-    state.check_all().map_err(broken)?;
-    Ok(Replayed { state, last })
+    state.check_all().map_err(corrupt_state)?;
+    Ok(ReplayResult { state, last })
 }
 
-fn broken(what: String) -> BackupError {
+fn corrupt_state(what: String) -> BackupError {
     BackupError::Damaged { file: "the state".to_owned(), what }
 }
 
-/// The newest snapshot that is not behind the point, or nothing where the log begins at its beginning.
-async fn begin(source: &Source, to: Point) -> Result<Replayed, BackupError> {
+/// Loads the newest snapshot at or before the target, or returns an empty state if the log starts at index 0.
+async fn load_base(source: &Source, to: Point) -> Result<ReplayResult, BackupError> {
     for (name, last) in &source.snapshots {
         if matches!(to, Point::Entry(upto) if last.index > upto) {
             continue;
@@ -76,13 +76,13 @@ async fn begin(source: &Source, to: Point) -> Result<Replayed, BackupError> {
         let snapshot = file::open(&source.snapshots_disk, name, Executes::everything()).await.map_err(damaged)?;
         let state = file::load(&source.snapshots_disk, &snapshot).await.map_err(damaged)?;
         if !matches!(to, Point::Time(upto) if state.now() > upto) {
-            return Ok(Replayed { state, last: *last });
+            return Ok(ReplayResult { state, last: *last });
         }
     }
     let mut entries = source.entries(0).await?;
     match entries.next().await {
         Ok(Some(_)) => {
-            Ok(Replayed { state: State::new(source.identity.province), last: LogIdRow { term: 0, node: 0, index: 0 } })
+            Ok(ReplayResult { state: State::new(source.identity.province), last: LogIdRow { term: 0, node: 0, index: 0 } })
         }
         Ok(None) => Err(BackupError::Unfit("there is nothing in the folder yet".to_owned())),
         Err(_) => {

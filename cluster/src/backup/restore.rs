@@ -1,8 +1,8 @@
-//! The folder of a replica in a new group that begins with an earlier state.
+//! Creates the data directory of a replica in a new group that starts from a restored state.
 //!
-//! All founders of the group get the same state, the same last entry and the same group number, so they elect a leader among themselves as
-//! after a power failure. The group number comes from the founders and from the state: replicas of the group that is lost, and founders that were
-//! restored to another point, are refused.
+//! All initial members get the same state, last entry and group id, so they elect a leader as after a power failure.
+//! The group id is derived from the initial members and the state, so replicas of the lost group and members restored
+//! to a different point are rejected.
 
 use std::sync::Arc;
 
@@ -21,9 +21,10 @@ use crate::snapshot::file;
 use crate::snapshot::store;
 use crate::stored::{LogIdRow, MembershipRow, SnapshotHead, StoredMembershipRow, VoteRow};
 
-/// Log entries passed over: identities that come from the place in the log are above any that the lost group may have given out since.
-const ENTRIES_PASSED: u64 = 1 << 32;
-/// Entries whose journal is written at once.
+/// Number of log indexes skipped, so that ids derived from the log index exceed any that the lost group may have
+/// issued.
+const SKIPPED_ENTRIES: u64 = 1 << 32;
+/// Number of entries whose journal records are written in one batch.
 const JOURNAL_ENTRIES: usize = 512;
 
 pub(super) async fn restore(
@@ -31,7 +32,7 @@ pub(super) async fn restore(
     to: Point,
     options: &ReplicaOptions,
     seams: &Seams,
-    tell: &mut (dyn FnMut(Reached) + Send),
+    on_progress: &mut (dyn FnMut(Reached) + Send),
 ) -> Result<Reached, BackupError> {
     let io = || BackupError::io("writing the new folder");
     let start = |error: crate::StartError| BackupError::io("writing the new folder")(std::io::Error::other(error));
@@ -50,21 +51,21 @@ pub(super) async fn restore(
             return Err(BackupError::NotEmpty);
         }
     }
-    // A folder with a log and without an identity is refused at start: so it stays until everything is there.
+    // A directory with a log but no identity is rejected at startup, so the identity is written last.
     let (votes, _) = VoteFile::open(&log).await.map_err(start)?;
 
     let history = opening::open(seams).await.map_err(start)?;
-    let mut feed = Feed { history: &history, waiting: Vec::new() };
-    let replayed = replay(&source, to, &mut |index, journal| feed.take(index, journal), tell).await?;
+    let mut feed = Feed { history: &history, pending: Vec::new() };
+    let replayed = replay(&source, to, &mut |index, journal| feed.take(index, journal), on_progress).await?;
     feed.write()?;
     let (mut state, reached) = (replayed.state, replayed.last.index);
     source.history(reached, seams, &history).await?;
     super::papers::restore(from, &seams.disk).await?;
-    let told = Reached::by(&state, reached);
+    let position = Reached::by(&state, reached);
     state.begin_again();
 
     let first = *options.founders.keys().next().expect("this replica is one");
-    let last = LogIdRow { term: replayed.last.term + 1, node: first, index: reached + ENTRIES_PASSED };
+    let last = LogIdRow { term: replayed.last.term + 1, node: first, index: reached + SKIPPED_ENTRIES };
     history.fill(reached, last.index, Vec::new()).and_then(|()| history.flush()).map_err(history_failed)?;
     let membership = StoredMembershipRow {
         log_id: Some(last),
@@ -86,9 +87,9 @@ pub(super) async fn restore(
     snapshots.rename(&written.name, &store::name(Some(last))).await.map_err(io())?;
     snapshots.sync_dir().await.map_err(io())?;
     votes.write(VoteRow { term: last.term, node: last.node, committed: false }).await.map_err(io())?;
-    disks::begin_again(&seams.disk, options, &told).await.map_err(io())?;
+    disks::begin_again(&seams.disk, options, &position).await.map_err(io())?;
     identity::give(&seams.disk, &seams.random, options).await.map_err(io())?;
-    Ok(told)
+    Ok(position)
 }
 
 fn history_failed(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> BackupError {
@@ -98,18 +99,18 @@ fn history_failed(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) ->
 /// Writes the journal of replayed entries.
 struct Feed<'a> {
     history: &'a History,
-    waiting: Vec<(u64, Vec<JournalRecord>)>,
+    pending: Vec<(u64, Vec<JournalRecord>)>,
 }
 
 impl Feed<'_> {
     fn take(&mut self, index: u64, journal: Vec<JournalRecord>) -> Result<(), BackupError> {
-        self.waiting.push((index, journal));
-        if self.waiting.len() < JOURNAL_ENTRIES { Ok(()) } else { self.write() }
+        self.pending.push((index, journal));
+        if self.pending.len() < JOURNAL_ENTRIES { Ok(()) } else { self.write() }
     }
 
     fn write(&mut self) -> Result<(), BackupError> {
-        self.history.record(&self.waiting).map_err(history_failed)?;
-        self.waiting.clear();
+        self.history.record(&self.pending).map_err(history_failed)?;
+        self.pending.clear();
         Ok(())
     }
 }

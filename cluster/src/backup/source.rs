@@ -1,4 +1,4 @@
-//! What a state can be built from again: a backup, or the folder of a replica that has ended.
+//! The source of a replay: a backup, or the data directory of a stopped replica.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -19,17 +19,17 @@ use crate::snapshot::store;
 use crate::stored::{HistoryPart, Identity, LogIdRow};
 use crate::types::{RaftEntry, RaftPayload};
 
-/// Journal rows moved at once, in bytes.
+/// Target size of the journal rows copied in one step, in bytes.
 const HISTORY_BYTES: usize = 1 << 20;
 
-/// See the module.
+/// An opened backup or data directory.
 pub(super) struct Source {
     disk: Arc<dyn Disk>,
     is_backup: bool,
     pub(super) identity: Identity,
-    /// Folder of the snapshots.
+    /// Directory of the snapshots.
     pub(super) snapshots_disk: Arc<dyn Disk>,
-    /// Names of the snapshots and the last entry in each, newest first.
+    /// Name and last entry of each snapshot, newest first.
     pub(super) snapshots: Vec<(String, LogIdRow)>,
 }
 
@@ -52,7 +52,7 @@ impl Source {
         Ok(Self { disk: disk.clone(), is_backup, identity, snapshots_disk, snapshots })
     }
 
-    /// The entries from `first` on.
+    /// Returns the entries from index `first` on.
     pub(super) async fn entries(&self, first: u64) -> Result<Entries, BackupError> {
         let io = || BackupError::io("reading the log");
         if self.is_backup {
@@ -65,12 +65,12 @@ impl Source {
         }
         let log = self.disk.folder("log").await.map_err(io())?;
         let recovered = recovery::recover(&log).await.map_err(damaged("the log"))?;
-        // Entries that nobody knows to be committed may have been acknowledged by the leader; none of them was refused.
+        // Includes entries not known to be committed: the leader may have acknowledged them, and none was refused.
         let entries = recovered.memory.range(first.., u64::MAX).into();
         Ok(Entries { next: first, from: From::Memory(entries) })
     }
 
-    /// Moves the journal of all entries up to `upto` into `history`.
+    /// Copies the journal records of all entries up to `upto` into `history`.
     pub(super) async fn history(
         &self,
         upto: u64,
@@ -82,11 +82,11 @@ impl Source {
             if self.disk.path().is_none() {
                 return Ok(());
             }
-            let there = mpss_runtime::Seams { disk: self.disk.clone(), ..seams.clone() };
-            let theirs = opening::open(&there).await.map_err(damaged("the history"))?;
+            let source_seams = mpss_runtime::Seams { disk: self.disk.clone(), ..seams.clone() };
+            let source_history = opening::open(&source_seams).await.map_err(damaged("the history"))?;
             let mut after = 0;
             loop {
-                let (from, to, rows) = theirs.part(after, upto, HISTORY_BYTES).map_err(failed)?;
+                let (from, to, rows) = source_history.part(after, upto, HISTORY_BYTES).map_err(failed)?;
                 if from >= to {
                     return Ok(());
                 }
@@ -101,7 +101,7 @@ impl Source {
         .await
     }
 
-    /// Reads a backup's journal up to entry `upto`. It has to be whole from entry `needed_from` on.
+    /// Checks that a backup's journal is readable up to entry `upto` and has no gap from entry `needed_from` on.
     pub(super) async fn verify_history(&self, needed_from: Option<u64>, upto: u64) -> Result<(), BackupError> {
         if !self.is_backup {
             return Ok(());
@@ -154,14 +154,14 @@ fn damaged(file: &'static str) -> impl FnOnce(crate::StartError) -> BackupError 
     }
 }
 
-/// One log entry.
+/// A log entry read from the source.
 pub(super) struct SavedEntry {
     pub(super) id: LogIdRow,
-    /// Its commands; `None` for an entry without any.
+    /// Encoded commands; `None` for a blank or membership entry.
     pub(super) commands: Option<Bytes>,
 }
 
-/// Entries in the order of the log, without a gap.
+/// Gapless sequence of entries in log order.
 pub(super) struct Entries {
     next: u64,
     from: From,
@@ -201,7 +201,7 @@ impl Entries {
     }
 }
 
-/// The next record from entry `wanted` on.
+/// Returns the next record whose index is at least `wanted`.
 async fn next_record(
     disk: &Arc<dyn Disk>,
     logs: &mut VecDeque<u64>,
@@ -219,7 +219,7 @@ async fn next_record(
             Some(record) if record.header.index < wanted => {}
             Some(record) => return Ok(Some(record)),
             None => {
-                // Only the last file may end in the middle of a write.
+                // Only the last file may end in a torn write.
                 if let Some(offset) = reader.torn_at().filter(|_| !logs.is_empty()) {
                     let (file, what) =
                         (files::log_name(reader.first), format!("no entry can be read at byte {offset}"));
@@ -231,7 +231,7 @@ async fn next_record(
     }
 }
 
-/// The commands of an entry.
+/// Decodes the commands of an entry.
 pub(super) fn commands(entry: &SavedEntry) -> Result<Option<mpss_domain::Batch>, BackupError> {
     let decode = |bytes: &Bytes| codec::decode_batch(bytes);
     entry.commands.as_ref().map(decode).transpose().map_err(|error| BackupError::Damaged {
@@ -241,7 +241,7 @@ pub(super) fn commands(entry: &SavedEntry) -> Result<Option<mpss_domain::Batch>,
 }
 
 impl HistoryPart {
-    /// Lets go of what is behind entry `upto`.
+    /// Drops the rows after entry `upto`.
     fn cut(&mut self, upto: u64) {
         self.upto = self.upto.min(upto);
         self.rows.retain(|(key, _)| RowKey::from_number(*key).index() <= upto);

@@ -1,8 +1,8 @@
-//! The archive (accounting 8.3): a file of rows that is old enough is compressed, in frames that can be read alone. Addresses
-//! stay as they are, so whatever is read from the journal is read as before, slower.
+//! Journal archive (accounting 8.3): old row files are compressed in independently readable frames. Row addresses do
+//! not change, so archived rows are read as before, only more slowly.
 //!
 //! ```text
-//!  where each frame begins, and the last one ends (8 bytes each) │ frame │ frame │ …      a frame: 64 KiB, deflated
+//!  start offset of each frame, end of the last (8 bytes each) │ frame │ frame │ …      frame: 64 KiB, deflated
 //! ```
 
 use std::fs::File;
@@ -24,10 +24,10 @@ use crate::bulk_file::SYNC_BYTES;
 use crate::machine::Shared;
 
 const FRAME_BYTES: u64 = 64 << 10;
-/// Time between two looks for files that are old enough.
-const LOOK_INTERVAL: Duration = Duration::from_secs(600);
+/// Interval between scans for files old enough to archive.
+const SCAN_INTERVAL: Duration = Duration::from_secs(600);
 
-/// Writes `plain` to the file `to`, reads it back, and syncs it.
+/// Compresses `plain` to the file `to`, verifies it by reading it back, and syncs it.
 pub(super) fn compress(plain: &File, to: &Path) -> io::Result<()> {
     let bytes = plain.metadata()?.len();
     let archive = File::options().read(true).write(true).create(true).truncate(true).open(to)?;
@@ -62,7 +62,7 @@ fn inflate(archive: &File, frame: u64) -> io::Result<Vec<u8>> {
     Ok(plain)
 }
 
-/// Fills `into` with what the plain file had from `offset` on.
+/// Fills `into` with the uncompressed bytes from `offset` on.
 pub(super) fn read_exact_at(archive: &File, mut into: &mut [u8], mut offset: u64) -> io::Result<()> {
     while !into.is_empty() {
         let frame = inflate(archive, offset / FRAME_BYTES)?;
@@ -76,16 +76,16 @@ pub(super) fn read_exact_at(archive: &File, mut into: &mut [u8], mut offset: u64
 }
 
 impl History {
-    /// Archives one file whose rows are from before log time `before`; false when there is none. Blocks.
+    /// Archives one file whose rows precede log time `before`, and returns `false` if there is none. Blocks.
     pub(super) fn archive_one(&self, before: LogTime) -> Result<bool, HistoryError> {
         Ok(self.inner.store.archive_one(RowKey::of(self.position_before(before)?))?)
     }
 }
 
-/// Archives what is older than `after`, for as long as the replica runs.
+/// Archives files older than `after` until the replica stops.
 pub(crate) async fn keep(history: History, shared: Arc<Shared>, seams: Seams, after: Duration) {
     loop {
-        seams.clock.sleep(LOOK_INTERVAL).await;
+        seams.clock.sleep(SCAN_INTERVAL).await;
         let before = LogTime(shared.state.read().now().0.saturating_sub(after.as_millis() as u64));
         loop {
             let history = history.clone();

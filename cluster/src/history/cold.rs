@@ -1,4 +1,4 @@
-//! The journal as the state reads its cold rows from it.
+//! The journal store as the source of cold rows.
 
 use mpss_domain::RecordPosition;
 use mpss_domain::cold::{ColdJournal, ColdRecord, NotOnDisk};
@@ -9,10 +9,10 @@ use super::store::JournalStore;
 
 impl ColdJournal for History {
     fn first_from(&self, stream: u64, number: u64) -> Result<Option<ColdRecord>, NotOnDisk> {
-        let Some(place) = self.inner.store.stream_from(stream, number, 1).map_err(|_| NotOnDisk)?.pop() else {
+        let Some(slot) = self.inner.store.stream_from(stream, number, 1).map_err(|_| NotOnDisk)?.pop() else {
             return Ok(None);
         };
-        Ok(match self.get(RecordPosition::from_number(place.position)).map_err(|_| NotOnDisk)?.body {
+        Ok(match self.get(RecordPosition::from_number(slot.position)).map_err(|_| NotOnDisk)?.body {
             JournalBody::Cold(record) => Some(*record),
             _ => None,
         })

@@ -1,4 +1,4 @@
-//! Feeds the read side from applied entries, in order, on a thread of its own.
+//! Writes the records of applied entries to the journal store, in order, on a dedicated thread.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,16 +12,17 @@ use super::row::Encoded;
 use super::store::StoreError;
 use crate::fatal::Fatal;
 
-/// Entries that wait to be fed at most; applying waits beyond that.
+/// Queue capacity, in entries. `apply` waits while the queue is full.
 const QUEUE_ENTRIES_MAX: usize = 4_096;
-/// Entries written in one step.
+/// Maximum number of entries in one write.
 const BATCH_ENTRIES_MAX: usize = 512;
-/// How long entries gather before they are written: a write costs the store much the same whatever
-/// is in it, and a reader who wants the newest waits for it.
+/// Time for which entries are batched. The cost of a write hardly depends on its size, but readers of the newest
+/// records wait this long.
 const GATHER: Duration = Duration::from_millis(50);
-/// The same once so many numbered records have come in that time: each stream of each SP then costs the store a row for more of them.
+/// Number of stream records that marks a batch as busy, and the longer batching time that then applies: each SP's
+/// stream needs fewer index rows.
 const GATHER_BUSY: (usize, Duration) = (400, Duration::from_millis(200));
-/// Longest time between two flushes of the store.
+/// Maximum interval between flushes of the store.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
 enum Item {
@@ -29,7 +30,7 @@ enum Item {
         index: u64,
         records: Vec<JournalRecord>,
     },
-    /// An entry that the feeder has taken.
+    /// An entry that the feeder has already encoded.
     Encoded {
         entry: Encoded,
     },
@@ -44,13 +45,13 @@ enum Item {
     },
 }
 
-/// Hands applied entries to the feeder.
+/// Sending side of the feeder's queue.
 #[derive(Clone)]
 pub(crate) struct Feed {
     queue: mpsc::Sender<Item>,
 }
 
-/// Feeds [`History`].
+/// Task that writes queued entries to [`History`].
 pub(crate) struct Feeder {
     history: History,
     queue: mpsc::Receiver<Item>,
@@ -62,18 +63,18 @@ pub(crate) fn channel(history: History) -> (Feed, Feeder) {
 }
 
 impl Feed {
-    /// The records of the next entry, which may be none.
+    /// Enqueues the records of the next entry, which may be empty.
     pub(crate) async fn entry(&self, index: u64, records: Vec<JournalRecord>) {
-        // A feeder that has ended has reported why.
+        // A feeder that has stopped has already reported the reason.
         let _ = self.queue.send(Item::Entry { index, records }).await;
     }
 
-    /// The state is at `index` now without the entries before it.
+    /// Records that the state has jumped to `index` without applying the entries before it.
     pub(crate) async fn jump(&self, index: u64) {
         let _ = self.queue.send(Item::Jump { index }).await;
     }
 
-    /// Waits until everything handed over so far is stored and flushed.
+    /// Waits until everything enqueued so far is stored and flushed.
     pub(crate) async fn flush(&self) {
         let (done, flushed) = oneshot::channel();
         if self.queue.send(Item::Flush { done }).await.is_ok() {
@@ -83,7 +84,7 @@ impl Feed {
 }
 
 impl Feed {
-    /// Ends the feeder and waits for its end.
+    /// Stops the feeder and waits for it to finish.
     pub(crate) async fn close(&self) {
         let (done, closed) = oneshot::channel();
         if self.queue.send(Item::Close { done }).await.is_ok() {
@@ -93,7 +94,7 @@ impl Feed {
 }
 
 impl Feeder {
-    /// Feeds until every [`Feed`] is gone.
+    /// Runs until the feed is closed or every [`Feed`] is dropped.
     pub(crate) async fn run(mut self, clock: Arc<dyn Clock>, fatal: Fatal) {
         let mut items = Vec::new();
         let mut flush_at: Option<Duration> = None;
@@ -121,13 +122,13 @@ impl Feeder {
             match flushed {
                 Ok(None) => {}
                 Ok(Some(closed)) => {
-                    // What fails to be flushed here is fed again.
+                    // Records that fail to be flushed here are written again after a restart.
                     let _ = self.history.flush();
                     let _ = closed.send(());
                     return;
                 }
                 Err(error) if !error.is_no_damage() => {
-                    // It is begun again by then. What was not stored is a gap that other replicas fill.
+                    // Wait until the store is replaced. The lost records become a gap that other replicas fill.
                     let _ = self.history.damaged().wait_for(|damaged| !damaged).await;
                 }
                 Err(error) => {
@@ -141,15 +142,15 @@ impl Feeder {
                 _ => Some(clock.monotonic() + FLUSH_INTERVAL),
             };
         }
-        // A clean end; what fails here is fed again.
+        // Clean shutdown. Records that fail to be flushed here are written again after a restart.
         let _ = self.history.flush();
     }
 
-    /// Takes more entries as they come, for [`GATHER`], or until one of the items is waited for.
+    /// Collects more entries for [`GATHER`], or until an item other than an entry arrives.
     async fn gather(&mut self, items: &mut Vec<Item>, clock: &dyn Clock) {
-        let (begun, mut encoded, mut numbered) = (clock.monotonic(), 0, 0);
+        let (started_at, mut encoded, mut numbered) = (clock.monotonic(), 0, 0);
         loop {
-            // At once, while the records are in the processor's cache.
+            // Encode now, while the records are in the CPU cache.
             for item in &mut items[encoded..] {
                 let Item::Entry { index, records } = item else { return };
                 let entry = Encoded::of(*index, records);
@@ -157,11 +158,11 @@ impl Feeder {
                 *item = Item::Encoded { entry };
             }
             encoded = items.len();
-            let room = BATCH_ENTRIES_MAX - encoded;
-            let until = begun + if numbered < GATHER_BUSY.0 { GATHER } else { GATHER_BUSY.1 };
+            let capacity = BATCH_ENTRIES_MAX - encoded;
+            let until = started_at + if numbered < GATHER_BUSY.0 { GATHER } else { GATHER_BUSY.1 };
             tokio::select! {
                 biased;
-                received = self.queue.recv_many(items, room) => if received == 0 {
+                received = self.queue.recv_many(items, capacity) => if received == 0 {
                     return;
                 },
                 () = clock.sleep_until(until) => return,
@@ -169,7 +170,7 @@ impl Feeder {
         }
     }
 
-    /// Stores what was taken from the queue; whom to tell when that was the end.
+    /// Stores the dequeued items. Returns the sender to notify if one of them was a close request.
     fn store(&self, items: &mut Vec<Item>) -> Result<Option<oneshot::Sender<()>>, StoreError> {
         let mut closed = None;
         let mut entries = Vec::with_capacity(items.len());
@@ -184,7 +185,7 @@ impl Feeder {
                 Item::Flush { done } => {
                     self.history.record_encoded(std::mem::take(&mut entries))?;
                     self.history.flush()?;
-                    // Whoever asked may have been ended.
+                    // The requester may have been cancelled.
                     let _ = done.send(());
                 }
                 Item::Close { done } => closed = Some(done),

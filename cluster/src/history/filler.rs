@@ -14,12 +14,12 @@ use crate::network::wire::{HistoryAnswer, HistoryAsked, Kind};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::ReplicaStatus;
 
-/// Pause when nobody could tell anything of the gaps.
-const PAUSE: Duration = Duration::from_millis(500);
-/// Time for one answer.
-const DEADLINE: Duration = Duration::from_secs(5);
+/// Backoff after no replica could supply any part of a gap.
+const BACKOFF: Duration = Duration::from_millis(500);
+/// Timeout of one request.
+const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Asks other replicas for what is missing.
+/// Task that fetches missing journal ranges from other replicas.
 pub(crate) struct Filler {
     pub(crate) history: History,
     pub(crate) link: Arc<Link>,
@@ -29,7 +29,7 @@ pub(crate) struct Filler {
 }
 
 impl Filler {
-    /// Works for as long as the replica does.
+    /// Runs until the replica stops.
     pub(crate) async fn run(self) {
         let mut changed = self.history.watch();
         loop {
@@ -45,32 +45,32 @@ impl Filler {
                     return;
                 }
             } else {
-                self.clock.sleep(PAUSE).await;
+                self.clock.sleep(BACKOFF).await;
             }
         }
     }
 
-    /// Asks everyone in turn for (part of) a gap; true when somebody had some of it.
+    /// Requests a gap from each other replica in turn. Returns `true` once a part of it is stored.
     async fn fill(&self, (after, upto): (u64, u64)) -> bool {
         let others = self.status.borrow().others();
         for (node, member) in others {
-            let asked = HistoryAsked { after, upto };
-            let answer = self.link.ask::<_, HistoryAnswer>(node, &member, Kind::HistoryPart, &asked, DEADLINE).await;
-            let Ok(answer) = answer else { continue };
-            // What was not asked for is not believed.
-            if answer.after < after || answer.upto > upto || answer.after >= answer.upto {
+            let request = HistoryAsked { after, upto };
+            let response = self.link.ask::<_, HistoryAnswer>(node, &member, Kind::HistoryPart, &request, TIMEOUT).await;
+            let Ok(response) = response else { continue };
+            // Ignore a response outside the requested range.
+            if response.after < after || response.upto > upto || response.after >= response.upto {
                 continue;
             }
-            let rows: Vec<Row> = answer
+            let rows: Vec<Row> = response
                 .rows
                 .into_iter()
                 .map(|(key, value)| Row::new(RowKey::from_number(key), Bytes::from(value.into_vec())))
                 .collect();
-            if rows.iter().any(|row| row.key.index() <= answer.after || row.key.index() > answer.upto) {
+            if rows.iter().any(|row| row.key.index() <= response.after || row.key.index() > response.upto) {
                 continue;
             }
             let history = self.history.clone();
-            let store = async move { history.fill(answer.after, answer.upto, rows) };
+            let store = async move { history.fill(response.after, response.upto, rows) };
             match self.scope.on_dedicated("history fill", store).await {
                 Some(Ok(())) => return true,
                 Some(Err(error)) => tracing::warn!(%error, node, "a part of the history could not be stored"),

@@ -1,4 +1,4 @@
-//! Rows in an ordered map, for disks that are no file system. Lost with the process, unless the disk keeps it.
+//! In-memory journal store, for disks without a file system. Lost when the process exits, unless the disk retains it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,16 +10,16 @@ use parking_lot::RwLock;
 use super::row::{Row, RowKey};
 use super::store::{JournalStore, StoreError, StreamPlace, WriteBatch};
 
-/// A store in memory.
+/// A journal store backed by ordered maps.
 #[derive(Clone, Default)]
 pub(crate) struct MemoryStore {
     tables: Arc<RwLock<Tables>>,
 }
 
 impl MemoryStore {
-    /// The store that `disk` keeps, or a new one.
+    /// Returns the store that `disk` retains, or a new one.
     pub(crate) fn on(disk: &dyn Disk) -> Self {
-        let kept = |place: StandIn| place.get_or_init(|| Box::new(Self::default())).downcast_ref().cloned();
+        let kept = |slot: StandIn| slot.get_or_init(|| Box::new(Self::default())).downcast_ref().cloned();
         disk.stand_in().and_then(kept).unwrap_or_default()
     }
 }
@@ -28,7 +28,7 @@ impl MemoryStore {
 struct Tables {
     rows: BTreeMap<RowKey, Row>,
     days: BTreeMap<u32, u64>,
-    /// Stream and number to position.
+    /// Position by stream and sequence number.
     streams: BTreeMap<(u64, u64), u64>,
     progress: Option<Vec<u8>>,
 }
@@ -41,8 +41,8 @@ impl JournalStore for MemoryStore {
             let first = tables.days.entry(day).or_insert(position);
             *first = (*first).min(position);
         }
-        let places = batch.streams.into_iter().map(|place| ((place.stream, place.number), place.position));
-        tables.streams.extend(places);
+        let slots = batch.streams.into_iter().map(|slot| ((slot.stream, slot.number), slot.position));
+        tables.streams.extend(slots);
         tables.progress = Some(batch.progress);
         Ok(())
     }
@@ -64,8 +64,8 @@ impl JournalStore for MemoryStore {
 
     fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
         let tables = self.tables.read();
-        let places = tables.streams.range((stream, number)..=(stream, u64::MAX)).take(limit);
-        Ok(places
+        let slots = tables.streams.range((stream, number)..=(stream, u64::MAX)).take(limit);
+        Ok(slots
             .map(|((stream, number), position)| StreamPlace { stream: *stream, number: *number, position: *position })
             .collect())
     }

@@ -1,14 +1,14 @@
-//! The journal store, or read side: every journal record, kept on every replica, fed in order from applied entries,
-//! rebuilt from the log or a peer when lost. It is derived from the log and never decides anything.
+//! Journal store: all journal records, kept on every replica and written in order from applied entries. It is derived
+//! from the log, never affects the state, and is rebuilt from the log or from another replica if lost.
 //!
 //! ```text
 //!  apply ─▶ bounded queue ─▶ feeder ─▶ store (sled; a map in the simulator)
 //!                                        ▲
-//!  another replica ◀─ asks for gaps ─ filler
+//!  another replica ◀─ requests gaps ─ filler
 //! ```
 //!
-//! A gap is a range of entries whose records are not here: those before the snapshot a replica was
-//! started or caught up with. Gaps are filled from other replicas.
+//! A gap is a range of entries whose records are missing locally, such as those before the snapshot from which a
+//! replica started or caught up. Gaps are filled from other replicas.
 
 pub(crate) mod archive;
 mod cold;
@@ -39,10 +39,10 @@ use renewable_store::RenewableStore;
 use row::{Encoded, Row, RowCursor, RowKey};
 use store::{JournalStore, StoreError, WriteBatch};
 
-/// Rows read from the store at once.
+/// Number of rows read from the store at once.
 const READ_ROWS: usize = 64;
 
-/// The journal of one replica, for statements and timelines. Cheap to clone.
+/// The journal store of one replica, used for statements and timelines. Cheap to clone.
 #[derive(Clone)]
 pub struct History {
     inner: Arc<Inner>,
@@ -51,24 +51,23 @@ pub struct History {
 struct Inner {
     store: RenewableStore,
     progress: Mutex<Progress>,
-    /// Raised when the progress changed.
+    /// Notified when the progress changes.
     changed: watch::Sender<u64>,
 }
 
-/// The read side can not answer.
+/// An error from reading the journal store.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
     /// The store failed.
     #[error("the history store failed")]
     Store(#[source] Box<dyn std::error::Error + Send + Sync>),
-    /// The record is not here (not fed yet, or lost and being rebuilt).
+    /// The record is missing: not written yet, or lost and being fetched again.
     #[error("record {0:?} is not in this replica's history yet")]
     Missing(RecordPosition),
 }
 
 impl HistoryError {
-    /// True when nothing is wrong with what is stored: the disk has no room for what the store wanted to
-    /// write, or somebody has the store open.
+    /// Returns `true` if the error does not indicate corruption, for example a full disk or a locked store.
     pub(crate) fn is_no_damage(&self) -> bool {
         let Self::Store(source) = self else { return false };
         source.downcast_ref().is_some_and(StoreError::is_no_damage)
@@ -88,10 +87,10 @@ impl std::fmt::Debug for History {
 }
 
 impl History {
-    /// One record.
+    /// Returns the record at `position`.
     ///
     /// # Errors
-    /// See [`HistoryError`].
+    /// [`HistoryError::Missing`] if the record is not stored; [`HistoryError::Store`] if the store fails.
     pub fn get(&self, position: RecordPosition) -> Result<JournalRecord, HistoryError> {
         self.noted(self.read(position))
     }
@@ -102,27 +101,26 @@ impl History {
         RowCursor::new(row)?.advance_to(position)?.ok_or_else(missing)
     }
 
-    /// Up to `limit` records of one account's chain, newest first, starting with `newest`.
+    /// Returns up to `limit` records of one account's chain, newest first, starting at `newest`.
     ///
     /// # Errors
-    /// See [`HistoryError`]; a chain that runs into a gap is not answered in part.
+    /// [`HistoryError::Missing`] if the chain runs into a gap; [`HistoryError::Store`] if the store fails.
     pub fn chain(&self, newest: Option<RecordPosition>, limit: usize) -> Result<Vec<JournalRecord>, HistoryError> {
         let mut found: Vec<JournalRecord> = Vec::new();
         let mut next = newest;
         while let Some(position) = next.filter(|_| found.len() < limit) {
             let record = self.get(position)?;
-            // A chain goes back; anything else would never end.
+            // Follow only backward links, so that the loop terminates.
             next = record.previous.filter(|previous| *previous < position);
             found.push(record);
         }
         Ok(found)
     }
 
-    /// Records from `from` on, oldest first, at most `limit`.
+    /// Returns up to `limit` records from `from` on, oldest first, stopping at the next gap.
     ///
     /// # Errors
-    /// See [`HistoryError`]; `Missing` when a gap begins at or before `from`. A later gap ends the
-    /// answer.
+    /// [`HistoryError::Missing`] if `from` is in a gap; [`HistoryError::Store`] if the store fails.
     pub fn range(&self, from: RecordPosition, limit: usize) -> Result<Vec<JournalRecord>, HistoryError> {
         let gap = self.inner.progress.lock().first_gap_from(from.index());
         if gap.is_some_and(|(after, _)| after < from.index()) {
@@ -157,34 +155,33 @@ impl History {
         Ok(found)
     }
 
-    /// The first record of a business day, when there is one.
+    /// Returns the position of the first record of a business day, if any.
     ///
     /// # Errors
-    /// [`HistoryError::Store`].
+    /// [`HistoryError::Store`] if the store fails.
     pub fn first_of_day(&self, day: BusinessDay) -> Result<Option<RecordPosition>, HistoryError> {
         Ok(self.inner.store.day(day.0)?.map(RecordPosition::from_number))
     }
 
-    /// The last log entry whose records are in the store.
+    /// Returns the index of the last log entry that the store has processed.
     #[must_use]
     pub fn cursor(&self) -> u64 {
         self.inner.progress.lock().cursor
     }
 
-    /// Ranges of log entries before [`Self::cursor`] whose records are not here: after the first
-    /// number, up to and with the second.
+    /// Returns the ranges `(after, upto]` of log entries up to [`Self::cursor`] whose records are missing.
     #[must_use]
     pub fn gaps(&self) -> Vec<(u64, u64)> {
         self.inner.progress.lock().gaps.clone()
     }
 
-    /// Number of log entries in [`Self::gaps`].
+    /// Returns the number of log entries in [`Self::gaps`].
     #[must_use]
     pub fn missing_entries(&self) -> u64 {
         self.inner.progress.lock().gaps.iter().map(|(after, upto)| upto - after).sum()
     }
 
-    /// Changes of [`Self::cursor`] and [`Self::gaps`]; holds the cursor.
+    /// Returns a receiver that holds the cursor and is notified when [`Self::cursor`] or [`Self::gaps`] changes.
     #[must_use]
     pub fn watch(&self) -> watch::Receiver<u64> {
         self.inner.changed.subscribe()
@@ -200,12 +197,12 @@ impl History {
         Ok(Self { inner: Arc::new(Inner { store, progress: Mutex::new(progress), changed }) })
     }
 
-    /// Changes when the store is found damaged, and when it was begun again.
+    /// Returns a receiver that holds `true` from the detection of corruption until the store is replaced.
     pub(crate) fn damaged(&self) -> watch::Receiver<bool> {
         self.inner.store.damaged()
     }
 
-    /// Goes on with an empty store: everything so far is a gap, which other replicas fill.
+    /// Switches to an empty store. All entries so far become a gap, which other replicas fill.
     pub(crate) fn begin_again(&self, store: Box<dyn JournalStore>) -> Result<(), StoreError> {
         let mut progress = self.inner.progress.lock();
         let mut next = Progress::default();
@@ -217,7 +214,7 @@ impl History {
         Ok(())
     }
 
-    /// Rows that can not be read are damage of the store as well.
+    /// Marks the store as corrupt if `read` failed because of corruption, including an undecodable row.
     fn noted<R>(&self, read: Result<R, HistoryError>) -> Result<R, HistoryError> {
         if let Err(HistoryError::Store(source)) = &read
             && let Some(error) = source.downcast_ref::<StoreError>()
@@ -227,8 +224,7 @@ impl History {
         read
     }
 
-    /// Stores records of entries, in order. Entries that are here already are passed over, entries
-    /// in a gap fill it.
+    /// Stores the records of `entries`, in order. Entries already stored are skipped; entries in a gap fill it.
     pub(crate) fn record(&self, entries: &[(u64, Vec<JournalRecord>)]) -> Result<(), StoreError> {
         self.record_encoded(entries.iter().map(|(index, records)| Encoded::of(*index, records)).collect())
     }
@@ -244,12 +240,12 @@ impl History {
         })
     }
 
-    /// Notes that the state jumped to `index`: what is between is a gap.
+    /// Records that the state jumped to `index`. The skipped entries become a gap.
     pub(crate) fn jump(&self, index: u64) -> Result<(), StoreError> {
         self.change(|progress, _| progress.jump(index))
     }
 
-    /// Fills (part of) a gap: all rows of entries after `after`, up to and with `upto`.
+    /// Fills all or part of a gap. `rows` must be all rows of the entries in `(after, upto]`.
     pub(crate) fn fill(&self, after: u64, upto: u64, mut rows: Vec<Row>) -> Result<(), StoreError> {
         let (mut days, mut streams) = (Vec::new(), Vec::new());
         for row in &mut rows {
@@ -258,8 +254,8 @@ impl History {
             row::note_streams(&records, &mut streams);
         }
         self.change(|progress, batch| {
-            // An entry that was fed meanwhile has its places already, maybe in a longer run under the same first number.
-            streams.retain(|place| progress.lacks(RecordPosition::from_number(place.position).index()));
+            // An entry stored in the meantime is already indexed, possibly in a longer run under the same first number.
+            streams.retain(|slot| progress.lacks(RecordPosition::from_number(slot.position).index()));
             progress.take_all(after, upto);
             batch.rows = rows;
             batch.days = days;
@@ -267,7 +263,7 @@ impl History {
         })
     }
 
-    /// What this replica can tell of entries after `after` up to `upto`: the part it has, as rows.
+    /// Returns the first gapless part of `(after, upto]` that this replica has: its range and its rows.
     pub(crate) fn part(&self, after: u64, upto: u64, bytes_max: usize) -> Result<(u64, u64, Vec<Row>), StoreError> {
         let Some((after, mut upto)) = self.inner.progress.lock().complete_part(after, upto) else {
             return Ok((after, after, Vec::new()));
@@ -283,7 +279,7 @@ impl History {
                     break 'rows;
                 }
                 bytes += row.value.len();
-                // Entries go whole or not at all.
+                // Never split an entry.
                 let begins = rows.last().is_none_or(|last| last.key.index() != row.key.index());
                 if bytes > bytes_max && begins && !rows.is_empty() {
                     upto = row.key.index() - 1;
@@ -302,7 +298,7 @@ impl History {
     }
 
     fn change(&self, change: impl FnOnce(&mut Progress, &mut WriteBatch)) -> Result<(), StoreError> {
-        // Held over the write, so that what the store says of progress never goes back.
+        // The lock is held during the write so that the stored progress never regresses.
         let mut progress = self.inner.progress.lock();
         let mut next = progress.clone();
         let mut batch = WriteBatch::default();

@@ -1,4 +1,5 @@
-//! Opens the read side, and begins it again when it is damaged: everything in it is derived, and other replicas have it too.
+//! Opens the journal store and replaces it when it is corrupt. Its contents are derived, and other replicas have them
+//! too.
 
 use std::path::Path;
 
@@ -11,10 +12,10 @@ use super::{History, HistoryError};
 use crate::errors::StartError;
 use crate::fatal::Fatal;
 
-const FOLDER: &str = "history";
+const DIR: &str = "history";
 
-/// Opens the read side. What can not be opened is put aside and begun again. A disk without room, or a history that is still
-/// open, is no damage: what is put aside then would be whole and take the room for good, once for each start.
+/// Opens the journal store. A corrupt store is moved aside and replaced by an empty one. A full disk or a locked store
+/// is returned as an error instead: otherwise every start would move an intact store aside and leak its space.
 pub(crate) async fn open(seams: &Seams) -> Result<History, StartError> {
     let failed = |error: HistoryError| StartError::Io {
         what: "opening the history".to_owned(),
@@ -35,20 +36,20 @@ pub(crate) async fn open(seams: &Seams) -> Result<History, StartError> {
     }
 }
 
-/// Begins the read side again whenever damage shows in it, as long as the replica runs. When that fails the replica must not go
-/// on: what is applied waits for the read side.
+/// Replaces the journal store whenever corruption is detected, until the replica stops. A failure is fatal, because
+/// `apply` waits for the store.
 pub(crate) async fn heal(history: History, seams: Seams, fatal: Fatal) {
     let root = seams.disk.path();
     let mut damaged = history.damaged();
     while damaged.wait_for(|damaged| *damaged).await.is_ok() {
         let error = HistoryError::from(super::store::StoreError::Damaged);
-        let begun = async {
+        let replacement = async {
             let root = root.as_ref().ok_or("it is kept in memory alone")?;
             put_aside(&seams, &error).await.map_err(|error| error.to_string())?;
             let store = sled(root, &seams).await.map_err(|error| error.to_string())?;
             history.begin_again(store).map_err(|error| error.to_string())
         };
-        if let Err(error) = begun.await {
+        if let Err(error) = replacement.await {
             fatal.report(format!("the history is damaged and cannot be begun again: {error}"));
             return;
         }
@@ -56,13 +57,13 @@ pub(crate) async fn heal(history: History, seams: Seams, fatal: Fatal) {
 }
 
 async fn sled(root: &Path, seams: &Seams) -> Result<Box<dyn JournalStore>, HistoryError> {
-    Ok(Box::new(SledStore::open(&root.join(FOLDER), seams.clock.as_ref()).await?))
+    Ok(Box::new(SledStore::open(&root.join(DIR), seams.clock.as_ref()).await?))
 }
 
 async fn put_aside(seams: &Seams, error: &HistoryError) -> std::io::Result<()> {
     let mut bytes = [0; 8];
     seams.random.fill(&mut bytes);
-    let aside = format!("{FOLDER}.damaged-{:016x}", u64::from_le_bytes(bytes));
+    let aside = format!("{DIR}.damaged-{:016x}", u64::from_le_bytes(bytes));
     tracing::warn!(%error, aside, "the history is damaged and is begun again");
-    seams.disk.rename(FOLDER, &aside).await
+    seams.disk.rename(DIR, &aside).await
 }

@@ -1,4 +1,4 @@
-//! The whole journal, page by page, from a moment on.
+//! Paginated reads of the whole journal from a given time on.
 
 use mpss_domain::{JournalRecord, LogTime, RecordPosition};
 
@@ -9,19 +9,19 @@ use super::{History, HistoryError};
 /// Consecutive records of the journal.
 #[derive(Debug)]
 pub struct JournalPage {
-    /// Oldest first.
+    /// The records, oldest first.
     pub records: Vec<JournalRecord>,
-    /// Where the next page begins, also when nothing is there yet. No record before it was left out.
+    /// Start of the next page, even if no record is there yet. No record before this position was skipped.
     pub next: RecordPosition,
 }
 
 impl History {
-    /// At most `limit` records from `from` on.
+    /// Returns up to `limit` records from `from` on.
     ///
     /// # Errors
-    /// See [`HistoryError`]; `Missing` when `from` lies in a gap.
+    /// [`HistoryError::Missing`] if `from` is in a gap; [`HistoryError::Store`] if the store fails.
     pub fn page(&self, from: RecordPosition, limit: usize) -> Result<JournalPage, HistoryError> {
-        // Taken first: what is stored while the page is read may or may not be on it.
+        // Read the progress first: records stored while the page is read may or may not be visible.
         let stored = {
             let progress = self.inner.progress.lock();
             progress.first_gap_from(from.index()).map_or(progress.cursor, |(after, _)| after)
@@ -36,13 +36,13 @@ impl History {
         Ok(JournalPage { records, next })
     }
 
-    /// A position before every record of log time `at` or later, and close to the first of them. Where that one may lie in a
-    /// gap, reading on from the position meets the gap.
+    /// Returns a position shortly before the first record with log time `at` or later. If that record may be in a gap,
+    /// reading from the position runs into the gap.
     ///
     /// # Errors
-    /// [`HistoryError::Store`].
+    /// [`HistoryError::Store`] if the store fails.
     pub fn position_before(&self, at: LogTime) -> Result<RecordPosition, HistoryError> {
-        // Log time never goes back, so the journal is sorted by it.
+        // Log time is monotonic, so the journal is sorted by it.
         let (mut before, mut behind) = (0, self.cursor() + 1);
         while behind - before > 1 {
             let middle = before.midpoint(behind);
@@ -54,7 +54,7 @@ impl History {
         Ok(RecordPosition::new(before, 0))
     }
 
-    /// The first record of entry `index` or a later one, whatever gaps are between.
+    /// Returns the first stored record of entry `index` or later, ignoring gaps.
     fn first_stored_from(&self, index: u64) -> Result<Option<JournalRecord>, HistoryError> {
         let rows = self.inner.store.rows_from(RowKey::first_of(index), 1)?;
         let Some(row) = rows.first() else { return Ok(None) };

@@ -1,38 +1,38 @@
-//! Progress of the read side: a cursor, and gaps before it.
+//! Progress of the journal store: a cursor and the gaps before it.
 
 use serde::{Deserialize, Serialize};
 
-/// Entries whose records are in the store: all up to the cursor, but those in gaps.
+/// The entries whose records are stored: all up to the cursor, except those in gaps.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Progress {
     pub(crate) cursor: u64,
-    /// After the first, up to and with the second; ascending, apart from each other.
+    /// Disjoint ranges `(after, upto]`, in ascending order.
     pub(crate) gaps: Vec<(u64, u64)>,
 }
 
 impl Progress {
-    /// Takes entry `index`; false when its records are here already.
+    /// Marks entry `index` as stored. Returns `false` if it already was.
     pub(crate) fn take(&mut self, index: u64) -> bool {
         if index > self.cursor {
-            // Entries come in order, so there is only something between after a jump nobody told of.
+            // Entries arrive in order, so this creates a gap only after an unreported jump.
             self.jump(index - 1);
             self.cursor = index;
             return true;
         }
-        let Some(place) = self.gaps.iter().position(|(after, upto)| *after < index && index <= *upto) else {
+        let Some(slot) = self.gaps.iter().position(|(after, upto)| *after < index && index <= *upto) else {
             return false;
         };
-        let (after, upto) = self.gaps.remove(place);
+        let (after, upto) = self.gaps.remove(slot);
         if index < upto {
-            self.gaps.insert(place, (index, upto));
+            self.gaps.insert(slot, (index, upto));
         }
         if after + 1 < index {
-            self.gaps.insert(place, (after, index - 1));
+            self.gaps.insert(slot, (after, index - 1));
         }
         true
     }
 
-    /// Takes every entry after `after` up to and with `upto`.
+    /// Marks every entry in `(after, upto]` as stored.
     pub(crate) fn take_all(&mut self, after: u64, upto: u64) {
         if after >= upto {
             return;
@@ -43,7 +43,7 @@ impl Progress {
         self.cursor = self.cursor.max(upto);
     }
 
-    /// The state is at `index` now, however it got there.
+    /// Advances the cursor to `index`. The skipped entries become a gap.
     pub(crate) fn jump(&mut self, index: u64) {
         if index > self.cursor {
             match self.gaps.last_mut() {
@@ -54,17 +54,17 @@ impl Progress {
         }
     }
 
-    /// True when the records of entry `index` are not here.
+    /// Returns `true` if the records of entry `index` are not stored.
     pub(crate) fn lacks(&self, index: u64) -> bool {
         index > self.cursor || self.first_gap_from(index).is_some_and(|(after, _)| after < index)
     }
 
-    /// The first gap that has entries from `index` on.
+    /// Returns the first gap that contains an entry at or after `index`.
     pub(crate) fn first_gap_from(&self, index: u64) -> Option<(u64, u64)> {
         self.gaps.iter().copied().find(|(_, upto)| *upto >= index)
     }
 
-    /// The first part of the range after `after` up to `upto` that is here without a gap.
+    /// Returns the first gapless stored part of `(after, upto]`.
     pub(crate) fn complete_part(&self, mut after: u64, upto: u64) -> Option<(u64, u64)> {
         let mut upto = upto.min(self.cursor);
         for (gap_after, gap_upto) in &self.gaps {
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entries_in_order_move_the_cursor_and_repetitions_do_nothing() {
+    fn ordered_entries_advance_cursor_and_duplicates_are_ignored() {
         let mut progress = Progress::default();
         assert!(progress.take(1) && progress.take(2) && progress.take(3));
         assert!(!progress.take(2));
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn jumps_make_gaps_that_are_filled_from_anywhere() {
+    fn jump_creates_gap_that_fills_in_any_order() {
         let mut progress = Progress { cursor: 3, gaps: vec![] };
         progress.jump(10);
         progress.jump(12);
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn many_entries_are_taken_like_one_after_the_other() {
+    fn take_all_equals_repeated_take() {
         let known = Progress { cursor: 20, gaps: vec![(0, 5), (8, 10), (12, 20)] };
         for after in 0..25 {
             for upto in after..27 {
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_complete_is_told() {
+    fn complete_part_excludes_gaps() {
         let progress = Progress { cursor: 20, gaps: vec![(0, 5), (8, 10)] };
         assert_eq!(progress.complete_part(0, 100), Some((5, 8)));
         assert_eq!(progress.complete_part(6, 7), Some((6, 7)));

@@ -1,5 +1,5 @@
-//! A store that can be exchanged while it is read. sled panics over some damage instead of telling of it, so every use of a
-//! store goes through here, and a panic is told like any other damage.
+//! A journal store that can be replaced while in use. sled panics on some kinds of corruption instead of returning an
+//! error, so all access goes through this wrapper, which reports a panic as corruption.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -10,78 +10,78 @@ use tokio::sync::watch;
 use super::row::{Row, RowKey};
 use super::store::{JournalStore, StoreError, StreamPlace, WriteBatch};
 
-/// The store in use.
+/// Wrapper around the current store.
 pub(crate) struct RenewableStore {
-    now: RwLock<Arc<dyn JournalStore>>,
+    current: RwLock<Arc<dyn JournalStore>>,
     damaged: watch::Sender<bool>,
 }
 
-/// Runs work that a damaged store may end by a panic.
+/// Runs `work` and converts a panic into [`StoreError::Panicked`].
 pub(crate) fn guarded<R>(work: impl FnOnce() -> Result<R, StoreError>) -> Result<R, StoreError> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(StoreError::Panicked))
 }
 
 impl RenewableStore {
     pub(crate) fn new(store: Box<dyn JournalStore>) -> Self {
-        Self { now: RwLock::new(store.into()), damaged: watch::Sender::new(false) }
+        Self { current: RwLock::new(store.into()), damaged: watch::Sender::new(false) }
     }
 
-    /// Uses another store from now on.
+    /// Replaces the store.
     pub(crate) fn renew(&self, store: Box<dyn JournalStore>) {
-        let before = std::mem::replace(&mut *self.now.write(), store.into());
-        // A damaged one may panic once more while it is closed.
+        let before = std::mem::replace(&mut *self.current.write(), store.into());
+        // A corrupt store may panic again when it is dropped.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(before)));
         self.damaged.send_replace(false);
     }
 
-    /// True from the first damage on until the store is renewed.
+    /// Returns a receiver that holds `true` from the detection of corruption until the store is replaced.
     pub(crate) fn damaged(&self) -> watch::Receiver<bool> {
         self.damaged.subscribe()
     }
 
-    /// Notes an error that was met while the store's rows were read.
+    /// Marks the store as corrupt if `error` indicates corruption.
     pub(crate) fn note(&self, error: &StoreError) {
         if !error.is_no_damage() {
             self.damaged.send_replace(true);
         }
     }
 
-    fn ask<R>(&self, work: impl FnOnce(&dyn JournalStore) -> Result<R, StoreError>) -> Result<R, StoreError> {
-        let store = self.now.read().clone();
+    fn with_store<R>(&self, work: impl FnOnce(&dyn JournalStore) -> Result<R, StoreError>) -> Result<R, StoreError> {
+        let store = self.current.read().clone();
         guarded(|| work(store.as_ref())).inspect_err(|error| self.note(error))
     }
 }
 
 impl JournalStore for RenewableStore {
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
-        self.ask(|store| store.write(batch))
+        self.with_store(|store| store.write(batch))
     }
 
     fn last_at_or_before(&self, key: RowKey) -> Result<Option<Row>, StoreError> {
-        self.ask(|store| store.last_at_or_before(key))
+        self.with_store(|store| store.last_at_or_before(key))
     }
 
     fn rows_from(&self, key: RowKey, limit: usize) -> Result<Vec<Row>, StoreError> {
-        self.ask(|store| store.rows_from(key, limit))
+        self.with_store(|store| store.rows_from(key, limit))
     }
 
     fn day(&self, day: u32) -> Result<Option<u64>, StoreError> {
-        self.ask(|store| store.day(day))
+        self.with_store(|store| store.day(day))
     }
 
     fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
-        self.ask(|store| store.stream_from(stream, number, limit))
+        self.with_store(|store| store.stream_from(stream, number, limit))
     }
 
     fn archive_one(&self, key: RowKey) -> Result<bool, StoreError> {
-        self.ask(|store| store.archive_one(key))
+        self.with_store(|store| store.archive_one(key))
     }
 
     fn progress(&self) -> Result<Option<Vec<u8>>, StoreError> {
-        self.ask(|store| store.progress())
+        self.with_store(|store| store.progress())
     }
 
     fn flush(&self) -> Result<(), StoreError> {
-        self.ask(|store| store.flush())
+        self.with_store(|store| store.flush())
     }
 }

@@ -1,4 +1,4 @@
-//! Rows: the records of one entry, in pieces of bounded size.
+//! Rows of the journal store: the records of one entry, split into chunks of limited size.
 
 use bytes::Bytes;
 use mpss_domain::{JournalRecord, RecordPosition};
@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::store::{StoreError, StreamPlace};
 use crate::codec;
 
-/// Largest value, in bytes, when it holds more than one record.
+/// Maximum size of a row that holds more than one record, in bytes.
 const ROW_BYTES_MAX: usize = 32 << 10;
-/// More than most records take, in bytes.
+/// Upper estimate of the size of a typical record, in bytes.
 const RECORD_BYTES_USUAL: usize = 128;
 
 /// Key of a row: the position of its first record.
@@ -42,12 +42,12 @@ impl RowKey {
     }
 }
 
-/// One row.
+/// Consecutive encoded records of one entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Row {
     pub(crate) key: RowKey,
     pub(crate) value: Bytes,
-    /// Where each record begins in `value`, two bytes each; empty when that is not known. Replicas do not exchange it.
+    /// Offset of each record in `value`, two bytes each; empty if unknown. Not sent between replicas.
     pub(crate) starts: Bytes,
 }
 
@@ -60,7 +60,7 @@ impl Row {
         decode_rows(&self.value)
     }
 
-    /// Its records; it knows where they begin from now on.
+    /// Decodes the records and fills in their offsets.
     pub(crate) fn index(&mut self) -> Result<Vec<JournalRecord>, StoreError> {
         let records = self.records()?;
         if let [again] = &rows_of(&records)[..]
@@ -72,10 +72,10 @@ impl Row {
     }
 }
 
-/// Decodes no more of a row than is asked for.
+/// Cursor that decodes the records of a row on demand.
 pub(crate) struct RowCursor {
     row: Row,
-    /// Where the first record begins that was not passed yet.
+    /// Offset of the next record to decode.
     next: usize,
 }
 
@@ -88,14 +88,14 @@ impl RowCursor {
         Ok(Self { row, next })
     }
 
-    /// The record at `position`, when it is among those not passed yet.
+    /// Returns the record at `position`, if it is in the remainder of the row.
     pub(crate) fn advance_to(&mut self, position: RecordPosition) -> Result<Option<JournalRecord>, StoreError> {
         let Row { key, value, starts } = &self.row;
-        let Some(place) = position.number().checked_sub(key.0).filter(|_| key.index() == position.index()) else {
+        let Some(ordinal) = position.number().checked_sub(key.0).filter(|_| key.index() == position.index()) else {
             return Ok(None);
         };
         if !starts.is_empty() {
-            let Some(start) = starts.as_chunks().0.get(place as usize) else { return Ok(None) };
+            let Some(start) = starts.as_chunks().0.get(ordinal as usize) else { return Ok(None) };
             self.next = u16::from_le_bytes(*start).into();
         }
         while let Some(rest) = value.get(self.next..).filter(|rest| !rest.is_empty()) {
@@ -109,24 +109,24 @@ impl RowCursor {
     }
 }
 
-/// Reads the records of one row.
+/// Decodes the records of one row.
 pub(crate) fn decode_rows(value: &[u8]) -> Result<Vec<JournalRecord>, StoreError> {
     Ok(codec::decode(value)?)
 }
 
-/// Cuts the records of one entry into rows.
+/// Splits the records of one entry into rows.
 pub(crate) fn rows_of(records: &[JournalRecord]) -> Vec<Row> {
     let (mut rows, mut from) = (Vec::new(), 0);
     let mut encoded = Vec::with_capacity(ROW_BYTES_MAX.min(records.len() * RECORD_BYTES_USUAL));
     let mut starts = Vec::with_capacity(records.len());
-    for (place, record) in records.iter().enumerate() {
+    for (ordinal, record) in records.iter().enumerate() {
         let mut start = encoded.len();
         codec::encode_onto(record, &mut encoded);
         if encoded.len() > ROW_BYTES_MAX && start > 0 {
             rows.push(row(&records[from], &encoded[..start], &starts));
             encoded.drain(..start);
             starts.clear();
-            (from, start) = (place, 0);
+            (from, start) = (ordinal, 0);
         }
         starts.push(start);
     }
@@ -141,14 +141,14 @@ fn row(first: &JournalRecord, encoded: &[u8], starts: &[usize]) -> Row {
     let mut bytes = Vec::with_capacity(head.len() + encoded.len() + 2 * starts.len());
     bytes.extend_from_slice(&head);
     bytes.extend_from_slice(encoded);
-    // No record begins behind ROW_BYTES_MAX.
+    // No record starts after ROW_BYTES_MAX, so the offsets fit in 16 bits.
     bytes.extend(starts.iter().flat_map(|start| ((head.len() + start) as u16).to_le_bytes()));
     let mut value = Bytes::from(bytes);
     let starts = value.split_off(head.len() + encoded.len());
     Row { key: RowKey::of(first.position), value, starts }
 }
 
-/// The records of one entry, as the store takes them.
+/// The records of one entry, encoded for the store.
 #[derive(Debug)]
 pub(crate) struct Encoded {
     pub(crate) index: u64,
@@ -166,7 +166,7 @@ impl Encoded {
     }
 }
 
-/// Adds where those of `records` stand that are numbered in a stream.
+/// Appends the positions of those `records` that belong to a stream.
 pub(crate) fn note_streams(records: &[JournalRecord], streams: &mut Vec<StreamPlace>) {
     for record in records {
         if let Some((stream, number)) = record.body.stream() {
@@ -175,7 +175,7 @@ pub(crate) fn note_streams(records: &[JournalRecord], streams: &mut Vec<StreamPl
     }
 }
 
-/// Adds the first position of each business day among `records`.
+/// Appends the first position of each business day in `records`.
 pub(crate) fn note_days(records: &[JournalRecord], days: &mut Vec<(u32, u64)>) {
     for record in records {
         let day = record.at.business_day().0;

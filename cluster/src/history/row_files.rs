@@ -1,5 +1,5 @@
-//! The bytes of rows, one behind the other in files that only grow. sled has their addresses: a value of its own it would
-//! write again with every change of its neighbours, and read only together with them.
+//! Append-only files that hold the bytes of rows; sled stores only their addresses. sled would rewrite an inline value
+//! whenever a neighbour changed, and read it only together with its neighbours.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -14,74 +14,75 @@ use super::row::{Row, RowKey};
 use super::store::StoreError;
 use crate::codec;
 
-/// A file takes no more rows from this size on, in bytes.
+/// Size at which a new file is started, in bytes.
 pub(super) const FILE_BYTES: u64 = 256 << 20;
-/// The folder of archived files, beside that of the others; and the one in it that is being written.
+/// Name of the archive directory, a sibling of the row directory. The next constant names its temporary file.
 const ARCHIVE: &str = "archive";
 const UNFINISHED: &str = "unfinished";
 
-/// Where a row is.
+/// Location of a row.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct Address {
     file: u32,
     offset: u64,
     value_bytes: u32,
     starts_bytes: u32,
-    /// CRC-32C of both.
+    /// CRC-32C of the value and the record offsets.
     checksum: u32,
 }
 
-/// The files of one store.
+/// The row files of one store.
 pub(super) struct RowFiles {
-    folder: PathBuf,
+    dir: PathBuf,
     file_bytes: u64,
-    /// Number, handle and length of the newest, once something was written.
+    /// Number, handle and length of the newest file; `None` before the first write.
     newest: Mutex<Option<(u32, File, u64)>>,
 }
 
 impl RowFiles {
-    pub(super) fn new(folder: PathBuf, file_bytes: u64) -> Self {
-        Self { folder, file_bytes, newest: Mutex::default() }
+    pub(super) fn new(dir: PathBuf, file_bytes: u64) -> Self {
+        Self { dir, file_bytes, newest: Mutex::default() }
     }
 
     fn path(&self, number: u32) -> PathBuf {
-        self.folder.join(format!("{number:08}"))
+        self.dir.join(format!("{number:08}"))
     }
 
     fn archived(&self, number: u32) -> PathBuf {
-        self.folder.with_file_name(ARCHIVE).join(format!("{number:08}"))
+        self.dir.with_file_name(ARCHIVE).join(format!("{number:08}"))
     }
 
-    /// Archives the oldest file before that of the row which sled has `stored` for; false when there is none.
+    /// Archives the oldest file that precedes the file of the encoded address `stored`. Returns `false` if there is
+    /// none.
     pub(super) fn archive_one_before(&self, stored: &[u8]) -> Result<bool, StoreError> {
         let address: Address = codec::decode(stored)?;
         let archive = || {
             let Some(oldest) = self.numbers()?.into_iter().min().filter(|oldest| *oldest < address.file) else {
                 return Ok(false);
             };
-            let (folder, archived) = (self.folder.with_file_name(ARCHIVE), self.archived(oldest));
-            std::fs::create_dir_all(&folder)?;
-            folder.parent().map_or(Ok(()), sync_folder)?;
-            archive::compress(&File::open(self.path(oldest))?, &folder.join(UNFINISHED))?;
-            std::fs::rename(folder.join(UNFINISHED), archived)?;
-            sync_folder(&folder)?;
+            let (dir, archived) = (self.dir.with_file_name(ARCHIVE), self.archived(oldest));
+            std::fs::create_dir_all(&dir)?;
+            dir.parent().map_or(Ok(()), sync_dir)?;
+            archive::compress(&File::open(self.path(oldest))?, &dir.join(UNFINISHED))?;
+            std::fs::rename(dir.join(UNFINISHED), archived)?;
+            sync_dir(&dir)?;
             std::fs::remove_file(self.path(oldest)).map(|()| true)
         };
         archive().map_err(StoreError::Archive)
     }
 
     fn numbers(&self) -> io::Result<Vec<u32>> {
-        let names = std::fs::read_dir(&self.folder)?.map(|entry| Ok(entry?.file_name().to_string_lossy().parse().ok()));
+        let names = std::fs::read_dir(&self.dir)?.map(|entry| Ok(entry?.file_name().to_string_lossy().parse().ok()));
         names.filter_map(Result::transpose).collect()
     }
 
-    /// Appends rows, and gives their addresses. They are synced by then: sled may keep an address at any moment.
+    /// Appends and syncs `rows`, then returns their encoded addresses. sled may persist an address at any time.
     pub(super) fn append(&self, rows: &[Row]) -> io::Result<Vec<Vec<u8>>> {
         if rows.is_empty() {
             return Ok(Vec::new());
         }
         let mut newest = self.newest.lock();
-        // Taken out, so that after a failure the file is looked at anew.
+        // Taken out so that the file is reopened after a failure.
         let (mut number, mut file, mut length) = newest.take().map_or_else(|| self.open(self.last_number()?), Ok)?;
         if length >= self.file_bytes {
             (number, file, length) = self.open(number + 1)?;
@@ -108,15 +109,15 @@ impl RowFiles {
     }
 
     fn last_number(&self) -> io::Result<u32> {
-        std::fs::create_dir_all(&self.folder)?;
-        self.folder.parent().map_or(Ok(()), sync_folder)?;
+        std::fs::create_dir_all(&self.dir)?;
+        self.dir.parent().map_or(Ok(()), sync_dir)?;
         Ok(self.numbers()?.into_iter().max().unwrap_or(0))
     }
 
-    /// What a crash has left at its end has no address, and stays.
+    /// Opens a file for appending. A torn tail left by a crash has no address and stays in the file.
     fn open(&self, number: u32) -> io::Result<(u32, File, u64)> {
         let file = OpenOptions::new().write(true).create(true).truncate(false).open(self.path(number))?;
-        sync_folder(&self.folder)?;
+        sync_dir(&self.dir)?;
         let length = file.metadata()?.len();
         Ok((number, file, length))
     }
@@ -140,6 +141,6 @@ impl RowFiles {
     }
 }
 
-fn sync_folder(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
+fn sync_dir(dir: &Path) -> io::Result<()> {
+    File::open(dir)?.sync_all()
 }

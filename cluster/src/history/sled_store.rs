@@ -1,4 +1,5 @@
-//! Rows by their keys in sled, their bytes in files beside it. What a power cut takes since the last flush is fed again from the log.
+//! Journal store with its index in sled and its rows in separate files. Records lost to a power failure since the last
+//! flush are written again from the log.
 
 use std::fs::{File, TryLockError};
 use std::path::Path;
@@ -14,39 +15,39 @@ const ROW: u8 = b'r';
 const DAY: u8 = b'd';
 const STREAM: u8 = b's';
 const PROGRESS: &[u8] = b"progress";
-/// Numbers of a stream in one row at most.
+/// Maximum number of stream positions under one sled key.
 const RUN_MAX: usize = 64;
-/// Memory for sled's pages, in bytes.
+/// Size of sled's page cache, in bytes.
 const CACHE_BYTES: u64 = 32 << 20;
-/// The file sled locks as long as it is open.
-const LOCKED: &str = "db";
-/// The folder of the files of rows.
+/// Name of the file that sled locks while it is open.
+const LOCK_FILE: &str = "db";
+/// Name of the directory of row files.
 const FILES: &str = "rows";
-/// Timeout for closing a store that was dropped.
-const CLOSING: Duration = Duration::from_secs(10);
-const LOOK_AGAIN: Duration = Duration::from_millis(10);
+/// Time to wait for a dropped store to close.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A store in sled.
+/// A journal store backed by sled.
 pub(crate) struct SledStore {
     tree: sled::Db,
-    /// sled's own file, to sync it.
+    /// sled's data file, opened for syncing.
     tree_file: File,
     files: RowFiles,
 }
 
 impl SledStore {
-    /// Opens the store once nobody has it open any more. sled closes its file from threads of its own some
-    /// time after the last handle is gone, so one that was just let go may still be there.
+    /// Opens the store, waiting until it is unlocked. sled closes its file on background threads some time after the
+    /// last handle is dropped.
     ///
     /// # Errors
-    /// [`StoreError::Held`] when it stays open; what sled says.
+    /// [`StoreError::Held`] if the store stays locked, or the error from sled.
     pub(crate) async fn open(path: &Path, clock: &dyn Clock) -> Result<Self, StoreError> {
-        let until = clock.monotonic() + CLOSING;
-        while is_held(path)? {
+        let until = clock.monotonic() + CLOSE_TIMEOUT;
+        while is_locked(path)? {
             if clock.monotonic() >= until {
                 return Err(StoreError::Held);
             }
-            clock.sleep(LOOK_AGAIN).await;
+            clock.sleep(POLL_INTERVAL).await;
         }
         super::renewable_store::guarded(|| Self::open_now(path))
     }
@@ -55,10 +56,10 @@ impl SledStore {
         let tree = sled::Config::new()
             .path(path)
             .cache_capacity(CACHE_BYTES)
-            // Flushed by the feeder, which knows when.
+            // The feeder decides when to flush.
             .flush_every_ms(None)
             .open()?;
-        Ok(Self { tree, tree_file: File::open(path.join(LOCKED))?, files: RowFiles::new(path.join(FILES), FILE_BYTES) })
+        Ok(Self { tree, tree_file: File::open(path.join(LOCK_FILE))?, files: RowFiles::new(path.join(FILES), FILE_BYTES) })
     }
 
     fn row(&self, (key, stored): (sled::IVec, sled::IVec)) -> Result<Row, StoreError> {
@@ -66,9 +67,9 @@ impl SledStore {
     }
 }
 
-/// True while the file is locked. The lock this takes to see it is gone on return.
-fn is_held(path: &Path) -> Result<bool, StoreError> {
-    let file = match File::open(path.join(LOCKED)) {
+/// Returns `true` if the file is locked. The probing lock is released on return.
+fn is_locked(path: &Path) -> Result<bool, StoreError> {
+    let file = match File::open(path.join(LOCK_FILE)) {
         Ok(file) => file,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(false),
         Err(error) => return Err(StoreError::Sled(sled::Error::Io(error))),
@@ -81,7 +82,7 @@ fn is_held(path: &Path) -> Result<bool, StoreError> {
 }
 
 fn row_key(key: RowKey) -> [u8; 9] {
-    // Big endian, so that bytes sort as numbers do.
+    // Big endian, so that keys sort numerically.
     let mut bytes = [ROW; 9];
     bytes[1..].copy_from_slice(&key.number().to_be_bytes());
     bytes
@@ -116,13 +117,13 @@ impl JournalStore for SledStore {
                 all.insert(&day_key(day), &position.to_be_bytes());
             }
         }
-        // sled copies a whole node for each row that it takes in, and every event of every SP is numbered: so a row holds
-        // all places of a run of numbers, one behind the other, under the first of them.
-        let mut places = batch.streams;
-        places.sort_unstable_by_key(|place| (place.stream, place.number));
-        for gapless in places.chunk_by(|one, next| (one.stream, one.number + 1) == (next.stream, next.number)) {
+        // sled copies a whole node per insert, and every event of every SP has a stream number. So the positions of a
+        // run of consecutive numbers are stored as one value under the first number.
+        let mut slots = batch.streams;
+        slots.sort_unstable_by_key(|slot| (slot.stream, slot.number));
+        for gapless in slots.chunk_by(|one, next| (one.stream, one.number + 1) == (next.stream, next.number)) {
             for run in gapless.chunks(RUN_MAX) {
-                let value: Vec<u8> = run.iter().flat_map(|place| place.position.to_be_bytes()).collect();
+                let value: Vec<u8> = run.iter().flat_map(|slot| slot.position.to_be_bytes()).collect();
                 all.insert(&stream_key(run[0].stream, run[0].number), value);
             }
         }
@@ -145,26 +146,26 @@ impl JournalStore for SledStore {
     }
 
     fn stream_from(&self, stream: u64, number_from: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
-        // The run that holds the first number begins so far before it at most.
+        // The run that contains `number_from` starts no earlier than this.
         let first_run = number_from.saturating_sub(RUN_MAX as u64 - 1);
         let runs = stream_key(stream, first_run)..=stream_key(stream, u64::MAX);
-        let (mut places, mut next) = (Vec::new(), number_from);
+        let (mut slots, mut next) = (Vec::new(), number_from);
         for run in self.tree.range(runs) {
             let (key, value) = run?;
             let first = number(key.get(9..).unwrap_or_default())?;
             for (at, position) in (first..).zip(value.chunks(size_of::<u64>())) {
-                // What was copied from another replica may overlap with what was fed here.
+                // Runs copied from another replica may overlap runs written locally.
                 if at < next {
                     continue;
                 }
-                if places.len() == limit {
-                    return Ok(places);
+                if slots.len() == limit {
+                    return Ok(slots);
                 }
-                places.push(StreamPlace { stream, number: at, position: number(position)? });
+                slots.push(StreamPlace { stream, number: at, position: number(position)? });
                 next = at + 1;
             }
         }
-        Ok(places)
+        Ok(slots)
     }
 
     fn archive_one(&self, key: RowKey) -> Result<bool, StoreError> {
@@ -178,7 +179,8 @@ impl JournalStore for SledStore {
 
     fn flush(&self) -> Result<(), StoreError> {
         self.tree.flush()?;
-        // sled's flush stops at the device's cache. The log is let go after this, and cold rows are nowhere else.
+        // sled's flush stops at the device cache. The log is purged after this, leaving the only copy of cold rows
+        // here.
         Ok(self.tree_file.sync_data()?)
     }
 }

@@ -1,19 +1,19 @@
-//! The interface of a journal store, where rows of the read side are kept.
+//! Storage interface of the journal store.
 
 use super::row::{Row, RowKey};
 use crate::codec::CodecError;
 
-// Too many open files, in the system and in the process; the standard library has no kind for them.
+// Too many open files in the system and in the process. The standard library has no `ErrorKind` for them.
 const ENFILE: i32 = 23;
 const EMFILE: i32 = 24;
 
-/// Rows and what is known of progress, written in one step.
+/// Rows, index entries and progress that are written atomically.
 #[derive(Debug, Default)]
 pub(crate) struct WriteBatch {
     pub(crate) rows: Vec<Row>,
-    /// Business days and a position in each; the smallest ever written for a day counts.
+    /// Business days with a position in each. The store keeps the smallest position ever written for a day.
     pub(crate) days: Vec<(u32, u64)>,
-    /// Records that are numbered in a stream.
+    /// Positions of the records that belong to a stream.
     pub(crate) streams: Vec<StreamPlace>,
     pub(crate) progress: Vec<u8>,
 }
@@ -23,42 +23,42 @@ pub(crate) struct WriteBatch {
 pub(crate) struct StreamPlace {
     pub(crate) stream: u64,
     pub(crate) number: u64,
-    /// As [`mpss_domain::RecordPosition::number`] has it.
+    /// Journal position, as returned by [`mpss_domain::RecordPosition::number`].
     pub(crate) position: u64,
 }
 
-/// A store that failed.
+/// An error from a journal store.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StoreError {
     /// sled failed.
     #[error("sled failed")]
     Sled(#[from] sled::Error),
-    /// A file of rows failed.
+    /// I/O on a row file failed.
     #[error("a file of rows failed")]
     File(#[from] std::io::Error),
-    /// A file could not be archived; it stays as it is.
+    /// A file could not be archived and is unchanged.
     #[error("a file of rows could not be archived")]
     Archive(#[source] std::io::Error),
-    /// Somebody has the store open.
+    /// The store is locked by another handle or process.
     #[error("the store is open already and stays so")]
     Held,
-    /// A row can not be read.
+    /// A row cannot be decoded.
     #[error("a row cannot be read")]
     Row(#[from] CodecError),
-    /// The store was ended by what it met.
+    /// The store panicked.
     #[error("the store ended while it was read or written")]
     Panicked,
-    /// Damage showed in the store while it was in use.
+    /// Corruption was detected while the store was in use.
     #[error("rows cannot be read or written")]
     Damaged,
-    /// A key is none of ours.
+    /// A key or index value has an unexpected length.
     #[error("a key is {0} bytes long")]
     Key(usize),
 }
 
 impl StoreError {
-    /// True when nothing is wrong with what is stored: the disk has no room for what the store wanted to
-    /// write, no more files can be opened, or somebody has the store open.
+    /// Returns `true` if the error does not indicate corruption: the disk is full, too many files are open, the store
+    /// is locked, or archiving failed.
     pub(crate) fn is_no_damage(&self) -> bool {
         match self {
             Self::Sled(sled::Error::Io(error)) | Self::File(error) => {
@@ -72,31 +72,33 @@ impl StoreError {
     }
 }
 
-/// An ordered store of rows. One of sled, one of memory; both pass the same tests.
+/// An ordered store of rows. The sled and in-memory implementations pass the same tests.
 pub(crate) trait JournalStore: Send + Sync + 'static {
-    /// Writes a batch, all or nothing. Durable after [`Self::flush`] at the latest.
+    /// Writes a batch atomically. It is durable after [`Self::flush`] at the latest.
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError>;
 
-    /// The last row whose key is not greater.
+    /// Returns the last row whose key is at most `key`.
     fn last_at_or_before(&self, key: RowKey) -> Result<Option<Row>, StoreError>;
 
-    /// Rows from `key` on, ascending, at most `limit`.
+    /// Returns up to `limit` rows from `key` on, in ascending order.
     fn rows_from(&self, key: RowKey, limit: usize) -> Result<Vec<Row>, StoreError>;
 
-    /// The first position of a business day.
+    /// Returns the first position of a business day.
     fn day(&self, day: u32) -> Result<Option<u64>, StoreError>;
 
-    /// Where the records of a stream stand from `number` on, ascending, at most `limit`; there may be gaps.
+    /// Returns up to `limit` positions of a stream's records from `number` on, in ascending order and possibly with
+    /// gaps.
     fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError>;
 
-    /// Compresses the oldest file of rows that was ended before the row at `key` was written; false when there is none.
+    /// Compresses the oldest row file that was closed before the row at `key` was written. Returns `false` if there is
+    /// none.
     fn archive_one(&self, _key: RowKey) -> Result<bool, StoreError> {
         Ok(false)
     }
 
-    /// The progress of the last batch.
+    /// Returns the encoded progress of the last batch.
     fn progress(&self) -> Result<Option<Vec<u8>>, StoreError>;
 
-    /// Hands everything to the device, as well as the store can.
+    /// Makes all writes durable, as far as the store supports it.
     fn flush(&self) -> Result<(), StoreError>;
 }

@@ -1,4 +1,4 @@
-//! Records that are numbered in a stream, read in the order of their numbers.
+//! Reads the records of a stream in the order of their sequence numbers.
 
 use mpss_domain::{JournalRecord, RecordPosition};
 
@@ -6,61 +6,60 @@ use super::row::{RowCursor, RowKey};
 use super::store::JournalStore;
 use super::{History, HistoryError};
 
-/// Places read from the index at once.
-const READ_PLACES: usize = 4_096;
+/// Number of positions read from the index at once.
+const READ_SLOTS: usize = 4_096;
 
 /// Consecutive records of a stream.
 #[derive(Debug)]
 pub struct StreamPart {
-    /// From the number that was asked for on, without a hole.
+    /// The records from the requested number on, without a gap.
     pub records: Vec<JournalRecord>,
-    /// Tells the end of the stream from a full page or a gap.
+    /// The reason why no more records were returned.
     pub stop: StreamStop,
 }
 
-/// Why a [`StreamPart`] ends. After `End` and `Gap`, [`History::watch`] tells when to read again.
+/// The reason why a [`StreamPart`] ends. After `End` and `Gap`, [`History::watch`] signals when to read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StreamStop {
-    /// As many records were read as were asked for.
+    /// The requested number of records was read.
     Limit,
-    /// The stream ends here for now.
+    /// The current end of the stream was reached.
     End {
-        /// No log entry up to this one holds the next record. The state may be some entries ahead.
+        /// Log index up to which no entry holds the next record. The state may be a few entries ahead.
         entry: u64,
     },
-    /// The next record is, or may be, among those that this replica is still fetching from the others.
+    /// The next record may be in a range that this replica is still fetching from other replicas.
     Gap,
 }
 
 impl History {
-    /// Records of one stream behind number `after`, in the order of their numbers, at most `limit`: without a gap
-    /// between any two, nor before the first. Where a record is not here yet the answer ends, so whatever replica
-    /// is asked, it is a piece of the same sequence.
+    /// Returns up to `limit` consecutive records of a stream, starting at number `after + 1`. The result ends before
+    /// the first missing record, so every replica returns a prefix of the same sequence.
     ///
     /// # Errors
-    /// See [`HistoryError`].
+    /// [`HistoryError`] if the store fails or an indexed record is missing.
     pub fn stream(&self, stream: u64, after: u64, limit: usize) -> Result<Vec<JournalRecord>, HistoryError> {
         after.checked_add(1).map_or(Ok(Vec::new()), |from| self.consecutive(stream, from, limit))
     }
 
-    /// At most `limit` records of one stream from number `from` on, and why there are no more. Numbers begin at 1. Blocks;
-    /// [`crate::Replica::read_stream`] does not.
+    /// Returns up to `limit` records of a stream from number `from` on, and the reason why the result ends. Numbers
+    /// start at 1. Blocks; [`crate::Replica::read_stream`] does not.
     ///
     /// # Errors
-    /// See [`HistoryError`].
+    /// [`HistoryError`] if the store fails or an indexed record is missing.
     pub fn stream_part(&self, stream: u64, from: u64, limit: usize) -> Result<StreamPart, HistoryError> {
         let from = from.max(1);
-        // Taken first: what is stored while the stream is read may or may not be seen.
+        // Read the progress first: records stored while the stream is read may or may not be visible.
         let before = self.inner.progress.lock().clone();
         let records = self.noted(self.consecutive(stream, from, limit))?;
         if records.len() == limit {
             return Ok(StreamPart { records, stop: StreamStop::Limit });
         }
-        // The next record comes behind the one before it, so gaps before that one do not matter.
+        // The next record follows the previous one in the log, so earlier gaps do not matter.
         let previous = from - 1 + records.len() as u64;
-        let place = self.inner.store.stream_from(stream, previous, 1)?.pop().filter(|place| place.number == previous);
-        let since = place.map_or(0, |place| RecordPosition::from_number(place.position).index());
-        // Looked at again, because a damaged store may have been exchanged for an empty one meanwhile.
+        let slot = self.inner.store.stream_from(stream, previous, 1)?.pop().filter(|slot| slot.number == previous);
+        let since = slot.map_or(0, |slot| RecordPosition::from_number(slot.position).index());
+        // Check again: a corrupt store may have been replaced by an empty one in the meantime.
         let gap = before.first_gap_from(since).or_else(|| self.inner.progress.lock().first_gap_from(since));
         let stop = if gap.is_some() { StreamStop::Gap } else { StreamStop::End { entry: before.cursor } };
         Ok(StreamPart { records, stop })
@@ -71,22 +70,22 @@ impl History {
         let mut row = None;
         while found.len() < limit {
             let Some(next) = from.checked_add(found.len() as u64) else { break };
-            let wanted = READ_PLACES.min(limit - found.len());
-            let places = self.inner.store.stream_from(stream, next, wanted)?;
-            for (place, number) in places.iter().zip(next..=u64::MAX) {
-                if place.number != number {
+            let wanted = READ_SLOTS.min(limit - found.len());
+            let slots = self.inner.store.stream_from(stream, next, wanted)?;
+            for (slot, number) in slots.iter().zip(next..=u64::MAX) {
+                if slot.number != number {
                     return Ok(found);
                 }
-                found.push(self.record_at(RecordPosition::from_number(place.position), &mut row)?);
+                found.push(self.record_at(RecordPosition::from_number(slot.position), &mut row)?);
             }
-            if places.len() < wanted {
+            if slots.len() < wanted {
                 break;
             }
         }
         Ok(found)
     }
 
-    /// Neighbours in a stream are often neighbours in the journal: a row is fetched and decoded once for all of them.
+    /// Reads a record, reusing the cached `row` if possible: neighbours in a stream often share a row.
     fn record_at(&self, position: RecordPosition, row: &mut Option<RowCursor>) -> Result<JournalRecord, HistoryError> {
         if let Some(row) = row
             && let Some(record) = row.advance_to(position)?

@@ -1,4 +1,4 @@
-//! One suite for both stores, and the history on top of them.
+//! Tests of both store implementations and of `History` on top of them.
 #![allow(clippy::unwrap_used)]
 
 use std::fs::File;
@@ -22,18 +22,18 @@ use super::*;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Runs `check` on each kind of store; sled's is opened twice, so that what it keeps is seen.
+/// Runs `check` with a factory for each store implementation.
 fn on_both(check: impl Fn(&dyn Fn() -> Box<dyn JournalStore>)) {
     check(&|| Box::new(MemoryStore::default()));
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let used = std::cell::Cell::new(0);
     check(&|| {
         used.set(used.get() + 1);
-        Box::new(sled_at(&folder.path().join(format!("{}", used.get()))))
+        Box::new(sled_at(&dir.path().join(format!("{}", used.get()))))
     });
 }
 
-/// sled's store, opened once whoever had it before has closed it.
+/// Opens a sled store, waiting until its previous user has closed it.
 fn sled_at(path: &Path) -> SledStore {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     runtime.block_on(async { SledStore::open(path, &TokioClock::new()).await }).unwrap()
@@ -48,7 +48,7 @@ fn key(index: u64, place: u16) -> RowKey {
 }
 
 #[test]
-fn rows_are_kept_in_order() {
+fn store_returns_rows_in_key_order() {
     on_both(|make| {
         let store = make();
         assert!(store.last_at_or_before(key(9, 0)).unwrap().is_none());
@@ -67,7 +67,7 @@ fn rows_are_kept_in_order() {
 }
 
 #[test]
-fn the_first_position_of_a_day_counts_whatever_the_order() {
+fn day_index_keeps_smallest_position() {
     on_both(|make| {
         let store = make();
         for position in [50, 20, 70] {
@@ -81,14 +81,14 @@ fn the_first_position_of_a_day_counts_whatever_the_order() {
 }
 
 #[test]
-fn places_of_a_stream_are_found_however_they_were_written() {
+fn stream_index_handles_overlapping_runs() {
     on_both(|make| {
         let store = make();
         let write = |run: std::ops::RangeInclusive<u64>| {
             let streams = run.map(|number| StreamPlace { stream: 7, number, position: number * 10 }).collect();
             store.write(WriteBatch { streams, ..WriteBatch::default() }).unwrap();
         };
-        // A long run, a part of it once more as another replica cut it, and one behind a gap.
+        // A long run, parts of it again as another replica split them, and a run after a gap.
         for run in [5..=204, 60..=61, 100..=101, 300..=300] {
             write(run);
         }
@@ -109,14 +109,14 @@ fn places_of_a_stream_are_found_however_they_were_written() {
 fn record(index: u64, place: u16, previous: Option<RecordPosition>) -> JournalRecord {
     JournalRecord {
         position: RecordPosition::new(index, place),
-        // A day every ten entries.
+        // One day per ten entries.
         at: LogTime(index / 10 * DAY_MS),
         previous,
         body: JournalBody::AccountChanged { account: AccountId::from_bits(index), change: AccountChange::Opened },
     }
 }
 
-/// Entry `index` with `count` records, chained one behind the other through all entries.
+/// Returns entry `index` with `count` records. The records of all entries form one chain.
 fn entry(index: u64, count: u16) -> (u64, Vec<JournalRecord>) {
     let previous = |place: u16| match place.checked_sub(1) {
         Some(before) => Some(RecordPosition::new(index, before)),
@@ -127,7 +127,7 @@ fn entry(index: u64, count: u16) -> (u64, Vec<JournalRecord>) {
 }
 
 #[test]
-fn records_are_found_one_by_one_in_chains_and_in_ranges() {
+fn records_are_readable_by_position_chain_and_range() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
         history.record(&(1..=30).map(|index| entry(index, 3)).collect::<Vec<_>>()).unwrap();
@@ -151,7 +151,7 @@ fn records_are_found_one_by_one_in_chains_and_in_ranges() {
 }
 
 #[test]
-fn entries_of_any_size_are_cut_into_rows_and_found_again() {
+fn large_entry_is_split_into_rows_and_read_back() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
         let (_, many) = entry(1, 9_000);
@@ -167,10 +167,10 @@ fn entries_of_any_size_are_cut_into_rows_and_found_again() {
 }
 
 #[test]
-fn a_gap_is_said_and_filled_from_another_replica_in_parts() {
+fn gap_is_reported_and_filled_in_parts() {
     on_both(|make| {
-        let whole = History::open(make()).unwrap();
-        whole.record(&(1..=100).map(|index| entry(index, 5)).collect::<Vec<_>>()).unwrap();
+        let complete = History::open(make()).unwrap();
+        complete.record(&(1..=100).map(|index| entry(index, 5)).collect::<Vec<_>>()).unwrap();
         let history = History::open(make()).unwrap();
         history.record(&[entry(1, 5), entry(2, 5)]).unwrap();
         history.jump(90).unwrap();
@@ -182,21 +182,21 @@ fn a_gap_is_said_and_filled_from_another_replica_in_parts() {
         assert_eq!(history.range(RecordPosition::new(1, 0), 100).unwrap().len(), 10, "up to the gap");
         let mut parts = 0;
         while let Some((after, upto)) = history.gaps().first().copied() {
-            let (after, upto, rows) = whole.part(after, upto, 600).unwrap();
+            let (after, upto, rows) = complete.part(after, upto, 600).unwrap();
             history.fill(after, upto, rows).unwrap();
             parts += 1;
         }
         assert!(parts > 5, "in parts of bounded size");
-        let all = whole.range(RecordPosition::from_number(0), 91 * 5).unwrap();
+        let all = complete.range(RecordPosition::from_number(0), 91 * 5).unwrap();
         assert_eq!(history.range(RecordPosition::from_number(0), usize::MAX).unwrap(), all);
         let day = LogTime(5 * DAY_MS).business_day();
-        assert_eq!(history.first_of_day(day).unwrap(), whole.first_of_day(day).unwrap());
+        assert_eq!(history.first_of_day(day).unwrap(), complete.first_of_day(day).unwrap());
         assert!(history.part(91, 200, 600).unwrap().2.is_empty(), "what is not here is not told");
     });
 }
 
-/// What an SP was told, as entry `index` has it: so many events, from number `first` on, among other records.
-fn told(index: u64, sp: u64, first: u64, count: u16) -> (u64, Vec<JournalRecord>) {
+/// Returns entry `index` with `count` events of one SP, numbered from `first` and interleaved with other records.
+fn sp_events(index: u64, sp: u64, first: u64, count: u16) -> (u64, Vec<JournalRecord>) {
     let (_, mut records) = entry(index, count * 2);
     for (number, record) in (first..).zip(records.iter_mut().skip(1).step_by(2)) {
         let (award, order) = (AwardId::from_bits(1), OrderId::from_bits(index));
@@ -212,10 +212,10 @@ fn numbers(history: &History, sp: u64, after: u64, limit: usize) -> Vec<u64> {
 }
 
 #[test]
-fn a_stream_is_read_on_from_any_number_and_is_its_own() {
+fn stream_is_readable_from_any_number_and_isolated() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
-        let entries = [told(1, 7, 1, 2), told(2, 8, 1, 3), entry(3, 2), told(4, 7, 3, 200), told(5, 9, 1, 1)];
+        let entries = [sp_events(1, 7, 1, 2), sp_events(2, 8, 1, 3), entry(3, 2), sp_events(4, 7, 3, 200), sp_events(5, 9, 1, 1)];
         history.record(&entries).unwrap();
         assert_eq!(numbers(&history, 7, 0, 1_000), (1..=202).collect::<Vec<_>>());
         assert_eq!(numbers(&history, 7, 0, 3), [1, 2, 3]);
@@ -227,42 +227,42 @@ fn a_stream_is_read_on_from_any_number_and_is_its_own() {
         }
         let record = history.stream(8, 1, 1).unwrap().remove(0);
         assert_eq!((record.position, record.at), (RecordPosition::new(2, 3), LogTime(0)));
-        // The same entry again changes nothing.
+        // Recording the same entries again changes nothing.
         history.record(&entries).unwrap();
         assert_eq!(numbers(&history, 7, 200, 9), [201, 202]);
     });
 }
 
 #[test]
-fn a_stream_ends_before_what_is_not_here_and_goes_on_once_it_is() {
+fn stream_stops_at_gap_until_it_is_filled() {
     on_both(|make| {
-        let whole = History::open(make()).unwrap();
-        whole.record(&(1..=60).map(|index| told(index, 7, index * 2 - 1, 2)).collect::<Vec<_>>()).unwrap();
+        let complete = History::open(make()).unwrap();
+        complete.record(&(1..=60).map(|index| sp_events(index, 7, index * 2 - 1, 2)).collect::<Vec<_>>()).unwrap();
         let history = History::open(make()).unwrap();
-        history.record(&[told(1, 7, 1, 2), told(2, 7, 3, 2)]).unwrap();
+        history.record(&[sp_events(1, 7, 1, 2), sp_events(2, 7, 3, 2)]).unwrap();
         history.jump(50).unwrap();
-        history.record(&[told(51, 7, 101, 2)]).unwrap();
+        history.record(&[sp_events(51, 7, 101, 2)]).unwrap();
         assert_eq!(numbers(&history, 7, 0, 1_000), [1, 2, 3, 4]);
         assert_eq!(numbers(&history, 7, 4, 1_000), [0_u64; 0]);
         assert_eq!(numbers(&history, 7, 100, 1_000), [101, 102]);
         while let Some((after, upto)) = history.gaps().first().copied() {
-            let (after, upto, rows) = whole.part(after, upto, 600).unwrap();
+            let (after, upto, rows) = complete.part(after, upto, 600).unwrap();
             history.fill(after, upto, rows).unwrap();
         }
-        let (here, there) = (history.stream(7, 0, 1_000).unwrap(), whole.stream(7, 0, 102).unwrap());
+        let (here, there) = (history.stream(7, 0, 1_000).unwrap(), complete.stream(7, 0, 102).unwrap());
         assert_eq!((here.len(), here == there), (102, true), "filled from another replica");
     });
 }
 
 #[test]
-fn sled_keeps_its_rows_and_progress_over_a_restart() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = History::open(Box::new(sled_at(folder.path()))).unwrap();
-    history.record(&[told(1, 7, 1, 2), entry(2, 2)]).unwrap();
+fn sled_rows_and_progress_survive_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let history = History::open(Box::new(sled_at(dir.path()))).unwrap();
+    history.record(&[sp_events(1, 7, 1, 2), entry(2, 2)]).unwrap();
     history.jump(5).unwrap();
     history.flush().unwrap();
     drop(history);
-    let again = History::open(Box::new(sled_at(folder.path()))).unwrap();
+    let again = History::open(Box::new(sled_at(dir.path()))).unwrap();
     assert_eq!((again.cursor(), again.gaps()), (5, vec![(2, 5)]));
     assert_eq!(again.get(RecordPosition::new(2, 1)).unwrap().position, RecordPosition::new(2, 1));
     assert_eq!(numbers(&again, 7, 0, 9), [1, 2]);
@@ -270,15 +270,15 @@ fn sled_keeps_its_rows_and_progress_over_a_restart() {
     assert_eq!((again.cursor(), again.gaps()), (6, vec![(2, 3), (4, 5)]), "what is here is passed over");
 }
 
-/// A clock on which every wait is over at once, and which tells how long it has been waited for.
+/// A clock whose sleeps return immediately and advance its time.
 #[derive(Default)]
-struct AtOnce {
+struct InstantClock {
     now: Mutex<Duration>,
-    /// Dropped when the time has come.
+    /// A file that is dropped at the given time.
     holds: Mutex<Option<(Duration, File)>>,
 }
 
-impl Clock for AtOnce {
+impl Clock for InstantClock {
     fn monotonic(&self) -> Duration {
         *self.now.lock()
     }
@@ -295,79 +295,79 @@ impl Clock for AtOnce {
 }
 
 #[test]
-fn a_store_that_is_still_open_is_waited_for_and_is_no_damage() {
-    let folder = tempfile::tempdir().unwrap();
-    let opened = |clock: &AtOnce| futures::executor::block_on(SledStore::open(folder.path(), clock)).map(|_| ());
-    drop(sled_at(folder.path()));
+fn locked_store_is_awaited_and_not_treated_as_corrupt() {
+    let dir = tempfile::tempdir().unwrap();
+    let opened = |clock: &InstantClock| futures::executor::block_on(SledStore::open(dir.path(), clock)).map(|_| ());
+    drop(sled_at(dir.path()));
     let holder = || {
-        let file = File::open(folder.path().join("db")).unwrap();
-        // sled's own threads may still be letting go.
+        let file = File::open(dir.path().join("db")).unwrap();
+        // sled's background threads may still be releasing the lock.
         file.lock().unwrap();
         file
     };
     let held = holder();
-    let clock = AtOnce::default();
+    let clock = InstantClock::default();
     let refused = opened(&clock).unwrap_err();
     assert!(matches!(refused, StoreError::Held), "{refused:?}");
     assert!(HistoryError::from(refused).is_no_damage());
     assert!(clock.monotonic() >= Duration::from_secs(1), "it was waited for");
     drop(held);
     let until = Duration::from_millis(500);
-    let clock = AtOnce { holds: Mutex::new(Some((until, holder()))), ..AtOnce::default() };
+    let clock = InstantClock { holds: Mutex::new(Some((until, holder()))), ..InstantClock::default() };
     opened(&clock).unwrap();
     assert_eq!(clock.monotonic(), until, "opened once it was free, not later");
 }
 
 #[test]
-fn a_disk_without_room_is_told_from_damage() {
+fn full_disk_is_not_treated_as_corruption() {
     let sled_failed = |kind: std::io::ErrorKind| HistoryError::from(StoreError::Sled(sled::Error::Io(kind.into())));
     assert!(sled_failed(std::io::ErrorKind::StorageFull).is_no_damage());
     assert!(!sled_failed(std::io::ErrorKind::InvalidData).is_no_damage());
     assert!(!HistoryError::from(StoreError::Key(3)).is_no_damage());
 }
 
-/// A store that ends like sled does over some damage.
-struct Broken(MemoryStore, std::sync::Arc<std::sync::atomic::AtomicBool>);
+/// A store that panics on demand, as sled does on some corruption.
+struct PanickingStore(MemoryStore, std::sync::Arc<std::sync::atomic::AtomicBool>);
 
-impl Broken {
-    fn sound(&self) -> &MemoryStore {
+impl PanickingStore {
+    fn checked(&self) -> &MemoryStore {
         assert!(!self.1.load(Ordering::Relaxed), "a page with a turned bit");
         &self.0
     }
 }
 
-impl JournalStore for Broken {
+impl JournalStore for PanickingStore {
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
-        self.sound().write(batch)
+        self.checked().write(batch)
     }
     fn last_at_or_before(&self, key: RowKey) -> Result<Option<Row>, StoreError> {
-        self.sound().last_at_or_before(key)
+        self.checked().last_at_or_before(key)
     }
     fn rows_from(&self, key: RowKey, limit: usize) -> Result<Vec<Row>, StoreError> {
-        self.sound().rows_from(key, limit)
+        self.checked().rows_from(key, limit)
     }
     fn day(&self, day: u32) -> Result<Option<u64>, StoreError> {
-        self.sound().day(day)
+        self.checked().day(day)
     }
     fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
-        self.sound().stream_from(stream, number, limit)
+        self.checked().stream_from(stream, number, limit)
     }
     fn progress(&self) -> Result<Option<Vec<u8>>, StoreError> {
-        self.sound().progress()
+        self.checked().progress()
     }
     fn flush(&self) -> Result<(), StoreError> {
-        self.sound().flush()
+        self.checked().flush()
     }
 }
 
 #[test]
-fn a_damaged_store_is_begun_again_and_filled_by_others() {
+fn corrupt_store_is_replaced_and_refilled() {
     let entries: Vec<_> = (1..=9).map(|index| (index, vec![record(index, 0, None)])).collect();
     let other = History::open(Box::new(MemoryStore::default())).unwrap();
     other.record(&entries).unwrap();
 
     let broken = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(false));
-    let history = History::open(Box::new(Broken(MemoryStore::default(), broken.clone()))).unwrap();
+    let history = History::open(Box::new(PanickingStore(MemoryStore::default(), broken.clone()))).unwrap();
     history.record(&entries).unwrap();
     let (newest, damaged) = (RecordPosition::new(9, 0), history.damaged());
     assert!(history.get(newest).is_ok() && !*damaged.borrow());
@@ -385,7 +385,7 @@ fn a_damaged_store_is_begun_again_and_filled_by_others() {
 }
 
 #[test]
-fn pages_begin_at_a_time_leave_nothing_out_and_do_not_pass_a_gap() {
+fn pages_from_a_time_are_complete_and_stop_at_gap() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
         let entries: Vec<_> = (1..=25).map(|index| entry(index, 3)).collect();
@@ -408,55 +408,55 @@ fn pages_begin_at_a_time_leave_nothing_out_and_do_not_pass_a_gap() {
 }
 
 #[test]
-fn a_part_of_a_stream_tells_its_end_from_a_gap() {
+fn stream_part_distinguishes_end_from_gap() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
         let part = |stream, from, limit| {
             let part = history.stream_part(stream, from, limit).unwrap();
             (part.records.len(), part.stop)
         };
-        // In many rows, and more than is read of the index at once.
-        let first = told(1, 7, 1, 5_000);
-        history.record(&[first.clone(), told(2, 8, 1, 1)]).unwrap();
+        // Spans many rows and more than one index read.
+        let first = sp_events(1, 7, 1, 5_000);
+        history.record(&[first.clone(), sp_events(2, 8, 1, 1)]).unwrap();
         let numbered: Vec<_> = first.1.into_iter().skip(1).step_by(2).collect();
         assert!(history.stream_part(7, 1, 9_000).unwrap().records == numbered);
         assert_eq!(part(7, 2, 10), (10, StreamStop::Limit));
         assert_eq!(part(7, 4_999, 10), (2, StreamStop::End { entry: 2 }));
         assert_eq!(part(u64::MAX, u64::MAX, 10), (0, StreamStop::End { entry: 2 }));
         history.jump(5).unwrap();
-        history.record(&[told(6, 8, 4, 1)]).unwrap();
+        history.record(&[sp_events(6, 8, 4, 1)]).unwrap();
         assert_eq!([part(7, 5_001, 9), part(8, 1, 9), part(9, 1, 9)], [0, 1, 0].map(|found| (found, StreamStop::Gap)));
         assert_eq!([part(8, 4, 9), part(8, 5, 9)], [1, 0].map(|found| (found, StreamStop::End { entry: 6 })));
-        history.fill(2, 5, row::rows_of(&told(4, 8, 2, 2).1)).unwrap();
+        history.fill(2, 5, row::rows_of(&sp_events(4, 8, 2, 2).1)).unwrap();
         assert_eq!([part(7, 5_001, 9), part(8, 1, 9)], [0, 4].map(|found| (found, StreamStop::End { entry: 6 })));
     });
 }
 
 #[test]
-fn a_late_answer_of_another_replica_does_not_shorten_a_run_that_was_fed_meanwhile() {
+fn late_fill_does_not_shorten_stored_run() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
         history.jump(2).unwrap();
-        history.record(&[told(1, 7, 1, 2), told(2, 7, 3, 2)]).unwrap();
-        history.fill(0, 1, row::rows_of(&told(1, 7, 1, 2).1)).unwrap();
+        history.record(&[sp_events(1, 7, 1, 2), sp_events(2, 7, 3, 2)]).unwrap();
+        history.fill(0, 1, row::rows_of(&sp_events(1, 7, 1, 2).1)).unwrap();
         assert_eq!(numbers(&history, 7, 0, 9), [1, 2, 3, 4]);
     });
 }
 
 #[test]
 fn row_files_survive_a_torn_tail_and_detect_a_flipped_bit() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = History::open(Box::new(sled_at(folder.path()))).unwrap();
-    let entries = [told(1, 7, 1, 2), told(2, 7, 3, 2_000), told(3, 7, 2_003, 2)];
+    let dir = tempfile::tempdir().unwrap();
+    let history = History::open(Box::new(sled_at(dir.path()))).unwrap();
+    let entries = [sp_events(1, 7, 1, 2), sp_events(2, 7, 3, 2_000), sp_events(3, 7, 2_003, 2)];
     history.record(&entries[..1]).unwrap();
     history.record(&entries[1..2]).unwrap();
     history.flush().unwrap();
     drop(history);
 
-    let file = folder.path().join("rows/00000000");
+    let file = dir.path().join("rows/00000000");
     let mut bytes = std::fs::read(&file).unwrap();
     std::fs::write(&file, [&bytes[..], b"half of a row"].concat()).unwrap();
-    let history = History::open(Box::new(sled_at(folder.path()))).unwrap();
+    let history = History::open(Box::new(sled_at(dir.path()))).unwrap();
     history.record(&entries[2..]).unwrap();
     let all: Vec<_> = entries.into_iter().flat_map(|(_, records)| records).collect();
     let numbered: Vec<_> = all.iter().filter(|record| record.body.stream().is_some()).cloned().collect();
@@ -471,31 +471,31 @@ fn row_files_survive_a_torn_tail_and_detect_a_flipped_bit() {
 }
 
 #[test]
-fn a_full_file_of_rows_is_followed_by_the_next() {
-    let folder = tempfile::tempdir().unwrap();
-    let open = || row_files::RowFiles::new(folder.path().join("rows"), 4);
+fn full_row_file_rolls_over() {
+    let dir = tempfile::tempdir().unwrap();
+    let open = || row_files::RowFiles::new(dir.path().join("rows"), 4);
     let rows = [row(1, 0, b"abc"), row(2, 0, b"de"), row(3, 0, b"f"), row(4, 0, b"g")];
     let (before, after) = (open(), open());
     let append = |(at, row): (usize, &Row)| {
         if at < 3 { &before } else { &after }.append(std::slice::from_ref(row)).unwrap().remove(0)
     };
     let addresses: Vec<_> = rows.iter().enumerate().map(append).collect();
-    assert_eq!(std::fs::read(folder.path().join("rows/00000001")).unwrap(), b"fg");
+    assert_eq!(std::fs::read(dir.path().join("rows/00000001")).unwrap(), b"fg");
     assert!(rows.iter().zip(addresses).all(|(row, address)| after.row(row.key, &address).unwrap() == *row));
 }
 
 #[test]
-fn an_archived_file_is_read_as_before() {
-    let folder = tempfile::tempdir().unwrap();
-    let files = row_files::RowFiles::new(folder.path().join("rows"), 200_000);
+fn archived_file_remains_readable() {
+    let dir = tempfile::tempdir().unwrap();
+    let files = row_files::RowFiles::new(dir.path().join("rows"), 200_000);
     let text = |index: u64| format!("row {index} ").repeat(3_000).into_bytes();
     let rows: Vec<_> = (1..=25).map(|index| row(index, 0, text(index).leak())).collect();
     let addresses: Vec<_> = rows.iter().map(|row| files.append(std::slice::from_ref(row)).unwrap().remove(0)).collect();
     assert!(!files.archive_one_before(&addresses[9]).unwrap(), "its own file is the oldest");
     assert_eq!([(); 3].map(|()| files.archive_one_before(&addresses[24]).unwrap()), [true, true, false]);
 
-    let archived = folder.path().join("archive/00000000");
-    assert!(!folder.path().join("rows/00000000").exists() && std::fs::metadata(&archived).unwrap().len() < 20_000);
+    let archived = dir.path().join("archive/00000000");
+    assert!(!dir.path().join("rows/00000000").exists() && std::fs::metadata(&archived).unwrap().len() < 20_000);
     assert!(rows.iter().zip(&addresses).all(|(row, address)| files.row(row.key, address).unwrap() == *row));
     let mut bytes = std::fs::read(&archived).unwrap();
     bytes[70] ^= 1;

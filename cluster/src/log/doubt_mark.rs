@@ -1,6 +1,6 @@
-//! The durable suspect mark of a log. The mark that says: the last batch of this log was bad, so acknowledged entries
-//! may be missing. It is durable before anything is written after the bad batch, and goes only when a leader has
-//! confirmed the log, see [`crate::suspect_log`].
+//! Durable marker of a suspect log: its last batch was torn or corrupt, so acknowledged entries may be missing. The
+//! marker is synced before anything is written after that batch, and removed only after a leader has confirmed the log
+//! (see [`crate::suspect_log`]).
 
 use std::io;
 use std::sync::Arc;

@@ -5,10 +5,10 @@ use std::ops::{Bound, RangeBounds};
 
 use crate::types::{RaftEntry, RaftLogId, RaftMembership, RaftPayload, RaftVote};
 
-/// Approximate overhead of an entry beside its payload, in bytes.
+/// Approximate size of an entry without its payload, in bytes.
 const ENTRY_OVERHEAD_BYTES: u64 = 96;
 
-/// Entries and the few facts openraft keeps beside them.
+/// The log entries and the metadata that openraft stores with them.
 #[derive(Debug, Default)]
 pub(crate) struct LogMemory {
     entries: VecDeque<RaftEntry>,
@@ -27,7 +27,7 @@ pub(crate) fn entry_bytes(entry: &RaftEntry) -> u64 {
 }
 
 impl LogMemory {
-    /// The last entry, or the last purged one when there is none.
+    /// Returns the id of the last entry, or of the last purged entry if the log is empty.
     pub(crate) fn last_log_id(&self) -> Option<RaftLogId> {
         self.entries.back().map(|entry| entry.log_id).or(self.purged)
     }
@@ -43,13 +43,13 @@ impl LogMemory {
         })
     }
 
-    /// Puts an entry behind the last one.
+    /// Appends an entry.
     pub(crate) fn push(&mut self, entry: RaftEntry) {
         self.bytes += entry_bytes(&entry);
         self.entries.push_back(entry);
     }
 
-    /// Withdraws entries from `index` on.
+    /// Removes the entries from `index` on.
     pub(crate) fn truncate_from(&mut self, index: u64) {
         while self.entries.back().is_some_and(|entry| entry.log_id.index >= index) {
             let entry = self.entries.pop_back().expect("there is one at the back");
@@ -57,7 +57,7 @@ impl LogMemory {
         }
     }
 
-    /// Lets go of entries up to and with `log_id`.
+    /// Removes the entries up to and including `log_id`.
     pub(crate) fn purge(&mut self, log_id: RaftLogId) {
         if self.purged < Some(log_id) {
             self.purged = Some(log_id);
@@ -68,7 +68,7 @@ impl LogMemory {
         }
     }
 
-    /// Entries in `range`, in order, as many as `bytes_max` allows but at least one.
+    /// Returns the entries in `range`, in order, limited to `bytes_max` but at least one.
     pub(crate) fn range(&self, range: impl RangeBounds<u64>, bytes_max: u64) -> Vec<RaftEntry> {
         let Some(first) = self.first_index() else { return Vec::new() };
         let from = match range.start_bound() {
@@ -97,7 +97,7 @@ impl LogMemory {
         found
     }
 
-    /// The last index that may be purged so that the newest `bytes` of entries stay.
+    /// Returns the highest index that can be purged while keeping the newest `bytes` of entries.
     pub(crate) fn index_before_newest(&self, bytes: u64) -> Option<u64> {
         let mut kept = 0;
         for entry in self.entries.iter().rev() {
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_are_cut_by_bytes_but_never_to_nothing() {
+    fn range_respects_byte_limit_but_returns_at_least_one_entry() {
         let memory = filled(5..15);
         assert_eq!(indexes(&memory.range(7..10, u64::MAX)), [7, 8, 9]);
         assert_eq!(indexes(&memory.range(0..6, u64::MAX)), [5]);
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn truncating_and_purging_keep_count_of_bytes() {
+    fn truncate_and_purge_update_byte_count() {
         let mut memory = filled(0..10);
         memory.truncate_from(8);
         memory.purge(log_id(1, 1, 2));

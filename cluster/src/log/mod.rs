@@ -1,14 +1,13 @@
-//! The write-ahead log of Raft: segments of checksummed records, written by one task.
+//! Raft write-ahead log: segments of checksummed records, written by a single task.
 //!
 //! ```text
-//!  openraft ─▶ LogStore ─▶ queue ─▶ writer: drain → one write → one sync → tell, in order
+//!  openraft ─▶ LogStore ─▶ queue ─▶ writer: drain → one write → one sync → notify, in order
 //!                 │                    │
-//!                 └─ entries in RAM    └─ segment-….log (zeroed in advance, recycled), vote
+//!                 └─ entries in RAM    └─ segment-….log (preallocated, recycled), vote
 //! ```
 //!
-//! Everything that must be durable in order goes through that one queue. An I/O error stops the
-//! replica: after a failed sync nothing may be assumed of what was written before, so nothing is
-//! tried again.
+//! All writes that must become durable in order go through this queue. An I/O error stops the replica and is never
+//! retried: after a failed sync, the state of earlier writes is undefined.
 
 pub(crate) mod doubt_mark;
 pub(crate) mod memory;

@@ -1,5 +1,5 @@
-//! Number of the newest segment, noted beside the log before anything is written to it. Without it a log whose end is gone
-//! would look like one that never went further.
+//! Records the epoch of the newest segment before any entry is written to it. Otherwise a log that has lost its last
+//! segment would look complete.
 
 use std::io;
 use std::sync::Arc;
@@ -12,19 +12,19 @@ use crate::sealed_file;
 
 const FILE: &str = "newest";
 
-/// Notes that the segment of `epoch` is the newest. Durable when this returns.
+/// Durably records `epoch` as that of the newest segment.
 pub(crate) async fn note(disk: &Arc<dyn Disk>, epoch: u64) -> io::Result<()> {
     sealed_file::write(disk, FILE, &epoch).await
 }
 
-/// Checks that the newest segment that was noted is there; `last` is the newest that was found, or zero.
+/// Checks that the recorded newest segment exists. `last` is the highest epoch found, or zero.
 ///
 /// # Errors
-/// [`StartError::Damaged`] when it is not.
+/// [`StartError::Damaged`] if the segment is missing.
 pub(crate) async fn check(disk: &Arc<dyn Disk>, last: u64) -> Result<(), StartError> {
     match sealed_file::read::<u64>(disk, FILE).await? {
-        Some(noted) if noted > last => Err(StartError::Damaged {
-            file: segment::segment_name(noted),
+        Some(recorded) if recorded > last => Err(StartError::Damaged {
+            file: segment::segment_name(recorded),
             offset: 0,
             what: "it is missing, and with it entries that this replica has acknowledged".to_owned(),
         }),

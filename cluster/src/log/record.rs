@@ -1,25 +1,24 @@
-//! Records: what a log segment is made of.
+//! Record format of log segments.
 //!
 //! ```text
 //!  0 length u32 │ 4 crc32c u32 │ 8 epoch u64 │ 16 sequence u64 │ 24 durable u64
 //! 32 index u64 │ 40 term u64 │ 48 node u64 │ 56 kind u8 + 3 zeros │ 60 left u32 │ 64 payload, zeros up to a multiple of 8
 //! ```
 //!
-//! The checksum covers everything but itself. It covers the segment's epoch, so that a record left
-//! over from an earlier use of the file is never taken for a new one, and the durable watermark: the
-//! sequence of the last record that was known to be synced when this one was written. A record that
-//! cannot be read although some watermark vouches for it is damage; one that nothing vouches for was
-//! perhaps never written in full. *Left* says how many records of the same write follow, so that a
-//! write that is there in part shows even when it ends between two records.
+//! The checksum covers all other fields. `epoch` identifies the segment, so a stale record in a recycled file is never
+//! mistaken for a new one. `durable` is a watermark: the sequence number of the last record known to be synced when
+//! this one was written. An unreadable record at or below some watermark is corruption; one above all watermarks may be
+//! a torn write. `left` counts the records that follow in the same write, so a torn write is detected even if it ends
+//! between two records.
 
 use bytes::Bytes;
 
-/// Bytes before the payload.
+/// Size of the header, in bytes.
 pub(crate) const HEADER_BYTES: usize = 64;
-/// What follows the last record of each write, so that the end is told apart from bytes left over
-/// in a file used before.
+/// Zeros written after the last record of each write, to distinguish the end of the log from stale bytes in a recycled
+/// file.
 pub(crate) const TERMINATOR: [u8; HEADER_BYTES] = [0; HEADER_BYTES];
-/// Records start at multiples of this.
+/// Alignment of records, in bytes.
 pub(crate) const ALIGNMENT: usize = 8;
 
 /// Record type.
@@ -27,15 +26,15 @@ pub(crate) const ALIGNMENT: usize = 8;
 pub(crate) enum Kind {
     /// An entry without commands.
     Blank = 1,
-    /// An entry of commands.
+    /// An entry with commands.
     Commands = 2,
-    /// An entry that changes the group.
+    /// A membership change.
     Membership = 3,
-    /// Entries from `index` on are withdrawn.
+    /// Entries from `index` on are removed.
     Truncate = 4,
-    /// Entries up to `index` are no longer needed.
+    /// Entries up to and including `index` are purged.
     Purge = 5,
-    /// Entries up to `index` are committed.
+    /// Entries up to and including `index` are committed.
     Committed = 6,
     /// First record of a segment.
     Start = 7,
@@ -56,7 +55,7 @@ impl Kind {
     }
 }
 
-/// A record without its payload.
+/// Header of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Header {
     pub(crate) epoch: u64,
@@ -69,19 +68,19 @@ pub(crate) struct Header {
     pub(crate) left: u32,
 }
 
-/// A record.
+/// A decoded record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) header: Header,
     pub(crate) payload: Bytes,
 }
 
-/// Bytes a record with this payload takes.
+/// Returns the size of a record with `payload` bytes, including header and padding.
 pub(crate) const fn record_bytes(payload: usize) -> usize {
     (HEADER_BYTES + payload).next_multiple_of(ALIGNMENT)
 }
 
-/// Writes a record at the end of `buffer`.
+/// Appends an encoded record to `buffer`.
 pub(crate) fn put(buffer: &mut Vec<u8>, header: &Header, payload: &[u8]) {
     let start = buffer.len();
     let length = u32::try_from(payload.len()).expect("a payload is bounded by the size of an entry");
@@ -106,13 +105,12 @@ fn number(bytes: &[u8], at: usize) -> u64 {
     u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes"))
 }
 
-/// The epoch the bytes at a record's place claim, without checking anything.
+/// Returns the epoch field of the record at the start of `bytes`, without validating it.
 pub(crate) fn claimed_epoch(bytes: &[u8]) -> Option<u64> {
     (bytes.len() >= HEADER_BYTES).then(|| number(bytes, 8))
 }
 
-/// Reads the record at the front of `bytes`; `None` when there is none that is whole and right.
-/// Returns it with the number of bytes it takes.
+/// Decodes the record at the start of `bytes` and returns it with its size, or `None` if it is incomplete or invalid.
 pub(crate) fn take(bytes: &Bytes) -> Option<(Record, usize)> {
     if bytes.len() < HEADER_BYTES {
         return None;
@@ -152,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_read_as_it_was_written() {
+    fn record_round_trips() {
         for size in [0, 1, 7, 8, 9, 100] {
             let payload = vec![0xa5; size];
             let (header, bytes) = sample(&payload);
@@ -164,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn no_single_bit_can_change_unnoticed_and_no_cut_record_is_read() {
+    fn flipped_bit_or_truncation_invalidates_record() {
         let (_, bytes) = sample(b"thirteen byte");
         for bit in 0..bytes.len() * 8 {
             let mut flipped = bytes.clone();
@@ -177,12 +175,12 @@ mod tests {
     }
 
     #[test]
-    fn a_terminator_is_no_record() {
+    fn terminator_is_not_a_record() {
         assert!(take(&Bytes::from_static(&TERMINATOR)).is_none());
     }
 
     #[test]
-    fn the_layout_is_frozen() {
+    fn record_layout_matches_golden_bytes() {
         let (_, bytes) = sample(b"fen");
         assert_eq!(
             hex(&bytes),

@@ -1,10 +1,10 @@
-//! Reading the log back when a replica starts.
+//! Log recovery at startup.
 //!
-//! Sequences of records go up by one through all segments, so a record that is missing anywhere but
-//! at the very end shows. At the end the watermarks decide: every batch is synced before the next is
-//! written and each record says up to where its log was synced by then. What a watermark vouches for
-//! must be there; what comes after every watermark was in the last batch, which may have been torn by
-//! a crash, or damaged later. The two cannot be told apart, so the log is then *in doubt*.
+//! Sequence numbers increase by one across all segments, so a missing record is detected anywhere except at the very
+//! end. There the watermarks decide: each batch is synced before the next is written, and each record states how far
+//! the log was synced at that time. Records at or below a watermark must exist. Records above all watermarks belong to
+//! the last batch, which may have been torn by a crash or corrupted later. The two cases are indistinguishable, so a
+//! log with an invalid last batch is marked *suspect*.
 
 use std::io;
 use std::sync::Arc;
@@ -21,24 +21,24 @@ use crate::errors::StartError;
 use crate::stored::{DoubtMark, MembershipRow, SegmentStart};
 use crate::types::{Payload, RaftEntry, RaftLogId, RaftPayload, log_id};
 
-/// A segment that is on the disk.
+/// Summary of a segment on disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SegmentRow {
     pub(crate) epoch: u64,
-    /// The largest index of an entry in it.
+    /// Highest entry index in the segment.
     pub(crate) last_entry: Option<u64>,
 }
 
-/// The log as read back from disk at start.
+/// The log as recovered from disk.
 #[derive(Debug)]
 pub(crate) struct Recovered {
     pub(crate) memory: LogMemory,
-    /// Oldest first.
+    /// The segments, oldest first.
     pub(crate) segments: Vec<SegmentRow>,
-    /// Where the last segment goes on; `None` when a new one has to be begun.
+    /// Write offset in the last segment; `None` if a new segment must be started.
     pub(crate) offset: Option<u64>,
     pub(crate) next_sequence: u64,
-    /// The last batch was bad.
+    /// Set if the last batch is torn or corrupt.
     pub(crate) torn: Option<DoubtMark>,
     pub(crate) spares: Vec<u64>,
 }
@@ -46,13 +46,13 @@ pub(crate) struct Recovered {
 /// Result of scanning one segment: its records, and whether it ends in a torn write.
 struct Scan {
     records: Vec<Record>,
-    /// Behind the last good record.
+    /// Offset after the last valid record.
     offset: usize,
-    /// A terminator, or the end of the file, follows.
+    /// `true` if a terminator or the end of the file follows.
     clean: bool,
 }
 
-/// Reads one segment's records up to the first that is not the next one.
+/// Reads a segment's records up to the first that is invalid or out of sequence.
 fn scan(bytes: &Bytes, epoch: u64, mut expected: Option<u64>) -> Scan {
     let mut records = Vec::new();
     let mut offset = 0;
@@ -69,17 +69,17 @@ fn scan(bytes: &Bytes, epoch: u64, mut expected: Option<u64>) -> Scan {
     Scan { records, offset, clean }
 }
 
-/// Good records of this epoch anywhere behind `offset`.
+/// Returns the valid records of `epoch` anywhere after `offset`.
 fn later_records(bytes: &Bytes, epoch: u64, offset: usize, next_sequence: u64) -> Vec<Record> {
     let mut found = Vec::new();
     let mut at = offset.next_multiple_of(ALIGNMENT);
     while at + HEADER_BYTES <= bytes.len() {
-        // Almost everything is ruled out by eight bytes, without a checksum.
+        // Comparing the epoch first avoids a checksum at almost every offset.
         if record::claimed_epoch(&bytes[at..]) == Some(epoch)
-            && let Some((good, used)) = record::take(&bytes.slice(at..))
-            && good.header.sequence >= next_sequence
+            && let Some((candidate, used)) = record::take(&bytes.slice(at..))
+            && candidate.header.sequence >= next_sequence
         {
-            found.push(good);
+            found.push(candidate);
             at += used;
         } else {
             at += ALIGNMENT;
@@ -92,10 +92,10 @@ fn damaged(epoch: u64, offset: usize, what: impl Into<String>) -> StartError {
     StartError::Damaged { file: segment::segment_name(epoch), offset: offset as u64, what: what.into() }
 }
 
-/// Reads the log in `disk`.
+/// Recovers the log in `disk`.
 ///
 /// # Errors
-/// [`StartError::Damaged`] when a record that must be there is not.
+/// [`StartError::Damaged`] if a record that was synced is missing or corrupt.
 pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<Recovered, StartError> {
     let names = disk.list().await.map_err(reading)?;
     let spares = names.iter().filter_map(|name| segment::spare_number(name)).collect();
@@ -104,15 +104,14 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<Recovered, StartErro
     let mut replay = Replay::default();
     let mut segments = Vec::with_capacity(epochs.len());
     let mut end = None;
-    for (place, &epoch) in epochs.iter().enumerate() {
+    for (position, &epoch) in epochs.iter().enumerate() {
         let bytes = read_segment(disk, epoch).await?;
         let found = scan(&bytes, epoch, replay.next_sequence);
         let Some(first) = found.records.first().filter(|first| first.header.kind == Kind::Start) else {
-            // The start is durable before the file has its name, and says where the log stood. Here
-            // it is not the next record after what came before.
+            // The start record is synced before the file is renamed, so it is corrupt or earlier records are missing.
             let (gap_epoch, gap_offset) = end.unwrap_or((epoch, 0));
             return Err(match record::take(&bytes) {
-                Some((start, _)) if start.header.epoch == epoch && place > 0 => damaged(
+                Some((start, _)) if start.header.epoch == epoch && position > 0 => damaged(
                     gap_epoch,
                     gap_offset,
                     format!("records up to {} must follow here", start.header.sequence.saturating_sub(1)),
@@ -120,7 +119,7 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<Recovered, StartErro
                 _ => damaged(epoch, 0, "the segment has no start"),
             });
         };
-        if place == 0 {
+        if position == 0 {
             replay.begin(epoch, first)?;
         }
         let mut last_entry = None;
@@ -134,7 +133,7 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<Recovered, StartErro
         }
         segments.push(SegmentRow { epoch, last_entry });
         end = Some((epoch, found.offset));
-        if place + 1 == epochs.len() {
+        if position + 1 == epochs.len() {
             return replay.finish(&bytes, epoch, &found, segments, spares);
         }
     }
@@ -153,7 +152,7 @@ async fn read_segment(disk: &Arc<dyn Disk>, epoch: u64) -> Result<Bytes, StartEr
     Ok(Bytes::from(bytes))
 }
 
-/// The log as the records tell it.
+/// The log as rebuilt from its records.
 #[derive(Default)]
 struct Replay {
     memory: LogMemory,
@@ -163,7 +162,7 @@ struct Replay {
 }
 
 impl Replay {
-    /// Takes over what the oldest segment says of the time before it.
+    /// Initializes the purged and committed ids from the start record of the oldest segment.
     fn begin(&mut self, epoch: u64, start: &Record) -> Result<(), StartError> {
         let start: SegmentStart =
             codec::decode(&start.payload).map_err(|error| damaged(epoch, 0, format!("its start is {error}")))?;
@@ -198,8 +197,7 @@ impl Replay {
     }
 
     fn push(&mut self, id: RaftLogId, payload: RaftPayload) -> Result<(), String> {
-        // In front of the first entry there may be a hole, of segments used again since; behind it
-        // there may be none.
+        // Recycled segments may leave a hole before the first entry, but never after it.
         let follows = self.memory.first_index().is_none()
             || self.memory.last_log_id().is_some_and(|last| last.index + 1 == id.index);
         if !follows {
@@ -209,7 +207,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Judges how the last segment ends.
+    /// Classifies the end of the last segment as clean, torn or corrupt.
     fn finish(
         mut self,
         bytes: &Bytes,
@@ -234,10 +232,10 @@ impl Replay {
         if self.memory.first_index().is_some_and(|first| first != first_needed) {
             return Err(damaged(segments[0].epoch, 0, format!("entry {first_needed} is missing")));
         }
-        // A committed mark may be newer than what a torn tail left.
+        // The committed id may be ahead of the entries that survived a torn write.
         self.memory.committed = self.memory.committed.min(self.memory.last_log_id());
-        let in_part = end.records.last().is_some_and(|last| last.header.left > 0);
-        let torn = (!end.clean || in_part || !later.is_empty()).then(|| DoubtMark {
+        let is_partial = end.records.last().is_some_and(|last| last.header.left > 0);
+        let torn = (!end.clean || is_partial || !later.is_empty()).then(|| DoubtMark {
             segment: segment::segment_name(epoch),
             offset: end.offset as u64,
             last_log_id: self.memory.last_log_id().map(Into::into),
@@ -247,14 +245,14 @@ impl Replay {
     }
 }
 
-/// Reads the payload of a membership entry.
+/// Decodes the payload of a membership entry.
 pub(crate) fn membership(payload: &[u8]) -> Result<Membership<u64, crate::Member>, String> {
     let row: MembershipRow = codec::decode(payload).map_err(|error| error.to_string())?;
     row.to_raft().ok_or_else(|| "a voter is no member".to_owned())
 }
 
-/// Reads the records of a segment of `epoch` from raw bytes, for fuzzing: no input may panic.
-/// Returns how many records are good.
+/// Decodes `bytes` as a segment of `epoch` and returns the number of valid records. For fuzzing: no input may cause a
+/// panic.
 #[must_use]
 pub fn fuzz_segment(bytes: &[u8], epoch: u64) -> usize {
     let bytes = Bytes::copy_from_slice(bytes);

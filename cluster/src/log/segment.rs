@@ -1,5 +1,5 @@
-//! Segments: files of one size, zeroed in advance and used again, so that a sync writes data and
-//! never a new file length.
+//! Log segments: fixed-size files that are preallocated with zeros and recycled, so that a sync never has to update the
+//! file length.
 
 use std::io;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub(crate) fn segment_name(epoch: u64) -> String {
     format!("{SEGMENT_PREFIX}{epoch:016x}{SEGMENT_SUFFIX}")
 }
 
-/// The epoch a segment's name gives it; `None` for other files.
+/// Parses the epoch from a segment's file name. Returns `None` for other files.
 pub(crate) fn segment_epoch(name: &str) -> Option<u64> {
     let hex = name.strip_prefix(SEGMENT_PREFIX)?.strip_suffix(SEGMENT_SUFFIX)?;
     (hex.len() == 16).then(|| u64::from_str_radix(hex, 16).ok())?
@@ -34,17 +34,17 @@ pub(crate) fn spare_number(name: &str) -> Option<u64> {
     u64::from_str_radix(name.strip_prefix(SPARE_PREFIX)?, 16).ok()
 }
 
-/// A segment that is being written.
+/// The segment that is being written.
 pub(crate) struct Active {
     pub(crate) epoch: u64,
     pub(crate) file: Arc<dyn DiskFile>,
     /// Offset at which the next record is written, in bytes.
     pub(crate) offset: u64,
-    /// Bytes of the file that are there already.
+    /// Allocated size of the file, in bytes.
     pub(crate) size: u64,
 }
 
-/// Makes a file of zeros of `bytes` bytes, durable when this returns. Its name is not yet.
+/// Creates and syncs a file of `bytes` zeros. Does not sync the directory.
 pub(crate) async fn zero(disk: &Arc<dyn Disk>, name: &str, bytes: u64) -> io::Result<()> {
     let file = disk.open(name).await?;
     let zeros = vec![0_u8; ZERO_BYTES];
@@ -57,9 +57,8 @@ pub(crate) async fn zero(disk: &Arc<dyn Disk>, name: &str, bytes: u64) -> io::Re
     file.sync().await
 }
 
-/// Turns the spare file `spare` into the segment of `epoch`, beginning with a start record of
-/// `sequence`. The start is durable before the file gets its name, so a segment without one is
-/// damaged.
+/// Turns the file `spare` into the segment of `epoch`, with a start record numbered `sequence`. The record is synced
+/// before the rename, so a segment without one is corrupt.
 pub(crate) async fn activate(
     disk: &Arc<dyn Disk>,
     spare: &str,
@@ -87,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_sort_as_their_epochs_do() {
+    fn segment_names_sort_by_epoch() {
         assert_eq!(segment_epoch(&segment_name(0xab_cdef)), Some(0xab_cdef));
         assert!(segment_name(9) < segment_name(10) && segment_name(255) < segment_name(256));
         for other in ["segment-1.log", "segment-000000000000000g.log", "spare-1", "vote", "segment-0000000000000001"] {

@@ -1,4 +1,4 @@
-//! The log as openraft uses it.
+//! Implementation of openraft's log storage interface.
 
 use std::fmt::Debug;
 use std::io;
@@ -24,12 +24,12 @@ use crate::raft_runtime::NodeScope;
 use crate::stored::{DoubtMark, SegmentStart, VoteRow};
 use crate::types::{RaftEntry, RaftLogId, RaftMembership, RaftVote, Types};
 
-/// Items that wait for the writer at most.
+/// Capacity of the writer's queue, in items.
 const QUEUE_ITEMS_MAX: usize = 4_096;
-/// Bytes of entries sent to another replica in one message, at most by one entry more.
+/// Maximum size of the entries in one replication message, in bytes. A single larger entry is still sent.
 pub(crate) const REPLICATE_BYTES_MAX: u64 = 2 << 20;
 
-/// The log. Cheap to clone; clones are the same log.
+/// Handle to the Raft log. Cheap to clone; clones share the log.
 #[derive(Clone)]
 pub(crate) struct LogStore {
     memory: Arc<RwLock<LogMemory>>,
@@ -37,20 +37,20 @@ pub(crate) struct LogStore {
     failed: Arc<AtomicBool>,
 }
 
-/// The log as it was opened.
+/// A recovered log whose writer has not started yet.
 pub(crate) struct Opened {
     pub(crate) store: LogStore,
     pub(crate) suspect_log: Option<DoubtMark>,
     writer: Writer,
     queue: mpsc::Receiver<Item>,
-    spares_asked: mpsc::Receiver<()>,
+    spare_requests: mpsc::Receiver<()>,
 }
 
 impl LogStore {
-    /// Reads the log in `disk` back and prepares its writer.
+    /// Recovers the log in `disk` and prepares its writer.
     ///
     /// # Errors
-    /// See [`StartError`].
+    /// [`StartError`] if the disk fails or the log is corrupt.
     pub(crate) async fn open(disk: Arc<dyn Disk>, segment_bytes: u64, fatal: Fatal) -> Result<Opened, StartError> {
         let io = |source| StartError::Io { what: "opening the log".to_owned(), source };
         let (votes, vote) = VoteFile::open(&disk).await?;
@@ -60,9 +60,9 @@ impl LogStore {
         if let Some(torn) = recovered.torn.take()
             && vote.is_some()
             && suspect_log.is_none()
-            && !forgets_torn_tail()
+            && !ignores_torn_tail()
         {
-            // Without a vote nothing was ever acknowledged, so nothing that counts can be lost.
+            // A replica that never voted never acknowledged an entry, so its torn tail is harmless.
             tracing::warn!(segment = torn.segment, offset = torn.offset, "the last batch of the log is bad");
             doubt_mark::set(&disk, &torn).await.map_err(io)?;
             suspect_log = Some(torn);
@@ -79,7 +79,7 @@ impl LogStore {
         let active = match recovered.offset {
             Some(offset) => {
                 let file = disk.open(&segment::segment_name(last_epoch)).await.map_err(io)?;
-                // What a dead process wrote is perhaps only in the page cache; from here on it counts.
+                // Writes of a crashed process may be only in the page cache; they are relied on from here on.
                 file.sync().await.map_err(io)?;
                 let size = file.len().await.map_err(io)?;
                 Active { epoch: last_epoch, file, offset, size }
@@ -99,7 +99,7 @@ impl LogStore {
         };
         newest_segment::note(&disk, active.epoch).await.map_err(io)?;
         let (queue, items) = mpsc::channel(QUEUE_ITEMS_MAX);
-        let (make_spare, spares_asked) = mpsc::channel(1);
+        let (make_spare, spare_requests) = mpsc::channel(1);
         let failed = Arc::new(AtomicBool::new(false));
         let writer = Writer {
             disk,
@@ -118,7 +118,7 @@ impl LogStore {
             fatal,
         };
         let store = Self { memory: Arc::new(RwLock::new(recovered.memory)), queue, failed };
-        Ok(Opened { store, suspect_log, writer, queue: items, spares_asked })
+        Ok(Opened { store, suspect_log, writer, queue: items, spare_requests })
     }
 
     async fn send(&self, item: Item) -> io::Result<()> {
@@ -132,7 +132,7 @@ impl LogStore {
         flushed.await.map_err(|_| io::Error::other("the log has stopped"))?
     }
 
-    /// Ends the writer and waits for its end.
+    /// Stops the writer and waits for it to finish.
     pub(crate) async fn close(&self) {
         let (done, closed) = oneshot::channel();
         if self.send(Item::Close { done }).await.is_ok() {
@@ -140,51 +140,51 @@ impl LogStore {
         }
     }
 
-    /// The membership of the last entry that has one.
+    /// Returns the membership of the last membership entry.
     pub(crate) fn last_membership(&self) -> Option<RaftMembership> {
         self.memory.read().last_membership()
     }
 
-    /// The last index that may be purged so that the newest `bytes` of entries stay.
+    /// Returns the highest index that can be purged while keeping the newest `bytes` of entries.
     pub(crate) fn index_before_newest(&self, bytes: u64) -> Option<u64> {
         self.memory.read().index_before_newest(bytes)
     }
 
-    /// Entries in `range`, which are applied, as many as `bytes_max` allows but at least one.
+    /// Returns the entries in `range`, which must be applied, limited to `bytes_max` but at least one.
     pub(crate) fn applied(&self, range: std::ops::RangeInclusive<u64>, bytes_max: u64) -> Vec<RaftEntry> {
         self.memory.read().range(range, bytes_max)
     }
 
-    /// The oldest entry that is still here.
+    /// Returns the index of the oldest entry that is not purged.
     pub(crate) fn first_index(&self) -> Option<u64> {
         self.memory.read().first_index()
     }
 
-    /// The last entry, durable or not.
+    /// Returns the id of the last entry, which may not be durable yet.
     pub(crate) fn last_log_id(&self) -> Option<RaftLogId> {
         self.memory.read().last_log_id()
     }
 
-    /// The vote, durable or about to be.
+    /// Returns the last saved vote.
     pub(crate) fn vote(&self) -> Option<RaftVote> {
         self.memory.read().vote
     }
 
-    /// True when the log holds entries of a leader, and the vote that let them in is gone.
+    /// Returns `true` if the log holds entries from a leader but the vote is missing.
     pub(crate) fn has_lost_vote(&self) -> bool {
         let memory = self.memory.read();
         memory.vote.is_none() && memory.last_log_id().is_some_and(|last| last.leader_id.term > 0)
     }
 
-    /// True when nothing was ever written here.
+    /// Returns `true` if the log has never had an entry or a vote.
     pub(crate) fn is_pristine(&self) -> bool {
         let memory = self.memory.read();
         memory.last_log_id().is_none() && memory.vote.is_none()
     }
 }
 
-/// Never, but for a deliberate fault.
-fn forgets_torn_tail() -> bool {
+/// Returns `false` unless the corresponding mutant is enabled.
+fn ignores_torn_tail() -> bool {
     #[cfg(feature = "mutants")]
     return crate::mutant::Mutant::TornTailTruncated.is_planted();
     #[cfg(not(feature = "mutants"))]
@@ -192,10 +192,10 @@ fn forgets_torn_tail() -> bool {
 }
 
 impl Opened {
-    /// Starts writing.
+    /// Starts the writer tasks.
     pub(crate) fn start(self, scope: &Arc<NodeScope>) -> LogStore {
         let (disk, spares) = (self.writer.disk.clone(), self.writer.spares.clone());
-        let making = writer::make_spares(disk, spares, self.writer.segment_bytes, self.spares_asked);
+        let making = writer::make_spares(disk, spares, self.writer.segment_bytes, self.spare_requests);
         scope.spawn_dedicated("log spares", making);
         scope.spawn_dedicated("log writer", self.writer.run(self.queue));
         self.store
@@ -266,7 +266,7 @@ impl RaftLogStorage<Types> for LogStore {
                 memory.push(entry.clone());
             }
         }
-        // Readable now, durable when the callback comes.
+        // The entries are readable now and durable when the callback fires.
         self.send(Item::Append { entries, done: callback }).await
     }
 

@@ -1,4 +1,4 @@
-//! The log against a disk that tears, forgets and fails, and against openraft's own suite.
+//! Tests of the log against torn writes, lost writes and I/O errors, and against openraft's storage suite.
 #![allow(clippy::unwrap_used)]
 
 use std::sync::Arc;
@@ -28,26 +28,26 @@ use crate::types::{Payload, RaftEntry, RaftLogId, RaftPayload, RaftVote, Types, 
 
 const SEGMENT_BYTES: u64 = 16 << 10;
 
-/// A log and what keeps it running.
-struct Running {
+/// An open log with its tasks.
+struct RunningLog {
     store: LogStore,
     suspect_log: bool,
     spawner: Arc<TokioSpawner>,
     fatal: Arc<Mutex<Option<String>>>,
 }
 
-async fn open_on(disk: Arc<dyn Disk>) -> Result<Running, StartError> {
-    let told = Arc::new(Mutex::new(None));
-    let tell = told.clone();
-    let fatal = Fatal::new(Arc::new(move |reason| *tell.lock() = Some(reason)));
+async fn open_on(disk: Arc<dyn Disk>) -> Result<RunningLog, StartError> {
+    let reason_slot = Arc::new(Mutex::new(None));
+    let sink = reason_slot.clone();
+    let fatal = Fatal::new(Arc::new(move |reason| *sink.lock() = Some(reason)));
     let spawner = Arc::new(TokioSpawner::new());
     let scope = NodeScope::new(spawner.clone() as Arc<dyn Spawner>, Arc::new(OsRandom));
     let opened = LogStore::open(disk, SEGMENT_BYTES, fatal).await?;
     let suspect_log = opened.suspect_log.is_some();
-    Ok(Running { store: opened.start(&scope), suspect_log, spawner, fatal: told })
+    Ok(RunningLog { store: opened.start(&scope), suspect_log, spawner, fatal: reason_slot })
 }
 
-async fn open(device: &Device) -> Result<Running, StartError> {
+async fn open(device: &Device) -> Result<RunningLog, StartError> {
     let root = device.open();
     open_on(root.folder("log").await.unwrap()).await
 }
@@ -79,7 +79,7 @@ fn segments(device: &Device) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn entries_votes_truncations_and_purges_come_back() {
+async fn entries_votes_truncations_and_purges_are_recovered() {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
     let store = &mut running.store;
@@ -104,7 +104,7 @@ async fn entries_votes_truncations_and_purges_come_back() {
 }
 
 #[tokio::test]
-async fn what_was_told_durable_is_there_after_any_crash() {
+async fn acknowledged_entries_survive_any_crash() {
     for crash in [Crash::Lost, Crash::Kept, Crash::Torn(40)] {
         let device = Device::default();
         let mut running = open(&device).await.unwrap();
@@ -121,25 +121,25 @@ async fn what_was_told_durable_is_there_after_any_crash() {
 }
 
 #[tokio::test]
-async fn one_sync_serves_everyone_who_waits() {
+async fn concurrent_appends_share_syncs() {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
     let before = device.syncs();
     let mut waiting = Vec::new();
-    // More than one segment would sync for its own start.
+    // Stay within one segment: starting another needs extra syncs.
     for index in 0..100 {
-        let (done, told) = <Types as openraft::type_config::TypeConfigExt>::oneshot();
+        let (done, flushed) = <Types as openraft::type_config::TypeConfigExt>::oneshot();
         running.store.append(vec![entry(1, index, 8)], IOFlushed::signal(done)).await.unwrap();
-        waiting.push(told);
+        waiting.push(flushed);
     }
-    for told in waiting {
-        told.await.unwrap().unwrap();
+    for flushed in waiting {
+        flushed.await.unwrap().unwrap();
     }
     let syncs = device.syncs() - before;
     assert!(syncs < 60, "{syncs} syncs for 100 appends handed over without waiting");
 }
 
-/// A log of some entries in two segments, everything synced.
+/// Returns a device with a fully synced log of two segments.
 async fn sample() -> Device {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
@@ -153,7 +153,7 @@ async fn sample() -> Device {
     device
 }
 
-/// What became of a log that was touched: refused, or opened (perhaps in doubt) with these entries.
+/// Opens a modified log and returns whether it is suspect, and its entries.
 async fn outcome(device: &Device) -> Result<(bool, Vec<RaftEntry>), StartError> {
     let mut running = open(device).await?;
     let entries = running.store.try_get_log_entries(..).await.unwrap();
@@ -163,53 +163,53 @@ async fn outcome(device: &Device) -> Result<(bool, Vec<RaftEntry>), StartError> 
 }
 
 #[tokio::test]
-async fn no_flipped_bit_is_accepted_in_silence() {
+async fn flipped_bit_in_log_is_always_detected() {
     let device = sample().await;
-    let (suspect_log, whole) = outcome(&device.copy()).await.unwrap();
-    assert!(!suspect_log && whole.len() == 27);
+    let (suspect_log, original) = outcome(&device.copy()).await.unwrap();
+    assert!(!suspect_log && original.len() == 27);
     let names = segments(&device);
-    let (mut refused, mut doubtful, mut untouched) = (0, 0, 0);
+    let (mut refused, mut suspect, mut untouched) = (0, 0, 0);
     for name in &names {
         let used = device.edit("log", name, |bytes| *record_ends(bytes).last().unwrap());
-        // Every byte, a bit of it by turns; and a good way past the end.
-        for place in 0..used + HEADER_BYTES + 200 {
+        // Flip one bit in every byte, continuing well past the end of the log.
+        for offset in 0..used + HEADER_BYTES + 200 {
             let copy = device.copy();
-            copy.edit("log", name, |bytes| bytes[place] ^= 1 << (place % 8));
+            copy.edit("log", name, |bytes| bytes[offset] ^= 1 << (offset % 8));
             match outcome(&copy).await {
                 Err(StartError::Damaged { file, .. }) => {
                     assert_eq!(&file, name, "the damaged file is named");
                     refused += 1;
                 }
-                Err(other) => panic!("byte {place} of {name}: {other}"),
+                Err(other) => panic!("byte {offset} of {name}: {other}"),
                 Ok((true, left)) => {
                     assert_eq!(name, names.last().unwrap(), "only the last batch may be doubted");
-                    assert!(left.len() >= 25 && whole[..left.len()] == left, "byte {place}");
-                    doubtful += 1;
+                    assert!(left.len() >= 25 && original[..left.len()] == left, "byte {offset}");
+                    suspect += 1;
                 }
                 Ok((false, left)) => {
-                    assert!(left == whole, "byte {place} of {name} was accepted in silence");
-                    assert!(place >= used, "byte {place} of {name} is part of the log");
+                    assert!(left == original, "byte {offset} of {name} was accepted in silence");
+                    assert!(offset >= used, "byte {offset} of {name} is part of the log");
                     untouched += 1;
                 }
             }
         }
     }
-    assert!(refused > 10_000 && doubtful > 100 && untouched > 100, "{refused} {doubtful} {untouched}");
+    assert!(refused > 10_000 && suspect > 100 && untouched > 100, "{refused} {suspect} {untouched}");
 }
 
 fn record_ends(bytes: &[u8]) -> Vec<usize> {
-    let whole = Bytes::copy_from_slice(bytes);
+    let original = Bytes::copy_from_slice(bytes);
     let mut ends = vec![0];
-    while let Some((_, used)) = record::take(&whole.slice(ends[ends.len() - 1]..)) {
+    while let Some((_, used)) = record::take(&original.slice(ends[ends.len() - 1]..)) {
         ends.push(ends[ends.len() - 1] + used);
     }
     ends
 }
 
 #[tokio::test]
-async fn the_log_cut_anywhere_is_refused_or_doubted_but_never_wrong() {
+async fn truncated_log_is_rejected_or_recovers_a_prefix() {
     let device = sample().await;
-    let (_, whole) = outcome(&device.copy()).await.unwrap();
+    let (_, original) = outcome(&device.copy()).await.unwrap();
     let names = segments(&device);
     let last = names.last().unwrap();
     let ends = device.edit("log", last, |bytes| record_ends(bytes));
@@ -220,9 +220,8 @@ async fn the_log_cut_anywhere_is_refused_or_doubted_but_never_wrong() {
             Err(StartError::Damaged { .. }) => {}
             Err(other) => panic!("cut at {cut}: {other}"),
             Ok((suspect_log, left)) => {
-                assert!(whole[..left.len()] == left, "cut at {cut}");
-                // Only a cut right behind a record leaves no trace; a disk that loses what it synced
-                // without one can be noticed by nobody.
+                assert!(original[..left.len()] == left, "cut at {cut}");
+                // Only a cut at a record boundary leaves no trace, and such a loss of synced data is undetectable.
                 let end = *copy.edit("log", last, |bytes| record_ends(bytes)).last().unwrap();
                 let bare = copy.edit("log", last, |bytes| bytes[end..].iter().all(|byte| *byte == 0));
                 assert!(suspect_log || bare, "cut at {cut}");
@@ -232,14 +231,14 @@ async fn the_log_cut_anywhere_is_refused_or_doubted_but_never_wrong() {
 }
 
 #[tokio::test]
-async fn a_torn_last_batch_is_doubted_and_the_log_goes_on_behind_it() {
+async fn torn_last_batch_marks_log_suspect_and_appends_continue() {
     let mut torn_seen = 0;
     for kept in [0, 8, 63, 64, 100, 500, 1_000, 1_064, 1_500, 2_100] {
         let device = Device::default();
         let mut running = open(&device).await.unwrap();
         running.store.save_vote(&vote(1)).await.unwrap();
         append(&mut running.store, (0..5).map(|index| entry(1, index, 50)).collect()).await;
-        // The next batch is written but its sync fails, so nobody is told of it.
+        // The next batch is written, but its sync fails, so it is never acknowledged.
         device.fail_sync_after(0);
         let batch: Vec<_> = (5..7).map(|index| entry(1, index, 1_000)).collect();
         running.store.blocking_append(batch).await.expect_err("the sync failed");
@@ -250,7 +249,7 @@ async fn a_torn_last_batch_is_doubted_and_the_log_goes_on_behind_it() {
         assert!(left.len() >= 5 && left == expected(1, 0..left.len() as u64), "{kept}: {left:?}");
         assert_eq!(again.suspect_log, kept > 0 && left.len() < 7, "{kept}: {left:?}");
         torn_seen += usize::from(again.suspect_log);
-        // It goes on, and the next start finds what was written behind the torn batch.
+        // The log continues, and the next recovery finds the entries written after the torn batch.
         let next = left.len() as u64;
         append(&mut again.store, vec![entry(2, next, 10)]).await;
         again.store.close().await;
@@ -265,7 +264,7 @@ async fn a_torn_last_batch_is_doubted_and_the_log_goes_on_behind_it() {
 }
 
 #[tokio::test]
-async fn a_torn_batch_before_any_vote_is_nobodys_loss() {
+async fn torn_batch_before_first_vote_is_not_suspect() {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
     device.fail_sync_after(0);
@@ -275,13 +274,13 @@ async fn a_torn_batch_before_any_vote_is_nobodys_loss() {
 }
 
 #[tokio::test]
-async fn after_a_failed_sync_nothing_is_written_or_told_any_more() {
+async fn failed_sync_stops_all_writes() {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
     append(&mut running.store, vec![entry(1, 0, 10)]).await;
     device.fail_sync_after(0);
     running.store.blocking_append(vec![entry(1, 1, 10)]).await.expect_err("the sync failed");
-    // The device works again, but what was written before can not be relied on.
+    // The device works again, but the state of earlier writes is undefined.
     let syncs = device.syncs();
     running.store.blocking_append(vec![entry(1, 2, 10)]).await.expect_err("stopped");
     running.store.save_vote(&vote(9)).await.expect_err("stopped");
@@ -290,29 +289,29 @@ async fn after_a_failed_sync_nothing_is_written_or_told_any_more() {
 }
 
 #[tokio::test]
-async fn a_full_disk_stops_the_log_without_harm_to_what_is_there() {
+async fn full_disk_stops_log_and_keeps_acknowledged_entries() {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
     running.store.save_vote(&vote(1)).await.unwrap();
     append(&mut running.store, vec![entry(1, 0, 100)]).await;
     device.set_capacity(Some(device.used()));
-    let mut told = 1;
+    let mut acknowledged = 1;
     for index in 1..100 {
         if running.store.blocking_append(vec![entry(1, index, 900)]).await.is_err() {
             break;
         }
-        told += 1;
+        acknowledged += 1;
     }
-    assert!(told < 100 && running.fatal.lock().is_some(), "the disk was full");
+    assert!(acknowledged < 100 && running.fatal.lock().is_some(), "the disk was full");
     device.crash(Crash::Lost);
     device.set_capacity(None);
     let mut again = open(&device).await.unwrap();
     let left = indexes(&mut again.store).await;
-    assert!(left.len() >= told && left == expected(1, 0..left.len() as u64), "everything that was told is there");
+    assert!(left.len() >= acknowledged && left == expected(1, 0..left.len() as u64), "everything that was told is there");
 }
 
 #[tokio::test]
-async fn segments_are_used_again_and_what_they_held_before_never_comes_back() {
+async fn recycled_segments_never_yield_stale_records() {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
     running.store.save_vote(&vote(1)).await.unwrap();
@@ -324,7 +323,7 @@ async fn segments_are_used_again_and_what_they_held_before_never_comes_back() {
             running.store.flush().await.unwrap();
         }
         most = most.max(device.names("log").len());
-        // A crash at any moment finds exactly what is needed.
+        // Recovery after a crash at any point yields exactly the unpurged entries.
         if index % 23 == 0 {
             let copy = device.copy();
             let (suspect_log, left) = outcome(&copy).await.unwrap();
@@ -339,7 +338,7 @@ async fn segments_are_used_again_and_what_they_held_before_never_comes_back() {
 }
 
 #[tokio::test]
-async fn a_missing_segment_is_damage() {
+async fn missing_segment_is_corruption() {
     for is_newest in [false, true] {
         let device = Device::default();
         let mut running = open(&device).await.unwrap();
@@ -349,7 +348,7 @@ async fn a_missing_segment_is_damage() {
         running.store.close().await;
         let names = segments(&device);
         assert!(names.len() >= 3);
-        // A hole shows at the end of the segment before it; the newest is noted by its own name.
+        // A hole is reported at the end of the preceding segment, a missing newest segment under its own name.
         let (missing, named) = if is_newest { (names.len() - 1, names.len() - 1) } else { (1, 0) };
         let log = device.open().folder("log").await.unwrap();
         log.remove(&names[missing]).await.unwrap();
@@ -360,7 +359,7 @@ async fn a_missing_segment_is_damage() {
 }
 
 #[tokio::test]
-async fn a_vote_survives_a_torn_write_and_one_bad_copy() {
+async fn vote_survives_one_corrupt_copy() {
     for copy in 0..2 {
         let device = Device::default();
         let mut running = open(&device).await.unwrap();
@@ -387,7 +386,7 @@ async fn a_vote_survives_a_torn_write_and_one_bad_copy() {
 }
 
 #[tokio::test]
-async fn a_vote_that_was_told_is_there_and_one_that_was_not_may_be_either() {
+async fn failed_vote_write_recovers_old_or_new_vote() {
     for (after, kept) in [(0, 0), (0, 10), (0, 4_096), (1, 0), (1, 10)] {
         let device = Device::default();
         let mut running = open(&device).await.unwrap();
@@ -402,7 +401,7 @@ async fn a_vote_that_was_told_is_there_and_one_that_was_not_may_be_either() {
 }
 
 #[test]
-fn rubbish_is_no_segment() {
+fn garbage_segment_has_no_records() {
     for length in [0, 1, 63, 64, 65, 4_096] {
         let bytes = vec![0xa7; length];
         assert_eq!(recovery::fuzz_segment(&bytes, 1), 0);
@@ -412,9 +411,9 @@ fn rubbish_is_no_segment() {
 proptest::proptest! {
     #![proptest_config(proptest::prelude::ProptestConfig { cases: 64, ..Default::default() })]
 
-    /// Whatever is asked of the log in whatever order, a crash gives back exactly what was told.
+    /// After any sequence of operations and a crash, recovery yields exactly the acknowledged state.
     #[test]
-    fn any_history_comes_back(steps in proptest::collection::vec((0_u8..10, 0_usize..1_500), 1..40), torn in 0_usize..3_000) {
+    fn any_operation_sequence_is_recovered(steps in proptest::collection::vec((0_u8..10, 0_usize..1_500), 1..40), torn in 0_usize..3_000) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let device = Device::default();
@@ -457,22 +456,22 @@ proptest::proptest! {
     }
 }
 
-/// Builds stores for openraft's suite; the guard keeps what they run on.
+/// Builds stores for openraft's suite. The guard keeps their resources alive.
 struct Builder {
     real: bool,
 }
 
 struct Guard {
-    _folder: Option<tempfile::TempDir>,
+    _dir: Option<tempfile::TempDir>,
     _spawner: Arc<TokioSpawner>,
 }
 
 impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for Builder {
     async fn build(&self) -> Result<(Guard, LogStore, Machine), StorageError<Types>> {
         let province = mpss_domain::ProvinceId::NATIONAL;
-        let folder = self.real.then(|| tempfile::tempdir().unwrap());
-        let root: Arc<dyn Disk> = match &folder {
-            Some(folder) => Arc::new(FileDisk::open(folder.path()).unwrap()),
+        let dir = self.real.then(|| tempfile::tempdir().unwrap());
+        let root: Arc<dyn Disk> = match &dir {
+            Some(dir) => Arc::new(FileDisk::open(dir.path()).unwrap()),
             None => Device::default().open(),
         };
         let spawner = Arc::new(TokioSpawner::new());
@@ -497,7 +496,7 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
             executes,
             observer: None,
         });
-        Ok((Guard { _folder: folder, _spawner: spawner }, log, machine))
+        Ok((Guard { _dir: dir, _spawner: spawner }, log, machine))
     }
 }
 

@@ -1,6 +1,6 @@
-//! Durable storage of the Raft vote. The vote, in a file of its own and twice in it, each copy synced before the next
-//! is written and both before the vote is acted on. A vote that others rely on therefore survives a torn write and one
-//! damaged copy; in the log it would share the fate of the last batch.
+//! Durable storage of the Raft vote. The vote file holds two copies; each is synced before the next is written, and
+//! both before the vote is used. A vote therefore survives a torn write and one corrupt copy. In the log it could be
+//! lost with the last batch.
 
 use std::io;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::sealed_file;
 use crate::stored::VoteRow;
 
 pub(crate) const FILE: &str = "vote";
-/// The copies are in different blocks of the device.
+/// Space for each copy, in bytes, so that the copies are in different device blocks.
 const COPY_BYTES: u64 = 4_096;
 const COPIES: u64 = 2;
 
@@ -22,7 +22,7 @@ pub(crate) struct VoteFile {
 }
 
 impl VoteFile {
-    /// Opens the file and reads the vote; `None` when no vote was ever saved.
+    /// Opens the file and reads the vote, which is `None` if none was ever saved.
     pub(crate) async fn open(disk: &Arc<dyn Disk>) -> Result<(Self, Option<VoteRow>), StartError> {
         let io = |source| StartError::Io { what: "opening the vote".to_owned(), source };
         let fresh = !disk.list().await.map_err(io)?.iter().any(|name| name == FILE);
@@ -33,7 +33,7 @@ impl VoteFile {
         let vote_file = Self { file };
         let vote = vote_file.read().await?;
         if let Some(vote) = vote {
-            // Both copies say the same again, so the next torn write finds one good copy.
+            // Rewrite both copies, so that the next torn write leaves a valid one.
             vote_file.write(vote).await.map_err(io)?;
         }
         Ok((vote_file, vote))
@@ -42,8 +42,8 @@ impl VoteFile {
     async fn read(&self) -> Result<Option<VoteRow>, StartError> {
         let io = |source| StartError::Io { what: "reading the vote".to_owned(), source };
         let length = self.file.len().await.map_err(io)?;
-        let mut good: Vec<VoteRow> = Vec::new();
-        let mut bad = 0;
+        let mut valid: Vec<VoteRow> = Vec::new();
+        let mut invalid = 0;
         let mut copies = 0;
         for copy in 0..COPIES {
             let end = ((copy + 1) * COPY_BYTES).min(length);
@@ -55,17 +55,17 @@ impl VoteFile {
             }
             copies += 1;
             match sealed_file::unseal(&bytes) {
-                Ok(vote) => good.push(vote),
-                Err(_) => bad += 1,
+                Ok(vote) => valid.push(vote),
+                Err(_) => invalid += 1,
             }
         }
         // The first copy may be ahead of the second, never behind.
-        let newest = good.into_iter().max_by_key(|vote| (vote.term, vote.node, vote.committed));
+        let newest = valid.into_iter().max_by_key(|vote| (vote.term, vote.node, vote.committed));
         match newest {
             Some(vote) => Ok(Some(vote)),
-            // The very first vote, torn before its first copy was synced: nobody was told of it.
-            None if bad == 1 && copies == 1 && length <= COPY_BYTES => Ok(None),
-            None if bad == 0 => Ok(None),
+            // The very first vote was torn before its first copy was synced, so it was never sent.
+            None if invalid == 1 && copies == 1 && length <= COPY_BYTES => Ok(None),
+            None if invalid == 0 => Ok(None),
             None => Err(StartError::Damaged {
                 file: FILE.to_owned(),
                 offset: 0,
@@ -74,7 +74,7 @@ impl VoteFile {
         }
     }
 
-    /// Saves the vote. Durable, twice, when this returns.
+    /// Writes and syncs both copies of the vote.
     pub(crate) async fn write(&self, vote: VoteRow) -> io::Result<()> {
         let mut bytes = sealed_file::seal(&vote);
         bytes.resize(usize::try_from(COPY_BYTES).expect("small"), 0);

@@ -1,4 +1,4 @@
-//! The one task that writes the log.
+//! The single task that writes the log.
 
 use std::collections::VecDeque;
 use std::io;
@@ -20,46 +20,46 @@ use crate::fatal::Fatal;
 use crate::stored::{MembershipRow, SegmentStart, VoteRow};
 use crate::types::{RaftEntry, RaftLogId, RaftPayload, Types, log_id};
 
-/// Bytes taken from the queue for one write, at most by one item more.
+/// Target size of one write, in bytes; exceeded by at most one item.
 const WRITE_BYTES_MAX: u64 = 4 << 20;
-/// Spare segments kept; more are removed.
+/// Maximum number of recycled segments kept as spares.
 const SPARES_MAX: usize = 2;
 
 /// Work queued for the log writer.
 pub(crate) enum Item {
-    /// Make entries durable, then tell.
+    /// Appends entries and signals when they are durable.
     Append { entries: Vec<RaftEntry>, done: IOFlushed<Types> },
-    /// Make a vote durable, then tell.
+    /// Saves a vote and signals when it is durable.
     Vote { vote: VoteRow, done: oneshot::Sender<io::Result<()>> },
-    /// Withdraw entries from `index` on.
+    /// Removes the entries from `index` on.
     Truncate { index: u64 },
-    /// Entries up to this one are no longer needed.
+    /// Purges the entries up to and including `upto`.
     Purge { upto: RaftLogId },
-    /// Entries up to this one are committed; not worth a sync of its own.
+    /// Records the committed id. Written with the next batch, without a sync of its own.
     Committed { upto: RaftLogId },
-    /// Tell when everything before is durable.
+    /// Signals when all earlier items are durable.
     Flush { done: oneshot::Sender<io::Result<()>> },
-    /// Write what is left, then end.
+    /// Writes the remaining items and stops the writer.
     Close { done: oneshot::Sender<()> },
 }
 
 /// Completion to signal once a write is durable.
-enum Done {
+enum Completion {
     Append(IOFlushed<Types>),
     Flush(oneshot::Sender<io::Result<()>>),
 }
 
-impl Done {
-    fn tell(self, result: io::Result<()>) {
+impl Completion {
+    fn complete(self, result: io::Result<()>) {
         match self {
             Self::Append(done) => done.io_completed(result),
-            // Whoever asked may have stopped waiting.
+            // The requester may have stopped waiting.
             Self::Flush(done) => drop(done.send(result)),
         }
     }
 }
 
-/// Spare segments, and whether one more is being made.
+/// Pool of spare segment files.
 #[derive(Default)]
 pub(crate) struct Spares {
     ready: VecDeque<u64>,
@@ -78,7 +78,7 @@ impl Spares {
     }
 }
 
-/// Writes the log.
+/// State of the log writer.
 pub(crate) struct Writer {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) segment_bytes: u64,
@@ -87,21 +87,21 @@ pub(crate) struct Writer {
     /// All segments, oldest first; the last is the active one.
     pub(crate) segments: VecDeque<SegmentRow>,
     pub(crate) spares: Arc<Mutex<Spares>>,
-    /// Asks for a spare to be made.
+    /// Requests the creation of a spare segment.
     pub(crate) make_spare: mpsc::Sender<()>,
     pub(crate) next_sequence: u64,
-    /// The last record known to be synced.
+    /// Sequence number of the last record known to be synced.
     pub(crate) durable: u64,
     pub(crate) purged: Option<RaftLogId>,
     pub(crate) committed: Option<RaftLogId>,
-    /// Not yet in the log.
+    /// `true` if `committed` has not been written yet.
     pub(crate) committed_pending: bool,
     pub(crate) failed: Arc<AtomicBool>,
     pub(crate) fatal: Fatal,
 }
 
 impl Writer {
-    /// Serves the queue until it closes.
+    /// Processes the queue until it is closed.
     pub(crate) async fn run(mut self, mut queue: mpsc::Receiver<Item>) {
         let mut items = Vec::new();
         let mut closed = None;
@@ -110,7 +110,7 @@ impl Writer {
         {
             let mut bytes = item_bytes(&first);
             items.push(first);
-            // No waiting for company: while one sync runs, the next batch gathers.
+            // No batching delay: the next batch accumulates during the current sync.
             while bytes < WRITE_BYTES_MAX
                 && let Ok(item) = queue.try_recv()
             {
@@ -119,28 +119,28 @@ impl Writer {
             }
             closed = self.serve(&mut items).await;
         }
-        // A clean end saves what was not worth a sync by itself.
+        // A clean shutdown also saves the committed id.
         if self.committed_pending && !self.failed.load(Ordering::Acquire) {
             let _ = self.write(Vec::new()).await;
         }
-        // The file goes before the news of it, so that whoever hears it can open the log again.
+        // Close the files before signalling, so that the caller can reopen the log.
         drop(self);
         if let Some(closed) = closed {
             let _ = closed.send(());
         }
     }
 
-    /// Serves what was taken from the queue; whom to tell when that was the end.
+    /// Processes the dequeued items. Returns the sender to notify if one of them was a close request.
     async fn serve(&mut self, items: &mut Vec<Item>) -> Option<oneshot::Sender<()>> {
         let mut batch = Vec::new();
         let mut closed = None;
         for item in items.drain(..) {
             match item {
                 Item::Vote { vote, done } => {
-                    // Order: what was asked before the vote is durable before it.
+                    // Items queued before the vote must be durable before it.
                     self.flush(std::mem::take(&mut batch)).await;
                     let result = self.save_vote(vote).await;
-                    // Whoever asked may have stopped waiting.
+                    // The requester may have stopped waiting.
                     let _ = done.send(result);
                 }
                 Item::Close { done } => closed = Some(done),
@@ -159,7 +159,7 @@ impl Writer {
         result.map_err(|error| self.fail("saving the vote", error))
     }
 
-    /// Writes and syncs a batch, tells everyone in order, then lets go of segments.
+    /// Writes and syncs a batch, signals its completions in order, then recycles purged segments.
     async fn flush(&mut self, batch: Vec<Item>) {
         if batch.is_empty() {
             return;
@@ -170,70 +170,70 @@ impl Writer {
         for item in batch {
             match item {
                 Item::Append { entries, done } => {
-                    records.extend(entries.into_iter().map(Line::Entry));
-                    waiting.push(Done::Append(done));
+                    records.extend(entries.into_iter().map(PendingRecord::Entry));
+                    waiting.push(Completion::Append(done));
                 }
-                Item::Truncate { index } => records.push(Line::Truncate(index)),
+                Item::Truncate { index } => records.push(PendingRecord::Truncate(index)),
                 Item::Purge { upto } => {
                     self.purged = self.purged.max(Some(upto));
-                    records.push(Line::Purge(upto));
+                    records.push(PendingRecord::Purge(upto));
                 }
                 Item::Committed { upto } => {
                     self.committed = self.committed.max(Some(upto));
                     self.committed_pending = true;
                 }
-                Item::Flush { done } => waiting.push(Done::Flush(done)),
+                Item::Flush { done } => waiting.push(Completion::Flush(done)),
                 Item::Vote { .. } | Item::Close { .. } => unreachable!("taken out before"),
             }
         }
         #[cfg(feature = "mutants")]
         if crate::mutant::Mutant::AckBeforeSync.is_planted() {
             for done in waiting.drain(..) {
-                done.tell(Ok(()));
+                done.complete(Ok(()));
             }
         }
         let result = if self.failed.load(Ordering::Acquire) {
             Err(stopped())
         } else if records.is_empty() && waiting.is_empty() {
-            // Only a committed mark: it goes with the next batch.
+            // A committed id alone is written with the next batch.
             return;
         } else {
             self.write(records).await.map_err(|error| self.fail("writing the log", error))
         };
         let failed = result.as_ref().err().map(|error| (error.kind(), error.to_string()));
         for done in waiting {
-            done.tell(failed.clone().map_or(Ok(()), |(kind, what)| Err(io::Error::new(kind, what))));
+            done.complete(failed.clone().map_or(Ok(()), |(kind, what)| Err(io::Error::new(kind, what))));
         }
         if purges
             && result.is_ok()
-            && let Err(error) = self.let_go().await
+            && let Err(error) = self.recycle_segments().await
         {
             self.fail("letting go of log segments", error);
         }
     }
 
-    /// One write, one sync. Durable when this returns.
-    async fn write(&mut self, mut lines: Vec<Line>) -> io::Result<()> {
+    /// Makes `pending` durable with one write and one sync.
+    async fn write(&mut self, mut pending: Vec<PendingRecord>) -> io::Result<()> {
         if self.committed_pending
             && let Some(committed) = self.committed
         {
-            lines.push(Line::Committed(committed));
+            pending.push(PendingRecord::Committed(committed));
             self.committed_pending = false;
         }
-        if lines.is_empty() {
+        if pending.is_empty() {
             return Ok(());
         }
-        let payloads: Vec<Option<Vec<u8>>> = lines.iter().map(Line::encoded).collect();
-        let bytes: usize = lines
+        let payloads: Vec<Option<Vec<u8>>> = pending.iter().map(PendingRecord::encoded).collect();
+        let bytes: usize = pending
             .iter()
             .zip(&payloads)
-            .map(|(line, encoded)| record::record_bytes(encoded.as_deref().unwrap_or_else(|| line.raw()).len()))
+            .map(|(item, encoded)| record::record_bytes(encoded.as_deref().unwrap_or_else(|| item.raw()).len()))
             .sum();
-        self.make_room(bytes as u64).await?;
+        self.ensure_capacity(bytes as u64).await?;
         let mut buffer = Vec::with_capacity(bytes + TERMINATOR.len());
         let mut last_entry = None;
-        for (place, (line, encoded)) in lines.iter().zip(&payloads).enumerate() {
-            let (kind, id) = line.head();
+        for (position, (item, encoded)) in pending.iter().zip(&payloads).enumerate() {
+            let (kind, id) = item.head();
             let header = Header {
                 epoch: self.active.epoch,
                 sequence: self.next_sequence,
@@ -242,11 +242,11 @@ impl Writer {
                 term: id.leader_id.term,
                 node: id.leader_id.node_id,
                 kind,
-                left: u32::try_from(lines.len() - 1 - place).expect("a write has few records"),
+                left: u32::try_from(pending.len() - 1 - position).expect("a write has few records"),
             };
             self.next_sequence += 1;
-            record::put(&mut buffer, &header, encoded.as_deref().unwrap_or_else(|| line.raw()));
-            if matches!(line, Line::Entry(_)) {
+            record::put(&mut buffer, &header, encoded.as_deref().unwrap_or_else(|| item.raw()));
+            if matches!(item, PendingRecord::Entry(_)) {
                 last_entry = last_entry.max(Some(id.index));
             }
         }
@@ -254,20 +254,20 @@ impl Writer {
         buffer.extend_from_slice(&TERMINATOR);
         self.active.file.write_at(self.active.offset, &buffer).await?;
         self.active.file.sync().await?;
-        // Only from here on may anyone be told, and may the next batch vouch for this one.
+        // Only now may the batch be acknowledged and covered by the next batch's watermark.
         self.durable = self.next_sequence - 1;
         self.active.offset += bytes as u64;
         let row = self.segments.back_mut().expect("the active segment is listed");
         row.last_entry = row.last_entry.max(last_entry);
         if self.active.offset > self.active.size / 2 && self.spares.lock().ready.is_empty() {
-            // A spare that is being made already makes the request void.
+            // If the channel is full, a request is already pending.
             let _ = self.make_spare.try_send(());
         }
         Ok(())
     }
 
-    /// Begins a new segment when `bytes` more do not fit into this one.
-    async fn make_room(&mut self, bytes: u64) -> io::Result<()> {
+    /// Starts a new segment if `bytes` do not fit into the active one.
+    async fn ensure_capacity(&mut self, bytes: u64) -> io::Result<()> {
         let needed = self.active.offset + bytes + TERMINATOR.len() as u64;
         if needed <= self.active.size {
             return Ok(());
@@ -282,9 +282,9 @@ impl Writer {
         Ok(())
     }
 
-    /// Uses segments again, or removes them, whose entries are all purged. The oldest first and one
-    /// by one, so that at no moment a segment is missing between others.
-    async fn let_go(&mut self) -> io::Result<()> {
+    /// Recycles or removes the segments whose entries are all purged. Proceeds one at a time from the oldest, so that a
+    /// crash never leaves a hole between segments.
+    async fn recycle_segments(&mut self) -> io::Result<()> {
         let Some(purged) = self.purged else { return Ok(()) };
         while self.segments.len() > 1 && self.segments[0].last_entry.is_none_or(|last| last <= purged.index) {
             let oldest = self.segments.pop_front().expect("there are two");
@@ -305,7 +305,7 @@ impl Writer {
         Ok(())
     }
 
-    /// From here on nothing is written any more.
+    /// Stops all further writes and reports a fatal error.
     fn fail(&self, what: &str, error: io::Error) -> io::Error {
         self.failed.store(true, Ordering::Release);
         self.fatal.report(format!("{what} failed: {error}"));
@@ -320,7 +320,7 @@ pub(crate) struct Position {
     pub(crate) durable: u64,
 }
 
-/// Begins a segment on a spare, or on a file made now when there is none.
+/// Starts a segment in a spare file, or in a new file if there is no spare.
 pub(crate) async fn begin(
     disk: &Arc<dyn Disk>,
     spares: &Mutex<Spares>,
@@ -340,15 +340,14 @@ pub(crate) async fn begin(
     segment::activate(disk, &segment::spare_name(number), at.epoch, at.sequence, at.durable, start).await
 }
 
-/// Makes a spare whenever one is asked for. A spare that can not be made is no harm yet: the writer
-/// tries again when it needs one, and fails then.
+/// Creates a spare segment on each request. A failure is not fatal here: the writer retries when it needs the segment.
 pub(crate) async fn make_spares(
     disk: Arc<dyn Disk>,
     spares: Arc<Mutex<Spares>>,
     segment_bytes: u64,
-    mut asked: mpsc::Receiver<()>,
+    mut requests: mpsc::Receiver<()>,
 ) {
-    while asked.recv().await.is_some() {
+    while requests.recv().await.is_some() {
         if !spares.lock().ready.is_empty() {
             continue;
         }
@@ -358,7 +357,7 @@ pub(crate) async fn make_spares(
             Ok(()) => spares.lock().ready.push_back(number),
             Err(error) => {
                 tracing::warn!(%error, "no spare log segment could be made");
-                // What was written of it would only take room.
+                // Free the space of the partial file.
                 let _ = disk.remove(&name).await;
             }
         }
@@ -376,15 +375,15 @@ fn item_bytes(item: &Item) -> u64 {
     }
 }
 
-/// One record to be.
-enum Line {
+/// A record that is about to be written.
+enum PendingRecord {
     Entry(RaftEntry),
     Truncate(u64),
     Purge(RaftLogId),
     Committed(RaftLogId),
 }
 
-impl Line {
+impl PendingRecord {
     fn head(&self) -> (Kind, RaftLogId) {
         match self {
             Self::Entry(entry) => {
@@ -401,7 +400,7 @@ impl Line {
         }
     }
 
-    /// The payload when it is not bytes already.
+    /// Returns the encoded payload if it needs encoding, as a membership does.
     fn encoded(&self) -> Option<Vec<u8>> {
         match self {
             Self::Entry(RaftEntry { payload: RaftPayload::Membership(membership), .. }) => {

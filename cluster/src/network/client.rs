@@ -1,4 +1,4 @@
-//! Raft network client to one other replica, as openraft calls it.
+//! Implementation of openraft's network client interface.
 
 use std::collections::VecDeque;
 use std::pin::Pin;
@@ -27,17 +27,17 @@ use crate::codec;
 use crate::snapshot::file::{self, SnapshotFile};
 use crate::types::{RaftLeader, RaftLogId, RaftVote, Types};
 
-/// Appends on their way to one replica at most.
+/// Maximum number of appends in flight to one replica.
 const APPENDS_IN_FLIGHT_MAX: usize = 32;
-/// Bytes of a snapshot in one message.
+/// Size of a snapshot chunk, in bytes.
 const CHUNK_BYTES: u64 = 1 << 20;
-/// Times a whole snapshot is begun again within one sending.
+/// Maximum number of restarts within one snapshot transfer.
 const RESTARTS_MAX: u32 = 3;
 
-/// Makes clients.
+/// Factory of [`Client`]s.
 pub(crate) struct Clients {
     pub(crate) link: Arc<Link>,
-    /// An append with entries may have to wait for the other disk, so it gets longer than a heartbeat.
+    /// Timeout of an append with entries. Longer than that of a heartbeat, because the receiver has to sync.
     pub(crate) append_deadline: Duration,
     pub(crate) chunk_deadline: Duration,
     pub(crate) transfers: Arc<AtomicU64>,
@@ -58,7 +58,7 @@ impl RaftNetworkFactory<Types> for Clients {
     }
 }
 
-/// One other replica.
+/// Raft client for one other replica.
 pub(crate) struct Client {
     link: Arc<Link>,
     target: u64,
@@ -73,7 +73,7 @@ impl Client {
         rpc_error(error, self.link.node, self.target, action, timeout)
     }
 
-    /// Sends one append now; the future waits for its answer.
+    /// Sends an append immediately and returns a future of its response.
     fn append(
         &self,
         rpc: &AppendEntriesRequest<Types>,
@@ -92,10 +92,10 @@ impl Client {
             rpc.leader_commit.map(Into::into),
             &rpc.entries,
         );
-        let answered = self.link.send::<AppendAnswer>(self.target, &self.member, request, deadline);
+        let pending = self.link.send::<AppendAnswer>(self.target, &self.member, request, deadline);
         let (from, target) = (self.link.node, self.target);
         Box::pin(async move {
-            match answered.await {
+            match pending.await {
                 Ok(AppendAnswer::Success) => Ok(AppendEntriesResponse::Success),
                 Ok(AppendAnswer::Partial(last)) => Ok(AppendEntriesResponse::PartialSuccess(last.map(Into::into))),
                 Ok(AppendAnswer::Conflict) => Ok(AppendEntriesResponse::Conflict),
@@ -105,13 +105,13 @@ impl Client {
         })
     }
 
-    async fn ask_vote(
+    async fn request_vote(
         &self,
         kind: Kind,
         rpc: VoteRequest<Types>,
         option: &RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        let asked = VoteAsked {
+        let request = VoteAsked {
             vote: (&rpc.vote).into(),
             last: rpc.last_log_id.map(Into::into),
             transfer: rpc.leadership_transfer,
@@ -121,19 +121,19 @@ impl Client {
             let error = LinkError::Unreachable("it has not heard of this start yet".into());
             return Err(self.error(error, RPCTypes::Vote, deadline));
         }
-        let answer: VoteAnswer = self
+        let response: VoteAnswer = self
             .link
-            .ask(self.target, &self.member, kind, &asked, deadline)
+            .ask(self.target, &self.member, kind, &request, deadline)
             .await
             .map_err(|error| self.error(error, RPCTypes::Vote, deadline))?;
         Ok(VoteResponse {
-            vote: answer.vote.into(),
-            vote_granted: answer.granted,
-            last_log_id: answer.last.map(Into::into),
+            vote: response.vote.into(),
+            vote_granted: response.granted,
+            last_log_id: response.last.map(Into::into),
         })
     }
 
-    /// Sends the whole file once. `None` when the other side wants it from the start again.
+    /// Sends the whole snapshot file once. Returns `None` if the receiver requests a restart.
     async fn send_file(
         &self,
         vote: RaftVote,
@@ -157,13 +157,13 @@ impl Client {
             let mut request = wire::begin_request(&envelope, encoded.len() + bytes.len());
             request.put_slice(&encoded);
             request.put_slice(&bytes);
-            let answer = self
+            let response = self
                 .link
                 .send::<ChunkAnswer>(self.target, &self.member, request.freeze(), self.chunk_deadline)
                 .await
                 .map_err(|error| self.error(error, RPCTypes::InstallSnapshot, self.chunk_deadline))?;
             offset += length;
-            match answer {
+            match response {
                 ChunkAnswer::Continue if offset < file_bytes => {}
                 ChunkAnswer::Continue | ChunkAnswer::Restart => return Ok(None),
                 ChunkAnswer::Installed(vote) | ChunkAnswer::HigherVote(vote) => return Ok(Some(vote.into())),
@@ -212,7 +212,7 @@ impl RaftNetworkV2<Types> for Client {
         rpc: VoteRequest<Types>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.ask_vote(Kind::Vote, rpc, &option).await
+        self.request_vote(Kind::Vote, rpc, &option).await
     }
 
     async fn pre_vote(
@@ -220,7 +220,7 @@ impl RaftNetworkV2<Types> for Client {
         rpc: VoteRequest<Types>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.ask_vote(Kind::PreVote, rpc, &option).await
+        self.request_vote(Kind::PreVote, rpc, &option).await
     }
 
     async fn full_snapshot(
@@ -251,18 +251,18 @@ impl RaftNetworkV2<Types> for Client {
         req: TransferLeaderRequest<Types>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        let asked = TransferAsked {
+        let request = TransferAsked {
             from: req.from_leader().into(),
             to: *req.to_node_id(),
             last: req.last_log_id().copied().map(Into::into),
         };
         let deadline = option.soft_ttl();
-        let answer: TransferAnswer = self
+        let response: TransferAnswer = self
             .link
-            .ask(self.target, &self.member, Kind::TransferLeader, &asked, deadline)
+            .ask(self.target, &self.member, Kind::TransferLeader, &request, deadline)
             .await
             .map_err(|error| self.error(error, RPCTypes::TransferLeader, deadline))?;
-        Ok(match answer {
+        Ok(match response {
             TransferAnswer::Accepted => Ok(()),
             TransferAnswer::VoteChanged(actual) => Err(openraft::raft::TransferLeaderError::VoteChanged {
                 expected: *req.from_leader(),
@@ -276,17 +276,17 @@ impl RaftNetworkV2<Types> for Client {
     }
 }
 
-/// One append that waits for its answer.
+/// An append that awaits its response.
 struct InFlight {
     previous: Option<RaftLogId>,
     last: Option<RaftLogId>,
-    answered: BoxFuture<'static, Result<AppendEntriesResponse<Types>, RPCError<Types>>>,
+    pending: BoxFuture<'static, Result<AppendEntriesResponse<Types>, RPCError<Types>>>,
 }
 
-/// Appends sent one behind the other without waiting, answers given in order.
+/// Pipeline of appends whose responses are yielded in order.
 ///
-/// The stream ends when its input has ended and everything is answered: openraft begins with a
-/// stream of a single request and waits for its end.
+/// The stream ends once its input has ended and all responses have arrived: openraft starts with a stream of a single
+/// request and waits for it to end.
 struct AppendStream<'s, S> {
     client: &'s mut Client,
     input: Option<S>,
@@ -312,8 +312,8 @@ where
             match input.poll_next_unpin(context) {
                 Poll::Ready(Some(rpc)) => {
                     let last = rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id);
-                    let answered = this.client.append(&rpc, &this.option);
-                    this.in_flight.push_back(InFlight { previous: rpc.prev_log_id, last, answered });
+                    let pending = this.client.append(&rpc, &this.option);
+                    this.in_flight.push_back(InFlight { previous: rpc.prev_log_id, last, pending });
                 }
                 Poll::Ready(None) => this.input = None,
                 Poll::Pending => break,
@@ -322,9 +322,9 @@ where
         let Some(oldest) = this.in_flight.front_mut() else {
             return if this.input.is_none() { Poll::Ready(None) } else { Poll::Pending };
         };
-        let answer = std::task::ready!(oldest.answered.poll_unpin(context));
+        let response = std::task::ready!(oldest.pending.poll_unpin(context));
         let oldest = this.in_flight.pop_front().expect("it was at the front");
-        let item = match answer {
+        let item = match response {
             Err(error) => {
                 this.ended = true;
                 Err(error)
@@ -335,7 +335,7 @@ where
                 Err(RPCError::Network(NetworkError::new(&AnyError::error("a conflict at the start of the log"))))
             }
             Ok(response) => {
-                // After anything but full success the rest of the pipeline is void.
+                // Anything but full success invalidates the rest of the pipeline.
                 let partial = matches!(&response, AppendEntriesResponse::PartialSuccess(last) if *last != oldest.last);
                 let result = response.into_stream_result(oldest.previous, oldest.last);
                 this.ended = partial || result.is_err();

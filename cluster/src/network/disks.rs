@@ -1,6 +1,5 @@
-//! Identity of the Raft group, and of the disk that each replica lives on. A replica's number and disk belong together
-//! for ever: one that comes back with an empty disk has forgotten what it promised and must not vote again under its
-//! old number.
+//! Group id, and the disk id of each replica. A node id is bound to its disk permanently: a replica that returns with
+//! an empty disk has lost its votes and acknowledged entries, and must not vote again under its old id.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,19 +20,19 @@ use crate::sealed_file;
 use crate::stored::KnownDisks;
 
 const FILE: &str = "disks";
-/// Replicas remembered at most; a group has a handful in its whole life.
+/// Maximum number of replicas recorded. A group has only a handful in its lifetime.
 const DISKS_MAX: usize = 1_024;
 
-/// The disks met so far.
+/// The group id and the disk ids seen so far.
 pub(crate) struct Disks {
     group: AtomicU64,
     known: RwLock<BTreeMap<u64, u64>>,
-    /// Asks for the file to be written again.
+    /// Requests a rewrite of the file.
     changed: mpsc::Sender<()>,
 }
 
-/// The group these replicas found: the same for all of them, another for other founders, so that a
-/// stray from an earlier group at the same address is told apart.
+/// Derives the group id from the initial members, or returns 0 if there are none. The id exposes a stray replica of an
+/// earlier group at the same address.
 pub(crate) fn founded_by(province: ProvinceId, founders: &BTreeMap<u64, Member>) -> u64 {
     if founders.is_empty() {
         return 0;
@@ -42,10 +41,10 @@ pub(crate) fn founded_by(province: ProvinceId, founders: &BTreeMap<u64, Member>)
     xxhash_rust::xxh3::xxh3_64(&bytes).max(1)
 }
 
-/// Notes in a new folder the group that these founders begin with a restored state: another one than they began before, and the same for
-/// all that were restored to the same point.
-pub(crate) async fn begin_again(disk: &Arc<dyn Disk>, options: &ReplicaOptions, with: &Reached) -> io::Result<()> {
-    let bytes = codec::encode(&(options.province, &options.founders, with.entry, with.digest));
+/// Writes the id of a restored group to a new data directory. It differs from the original group's id and is the same
+/// for all members restored to the same point.
+pub(crate) async fn begin_again(disk: &Arc<dyn Disk>, options: &ReplicaOptions, restored: &Reached) -> io::Result<()> {
+    let bytes = codec::encode(&(options.province, &options.founders, restored.entry, restored.digest));
     let known = KnownDisks { group: xxhash_rust::xxh3::xxh3_64(&bytes).max(1), disks: BTreeMap::new() };
     sealed_file::write(disk, FILE, &known).await
 }
@@ -56,7 +55,7 @@ impl Disks {
         let known = match stored {
             Some(known) => known,
             None => {
-                // What the founders were at the first start counts, whatever is configured later.
+                // The initial members of the first start determine the id, regardless of later configuration.
                 let first = KnownDisks { group: founded, disks: BTreeMap::new() };
                 sealed_file::write(disk, FILE, &first)
                     .await
@@ -68,13 +67,13 @@ impl Disks {
         Ok((Self { group: AtomicU64::new(known.group), known: RwLock::new(known.disks), changed }, changes))
     }
 
-    /// The group; 0 when not known yet.
+    /// Returns the group id, or 0 if it is not known yet.
     pub(crate) fn group(&self) -> u64 {
         self.group.load(Ordering::Acquire)
     }
 
-    /// True when `group` is this one, or one of the two is not known yet. One that did not know its
-    /// group joins it here.
+    /// Returns `true` if `group` is this group's id or either id is unknown. A replica without a group id adopts
+    /// `group`.
     pub(crate) fn is_ours(&self, group: u64) -> bool {
         let ours = self.group();
         if ours == 0 && group != 0 {
@@ -84,12 +83,12 @@ impl Disks {
         ours == 0 || group == 0 || ours == group
     }
 
-    /// The disk of `node`; 0 when it was never met.
+    /// Returns the disk id of `node`, or 0 if it is unknown.
     pub(crate) fn of(&self, node: u64) -> u64 {
         self.known.read().get(&node).copied().unwrap_or(0)
     }
 
-    /// Meets `node` on `disk`; false when it was met on another before.
+    /// Records the disk id of `node` on first contact. Returns `false` if `disk` is 0 or differs from the recorded id.
     pub(crate) fn meet(&self, node: u64, disk: u64) -> bool {
         let known = self.known.read().get(&node).copied();
         match known {
@@ -99,7 +98,7 @@ impl Disks {
                 let mut all = self.known.write();
                 if all.len() < DISKS_MAX {
                     all.insert(node, disk);
-                    // A write that is asked for already will see this one too.
+                    // A write that is already requested includes this change.
                     let _ = self.changed.try_send(());
                 }
                 true
@@ -107,12 +106,12 @@ impl Disks {
         }
     }
 
-    /// Writes the file whenever someone new was met.
+    /// Rewrites the file whenever a new id is recorded.
     pub(crate) async fn keep(self: Arc<Self>, disk: Arc<dyn Disk>, mut changes: mpsc::Receiver<()>) {
         while changes.recv().await.is_some() {
             let known = KnownDisks { group: self.group(), disks: self.known.read().clone() };
             if let Err(error) = sealed_file::write(&disk, FILE, &known).await {
-                // Known again at the next meeting; only a wiped replica could profit until then.
+                // The id is learned again on the next contact; until then only a wiped replica could go undetected.
                 tracing::warn!(%error, "the disks of other replicas could not be noted");
             }
         }

@@ -17,7 +17,7 @@ use crate::codec;
 use crate::fatal::Fatal;
 use crate::starts::Starts;
 
-/// This replica's end of all connections.
+/// This replica's side of its connections to other replicas.
 pub(crate) struct Link {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) province: ProvinceId,
@@ -26,20 +26,20 @@ pub(crate) struct Link {
     pub(crate) disks: Arc<Disks>,
     pub(crate) starts: Arc<Starts>,
     pub(crate) fatal: Fatal,
-    /// True while this replica leads without hearing a quorum and keeps still, so that another can be elected.
+    /// `true` while this replica, as a leader without a quorum, sends no appends so that another can be elected.
     pub(crate) keeps_still: AtomicBool,
 }
 
-/// A request without a useful answer.
+/// An error from an RPC.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum LinkError {
-    /// It never arrived.
+    /// The request was not delivered.
     #[error("{0}")]
     Unreachable(String),
-    /// It may have been carried out.
+    /// The request may have been executed.
     #[error("{0}")]
     Unknown(String),
-    /// It was not carried out.
+    /// The receiver rejected the request without executing it.
     #[error("refused: {0}")]
     Refused(Refusal),
 }
@@ -57,7 +57,8 @@ impl Link {
         }
     }
 
-    /// Sends `request`, which begins with an envelope for `to`, now; the future waits for the answer.
+    /// Sends `request` immediately and returns a future of its response. `request` must start with an envelope for
+    /// `to`.
     pub(crate) fn send<T: DeserializeOwned + 'static>(
         self: &Arc<Self>,
         to: u64,
@@ -72,11 +73,11 @@ impl Link {
                 CallError::Unreachable(what) => LinkError::Unreachable(what),
                 CallError::Unknown(what) => LinkError::Unknown(what),
             })?;
-            link.judge(to, &bytes)
+            link.check_response(to, &bytes)
         })
     }
 
-    /// Asks `to` with `body` and waits for the answer.
+    /// Sends a request of `kind` with `body` to replica `to` and returns a future of its response.
     pub(crate) fn ask<Q: Serialize, T: DeserializeOwned + 'static>(
         self: &Arc<Self>,
         to: u64,
@@ -92,9 +93,9 @@ impl Link {
         self.send(to, member, request.freeze(), deadline)
     }
 
-    fn judge<T: DeserializeOwned>(&self, to: u64, bytes: &[u8]) -> Result<T, LinkError> {
+    fn check_response<T: DeserializeOwned>(&self, to: u64, bytes: &[u8]) -> Result<T, LinkError> {
         let (disk, result) = wire::take_answer::<T>(bytes)
-            // It was carried out, perhaps, and said so in words this build does not know.
+            // The request may have been executed, but this build cannot decode the response.
             .map_err(|error| LinkError::Unknown(format!("replica {to} answered {error}")))?;
         match result {
             Err(Refusal::UnknownDisk { .. }) => {
@@ -106,13 +107,13 @@ impl Link {
                 ));
                 Err(LinkError::Refused(Refusal::UnknownDisk { node: self.node }))
             }
-            // What comes from another replica than the one meant says nothing of the disk of that one.
+            // A response from the wrong replica says nothing about the intended replica's disk.
             Err(refusal @ (Refusal::WrongTarget { .. } | Refusal::OtherGroup { .. })) => {
                 Err(LinkError::Refused(refusal))
             }
             Err(refusal) => Err(LinkError::Refused(refusal)),
             Ok(value) if self.disks.meet(to, disk) => Ok(value),
-            // It was carried out, but by one that is not the replica this one knows.
+            // The request was executed, but by a replica with a different disk id.
             Ok(_) => Err(LinkError::Unknown(format!("replica {to} answered from another disk"))),
         }
     }

@@ -1,14 +1,14 @@
 //! Raft network between the replicas of a group.
 //!
 //! ```text
-//!  openraft ─▶ client ─┐                                   ┌─▶ openraft
-//!  proposer ───────────┼─▶ link ═ transport ═▶ service ────┼─▶ proposer
-//!  history, doubt ─────┘                                   └─▶ history, doubt
+//!  openraft ─▶ client ───┐                                   ┌─▶ openraft
+//!  proposer ─────────────┼─▶ link ═ transport ═▶ service ────┼─▶ proposer
+//!  journal, suspect log ─┘                                   └─▶ journal, suspect log
 //! ```
 //!
-//! Every message names who sends it, to whom, and the disks both live on, so that a wiped replica
-//! or a changed address is refused by name. Every decoded message is bounded, and one that can not
-//! be decoded is answered, never a panic.
+//! Every request carries the node ids and disk ids of its sender and receiver, so a wiped replica or a changed address
+//! is rejected with a specific error. Decoding is size-limited, and a malformed request gets an error response, never a
+//! panic.
 
 pub(crate) mod client;
 pub(crate) mod disks;

@@ -39,13 +39,13 @@ use crate::suspect_log::Gate;
 use crate::types::{RaftLogId, RaftVote};
 use crate::versions::Heard;
 
-/// Journal rows in one answer, in bytes.
+/// Target size of the journal rows in one response, in bytes.
 const HISTORY_BYTES_MAX: usize = 1 << 20;
 
-/// Time that an entry may take to arrive here before its digest is told to be missing.
-const DIGEST_PATIENCE: Duration = Duration::from_millis(200);
+/// Time to wait for an entry to be applied before reporting its digest as unavailable.
+const DIGEST_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Everything a request may need.
+/// Dependencies of the request handlers.
 pub(crate) struct Service {
     pub(crate) raft: Raft,
     pub(crate) shared: Arc<Shared>,
@@ -61,13 +61,13 @@ pub(crate) struct Service {
     pub(crate) leader_heard: Arc<LeaderHeard>,
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    /// Time for another replica to answer.
+    /// Timeout of requests to other replicas.
     pub(crate) ask_deadline: Duration,
-    /// Snapshots that are being installed; none or one, unless a leader sends again.
+    /// Number of snapshots being installed; at most one unless a leader resends.
     pub(crate) installing: AtomicU32,
 }
 
-/// One snapshot that is being installed, also when the one who asked for it goes away.
+/// Guard that counts a snapshot installation, even if its request is cancelled.
 struct Installing<'a>(&'a AtomicU32);
 
 impl<'a> Installing<'a> {
@@ -83,25 +83,25 @@ impl Drop for Installing<'_> {
     }
 }
 
-/// The door other replicas knock at.
+/// Entry point for requests from other replicas.
 pub(crate) struct Door(pub(crate) Arc<Service>);
 
-type Answered = BoxFuture<'static, Bytes>;
+type ResponseFuture = BoxFuture<'static, Bytes>;
 
 impl Handler for Door {
-    fn handle(&self, from: Option<NodeName>, mut request: Bytes) -> Option<Answered> {
+    fn handle(&self, from: Option<NodeName>, mut request: Bytes) -> Option<ResponseFuture> {
         let service = &self.0;
         let envelope = match wire::take_envelope(&mut request) {
             Ok(envelope) => envelope,
             Err(error) => return Some(service.refuse(&malformed(&error))),
         };
-        // Before anything else in the envelope is believed: a wrong disk in it stops this replica.
+        // Authenticate the sender before trusting the envelope: a wrong disk id in it stops this replica.
         let claimed = NodeName { province: service.link.province.code(), number: envelope.from };
         #[cfg(feature = "mutants")]
         let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaBelieved.is_planted());
-        if let Some(proved) = from.filter(|proved| *proved != claimed) {
+        if let Some(authenticated) = from.filter(|authenticated| *authenticated != claimed) {
             metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "other_replica").increment(1);
-            tracing::warn!(%proved, %claimed, "a node speaks as another: its connection is ended");
+            tracing::warn!(%authenticated, %claimed, "a node speaks as another: its connection is ended");
             return None;
         }
         let begun = service
@@ -119,7 +119,7 @@ fn malformed(error: &CodecError) -> Refusal {
 }
 
 impl Service {
-    fn refuse(&self, refusal: &Refusal) -> Answered {
+    fn refuse(&self, refusal: &Refusal) -> ResponseFuture {
         Box::pin(std::future::ready(wire::answer::<()>(self.link.disk, Err(refusal))))
     }
 
@@ -127,7 +127,7 @@ impl Service {
         wire::answer(self.link.disk, result.as_ref())
     }
 
-    /// Checks that the request is meant for this replica, and comes from one it knows.
+    /// Checks that the request is addressed to this replica and comes from a known one.
     fn admit(&self, envelope: &Envelope) -> Result<(), Refusal> {
         let link = &self.link;
         if envelope.province != link.province || envelope.to != link.node {
@@ -137,11 +137,12 @@ impl Service {
             return Err(Refusal::OtherGroup { node: link.node });
         }
         let is_other_disk = envelope.to_disk != 0 && envelope.to_disk != link.disk;
-        if self.is_outsider(envelope.from) {
+        if self.is_non_member(envelope.from) {
             if envelope.kind == Kind::Versions {
                 return Ok(());
             }
-            // A replica without a leader may have missed a change of the group, and the outsider may be its next leader.
+            // A replica without a leader may have missed a membership change, and the non-member may be its next
+            // leader.
             let is_for_members = matches!(
                 envelope.kind,
                 Kind::Propose
@@ -155,7 +156,7 @@ impl Service {
                 metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "not_in_group").increment(1);
                 return Err(Refusal::NotInGroup);
             }
-            // Its disk is not noted: that would keep out the replica that gets this number later.
+            // Do not record its disk id: that would lock out a replica that is later given this node id.
             if link.disks.of(envelope.from) == 0 && !link.fatal.is_told() {
                 return Ok(());
             }
@@ -179,8 +180,8 @@ impl Service {
         Ok(())
     }
 
-    /// False for everybody while this replica waits to be added to a group.
-    fn is_outsider(&self, node: u64) -> bool {
+    /// Returns `true` if `node` is not a member. Always `false` while this replica waits to be added to a group.
+    fn is_non_member(&self, node: u64) -> bool {
         #[cfg(feature = "mutants")]
         if crate::mutant::Mutant::OutsiderServed.is_planted() {
             return false;
@@ -199,8 +200,8 @@ impl Service {
         silent.is_some_and(|silent| silent <= self.ask_deadline)
     }
 
-    /// Begins the work. What must keep the order of arrival has happened when this returns.
-    fn begin(self: &Arc<Self>, envelope: &Envelope, body: Bytes) -> Result<Answered, CodecError> {
+    /// Starts handling a request. Steps that must keep the order of arrival are complete when this returns.
+    fn begin(self: &Arc<Self>, envelope: &Envelope, body: Bytes) -> Result<ResponseFuture, CodecError> {
         let this = self.clone();
         let from = envelope.from;
         if matches!(envelope.kind, Kind::Append | Kind::SnapshotChunk) && !self.link.starts.is_heard_by(from) {
@@ -223,23 +224,22 @@ impl Service {
                     leader_commit: head.committed.map(Into::into),
                 };
                 let raft = self.raft.clone();
-                // Polled once right here, outside tokio's budget, the request is in openraft's queue
-                // behind those that came before.
+                // Polling once here, outside tokio's budget, enqueues the request in openraft in order of arrival.
                 let mut taken: BoxFuture<'static, _> =
                     Box::pin(tokio::task::unconstrained(async move { raft.append_entries(rpc).await }));
-                let at_once = (&mut taken).now_or_never();
+                let immediate = (&mut taken).now_or_never();
                 Box::pin(async move {
-                    let answered = match at_once {
-                        Some(answered) => answered,
+                    let result = match immediate {
+                        Some(result) => result,
                         None => taken.await,
                     };
-                    this.reply(&answered.map_err(|_| Refusal::Stopped).map(append_answer))
+                    this.reply(&result.map_err(|_| Refusal::Stopped).map(append_response))
                 })
             }
             Kind::Vote | Kind::PreVote => {
-                let asked: VoteAsked = codec::decode_body(&body)?;
+                let query: VoteAsked = codec::decode_body(&body)?;
                 let pre = envelope.kind == Kind::PreVote;
-                Box::pin(async move { this.reply(&this.vote(from, asked, pre).await) })
+                Box::pin(async move { this.reply(&this.vote(from, query, pre).await) })
             }
             Kind::SnapshotChunk => {
                 let (head, bytes) = wire::decode_chunk(body)?;
@@ -249,8 +249,8 @@ impl Service {
                 Box::pin(async move { this.reply(&this.clone().chunk(head, bytes).await) })
             }
             Kind::TransferLeader => {
-                let asked: TransferAsked = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&this.transfer(from, asked).await) })
+                let query: TransferAsked = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&this.transfer(from, query).await) })
             }
             Kind::Propose => {
                 let (deadline_ms, commands) = wire::decode_propose(body)?;
@@ -258,41 +258,41 @@ impl Service {
             }
             Kind::ReadIndex => Box::pin(async move { this.reply(&Ok(this.read_index().await)) }),
             Kind::HistoryPart => {
-                let asked: HistoryAsked = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&this.clone().history_part(asked).await) })
+                let query: HistoryAsked = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&this.clone().history_part(query).await) })
             }
             Kind::HistoryGaps => Box::pin(std::future::ready(self.reply(&Ok(self.history.missing_entries())))),
             Kind::PaperHold => {
-                let asked = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&Ok(this.papers.hold(from, asked).await)) })
+                let query = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&Ok(this.papers.hold(from, query).await)) })
             }
             Kind::PaperPart => {
-                let asked = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&Ok(this.papers.part(asked).await)) })
+                let query = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&Ok(this.papers.part(query).await)) })
             }
             Kind::Doubt => {
-                let asked: DoubtAsked = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&Ok(this.suspect_log(from, asked).await)) })
+                let query: DoubtAsked = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&Ok(this.suspect_log(from, query).await)) })
             }
             Kind::Versions => {
-                let answer = self.heard.answer(codec::decode_body::<VersionsAsked>(&body)?);
-                Box::pin(std::future::ready(self.reply(&Ok(answer))))
+                let response = self.heard.handle_request(codec::decode_body::<VersionsAsked>(&body)?);
+                Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
             Kind::Digest => {
                 let DigestAsked { index } = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&Ok(this.digest_after(index).await)) })
             }
             Kind::Start => {
-                let asked: StartAsked = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&this.hear_start(from, asked).await) })
+                let query: StartAsked = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&this.handle_incarnation(from, query).await) })
             }
             Kind::StartHere => {
-                let answer = StartHereAnswer { start: self.link.starts.current() };
-                Box::pin(std::future::ready(self.reply(&Ok(answer))))
+                let response = StartHereAnswer { start: self.link.starts.current() };
+                Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
             Kind::Clock => {
-                let answer = ClockAnswer { wall_ms: self.clock.own_wall_ms() };
-                Box::pin(std::future::ready(self.reply(&Ok(answer))))
+                let response = ClockAnswer { wall_ms: self.clock.own_wall_ms() };
+                Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
             Kind::LogEnd => {
                 let last = self.log.last_log_id().map(Into::into);
@@ -301,20 +301,20 @@ impl Service {
         })
     }
 
-    /// Waits a moment for an entry that is on its way.
+    /// Returns the digest after entry `index`, waiting briefly for the entry to be applied.
     async fn digest_after(&self, index: u64) -> DigestAnswer {
         let mut applied = self.shared.applied.subscribe();
         tokio::select! {
             biased;
             _ = applied.wait_for(|applied| *applied >= index) => {}
-            () = self.clock.sleep(DIGEST_PATIENCE) => {}
+            () = self.clock.sleep(DIGEST_TIMEOUT) => {}
         }
         DigestAnswer { digest: self.shared.state.read().digest_at(index) }
     }
 
-    /// Hears of a start. A new one has to be at the address that the group has for the replica: a copy of its folder may
-    /// have been started elsewhere.
-    async fn hear_start(&self, from: u64, asked: StartAsked) -> Result<StartAnswer, Refusal> {
+    /// Handles the announcement of an incarnation. A new one must be running at the replica's registered address,
+    /// because a copy of its data directory may have been started elsewhere.
+    async fn handle_incarnation(&self, from: u64, query: StartAsked) -> Result<StartAnswer, Refusal> {
         #[cfg(feature = "mutants")]
         if crate::mutant::Mutant::StartsNotCompared.is_planted() {
             return Ok(StartAnswer::Known);
@@ -322,35 +322,35 @@ impl Service {
         let starts = self.link.starts.clone();
         let (member, had) = {
             let status = self.status.borrow();
-            // What was not committed may rightly be gone.
+            // Uncommitted entries may legitimately be gone.
             let had = status.replicated.get(&from).copied().unwrap_or(0).min(status.committed);
             (status.member(from).cloned(), had)
         };
         if let Some(member) = member
-            && !starts.knows(from, asked.start).await
+            && !starts.knows(from, query.start).await
         {
             let here = self.link.ask::<_, StartHereAnswer>(from, &member, Kind::StartHere, &(), self.ask_deadline);
             match here.await {
-                Ok(here) if here.start == asked.start => {}
+                Ok(here) if here.start == query.start => {}
                 Ok(_) => return Ok(StartAnswer::Elsewhere),
                 Err(_) => return Ok(StartAnswer::OutOfReach),
             }
         }
-        let heard = self.scope.on_dedicated("starts", async move { starts.hear(from, &asked, had).await }).await;
+        let heard = self.scope.on_dedicated("starts", async move { starts.hear(from, &query, had).await }).await;
         heard.ok_or(Refusal::Stopped)?.map_err(|error| {
             self.link.fatal.report(format!("noting the start of replica {from} failed: {error}"));
             Refusal::Stopped
         })
     }
 
-    async fn vote(&self, from: u64, asked: VoteAsked, pre: bool) -> Result<VoteAnswer, Refusal> {
-        if !self.link.starts.heard_by(from, self.ask_deadline).await || !self.gate.admits_candidate(asked.last) {
+    async fn vote(&self, from: u64, query: VoteAsked, pre: bool) -> Result<VoteAnswer, Refusal> {
+        if !self.link.starts.heard_by(from, self.ask_deadline).await || !self.gate.admits_candidate(query.last) {
             return Err(Refusal::InDoubt);
         }
         let rpc = VoteRequest {
-            vote: asked.vote.into(),
-            last_log_id: asked.last.map(Into::into),
-            leadership_transfer: asked.transfer,
+            vote: query.vote.into(),
+            last_log_id: query.last.map(Into::into),
+            leadership_transfer: query.transfer,
         };
         let response = if pre { self.raft.pre_vote(rpc).await } else { self.raft.vote(rpc).await };
         let response = response.map_err(|_| Refusal::Stopped)?;
@@ -379,7 +379,7 @@ impl Service {
             Taken::Continue => Ok(ChunkAnswer::Continue),
             Taken::Restart => Ok(ChunkAnswer::Restart),
             Taken::Whole(snapshot) => {
-                // The vote may have changed since this chunk came: then nothing was installed for its leader.
+                // If the vote has changed since this chunk arrived, nothing was installed for its sender.
                 match self.install(vote, snapshot).await? {
                     higher if higher > vote => Ok(ChunkAnswer::HigherVote((&higher).into())),
                     same => Ok(ChunkAnswer::Installed((&same).into())),
@@ -388,12 +388,13 @@ impl Service {
         }
     }
 
-    /// Installs a snapshot, unless the log reaches beyond its end already: a leader whose entries
-    /// arrived while their answers were lost sends one that ends before the log here does, and
-    /// openraft must not be led back behind what it has submitted. So the entry the snapshot ends at
-    /// is offered first, as an append would: where it is in the log, it is committed by that and the
-    /// snapshot has nothing to add; where it is not, the log ends before it or is cut off there, and
-    /// nothing is appended until the snapshot is installed. Gives the vote afterwards; a higher one refuses the snapshot.
+    /// Installs a snapshot unless the log already contains its last entry, and returns the resulting vote; a higher
+    /// vote means that the snapshot was rejected.
+    ///
+    /// A leader that lost the responses to its appends may send a snapshot that ends before the local log does, and
+    /// openraft must not be rolled back past entries it has submitted. So an empty append at the snapshot's last entry
+    /// is tried first. If it matches, it commits that entry and the snapshot is not needed. Otherwise the log ends
+    /// before that entry or is truncated there, and appends are rejected until the snapshot is installed.
     async fn install(&self, vote: RaftVote, snapshot: SnapshotFile) -> Result<RaftVote, Refusal> {
         let _installing = Installing::begin(&self.installing);
         let end = snapshot.head.last_log_id.map(RaftLogId::from);
@@ -408,11 +409,11 @@ impl Service {
         }
     }
 
-    async fn transfer(&self, from: u64, asked: TransferAsked) -> Result<TransferAnswer, Refusal> {
+    async fn transfer(&self, from: u64, query: TransferAsked) -> Result<TransferAnswer, Refusal> {
         if !self.link.starts.heard_by(from, self.ask_deadline).await || self.gate.is_in_doubt() {
             return Err(Refusal::InDoubt);
         }
-        let rpc = TransferLeaderRequest::new(asked.from.into(), asked.to, asked.last.map(Into::into));
+        let rpc = TransferLeaderRequest::new(query.from.into(), query.to, query.last.map(Into::into));
         Ok(match self.raft.handle_transfer_leader(rpc).await.map_err(|_| Refusal::Stopped)? {
             Ok(()) => TransferAnswer::Accepted,
             Err(TransferLeaderError::VoteChanged { actual, .. }) => TransferAnswer::VoteChanged((&actual).into()),
@@ -430,8 +431,8 @@ impl Service {
         let waiting: Vec<_> = commands
             .into_iter()
             .map(|command| {
-                // Checked one by one, so that none can spoil the entry for its neighbours, nor stop a replica that
-                // can not read it: whoever passes it on may be a program that does not ask.
+                // Validate each command, so that none can invalidate the whole entry or stop a replica that cannot
+                // decode it. The forwarding replica may run a build that does not check.
                 let decoded = codec::decode_command(&command).map_err(|_| ProposeRefusal::Malformed)?;
                 if let Some(reply) = self.shared.refuse_if_too_new(&decoded.verb) {
                     return Ok(Either::Left(ready(Ok(reply))));
@@ -455,20 +456,19 @@ impl Service {
         }
     }
 
-    async fn history_part(self: Arc<Self>, asked: HistoryAsked) -> Result<HistoryAnswer, Refusal> {
+    async fn history_part(self: Arc<Self>, query: HistoryAsked) -> Result<HistoryAnswer, Refusal> {
         let history = self.history.clone();
-        let read = async move { history.part(asked.after, asked.upto, HISTORY_BYTES_MAX) };
+        let read = async move { history.part(query.after, query.upto, HISTORY_BYTES_MAX) };
         let (after, upto, rows) =
             self.scope.on_dedicated("history part", read).await.and_then(Result::ok).ok_or(Refusal::Stopped)?;
         let rows = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec().into())).collect();
         Ok(HistoryAnswer { after, upto, rows })
     }
 
-    /// A replica in doubt is expected to have a shorter log than it acknowledged, until it says that
-    /// the doubt is over.
-    async fn suspect_log(&self, from: u64, asked: DoubtAsked) -> DoubtAnswer {
-        let allowed = self.raft.trigger().allow_next_revert(&from, asked == DoubtAsked::Begin).await;
-        // Only a leader knows how far others are.
+    /// Allows a suspect replica's log to be shorter than it acknowledged, until it reports that it has recovered.
+    async fn suspect_log(&self, from: u64, query: DoubtAsked) -> DoubtAnswer {
+        let allowed = self.raft.trigger().allow_next_revert(&from, query == DoubtAsked::Begin).await;
+        // Only a leader tracks the progress of other replicas.
         if !matches!(allowed, Ok(Ok(()))) {
             return DoubtAnswer::NotLeader;
         }
@@ -481,7 +481,7 @@ impl Service {
     }
 }
 
-fn append_answer(response: AppendEntriesResponse<crate::types::Types>) -> AppendAnswer {
+fn append_response(response: AppendEntriesResponse<crate::types::Types>) -> AppendAnswer {
     match response {
         AppendEntriesResponse::Success => AppendAnswer::Success,
         AppendEntriesResponse::PartialSuccess(last) => AppendAnswer::Partial(last.map(Into::into)),

@@ -1,8 +1,8 @@
-//! Raft messages on the wire, in structures of our own.
+//! Wire format of the messages between replicas, independent of openraft's types.
 //!
 //! ```text
-//! request  version u8 │ kind u8 │ province u8 │ group u64 │ from u64 │ disk u64 │ to u64 │ disk u64 │ body
-//! answer   version u8 │ status u8 │ disk u64 │ body
+//! request   version u8 │ kind u8 │ province u8 │ group u64 │ from u64 │ disk u64 │ to u64 │ disk u64 │ body
+//! response  version u8 │ status u8 │ disk u64 │ body
 //! ```
 
 use std::collections::BTreeMap;
@@ -19,9 +19,9 @@ use crate::types::{Payload, RaftEntry, RaftPayload};
 
 pub(crate) const REQUEST_HEADER_BYTES: usize = 43;
 pub(crate) const ANSWER_HEADER_BYTES: usize = 10;
-/// Entries in one message at most.
+/// Maximum number of entries in one append.
 pub(crate) const APPEND_ENTRIES_MAX: usize = 4_096;
-/// Commands in one message at most.
+/// Maximum number of commands in one message.
 pub(crate) const PROPOSE_COMMANDS_MAX: usize = mpss_domain::BATCH_COMMANDS_MAX;
 
 /// Request type.
@@ -70,7 +70,7 @@ impl Kind {
     ];
 }
 
-/// Sender and receiver of a Raft message. A group or disk of 0 is one not known yet.
+/// Sender and receiver of a request. A group id or disk id of 0 means unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Envelope {
     pub(crate) kind: Kind,
@@ -82,39 +82,39 @@ pub(crate) struct Envelope {
     pub(crate) to_disk: u64,
 }
 
-/// Why a request is rejected.
+/// The reason why a request is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub(crate) enum Refusal {
-    /// It can not be understood.
+    /// The request cannot be decoded.
     #[error("the request cannot be understood: {0}")]
     Malformed(String),
-    /// It was meant for another replica or province.
+    /// The request is addressed to another replica or province.
     #[error("this is replica {node} of province {province}")]
     WrongTarget { node: u64, province: u8 },
-    /// It came from a group with other founders.
+    /// The sender belongs to a group with different initial members.
     #[error("replica {node} belongs to a group with other founders")]
     OtherGroup { node: u64 },
-    /// The asking replica was met with another disk before.
+    /// The sender's disk id differs from the recorded one.
     #[error("replica {node} was known with another disk")]
     UnknownDisk { node: u64 },
-    /// The asked replica lives on another disk than it did.
+    /// The receiver's disk id differs from the one in the request.
     #[error("replica {node} lives on another disk now")]
     OtherDisk { node: u64 },
-    /// The log, or this start of the replica, has to be confirmed first.
+    /// The receiver's log or incarnation is not confirmed yet.
     #[error("this replica's log has to be confirmed first")]
     InDoubt,
     /// The replica has stopped.
     #[error("this replica has stopped")]
     Stopped,
-    /// A snapshot takes the place of the log.
+    /// A snapshot is being installed.
     #[error("this replica is installing a snapshot")]
     Installing,
-    /// The asking replica has left the group, or has not been added.
+    /// The sender has left the group or has not been added to it.
     #[error("the asking replica is not in the group")]
     NotInGroup,
 }
 
-/// The head of an append; payloads follow it one after the other.
+/// Header of an append. The payloads follow it in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AppendHead {
     pub(crate) vote: VoteRow,
@@ -123,7 +123,7 @@ pub(crate) struct AppendHead {
     pub(crate) entries: Vec<EntryHead>,
 }
 
-/// One entry of an append, without its payload.
+/// Header of one entry in an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EntryHead {
     pub(crate) id: LogIdRow,
@@ -148,7 +148,7 @@ pub(crate) enum AppendAnswer {
     HigherVote(VoteRow),
 }
 
-/// A vote or pre-vote that is asked for.
+/// A vote or pre-vote request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VoteAsked {
     pub(crate) vote: VoteRow,
@@ -156,7 +156,7 @@ pub(crate) struct VoteAsked {
     pub(crate) transfer: bool,
 }
 
-/// The answer to it.
+/// Response to a vote or pre-vote request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VoteAnswer {
     pub(crate) vote: VoteRow,
@@ -164,7 +164,7 @@ pub(crate) struct VoteAnswer {
     pub(crate) last: Option<LogIdRow>,
 }
 
-/// The head of a chunk of a snapshot file; its bytes follow.
+/// Header of a snapshot chunk. The data follows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ChunkHead {
     pub(crate) vote: VoteRow,
@@ -183,7 +183,7 @@ pub(crate) enum ChunkAnswer {
     HigherVote(VoteRow),
 }
 
-/// Leadership is handed over.
+/// A request for leadership transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TransferAsked {
     pub(crate) from: VoteRow,
@@ -202,40 +202,40 @@ pub(crate) enum TransferAnswer {
 /// Response to forwarded commands.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ProposeAnswer {
-    /// Nothing happened: not the leader.
+    /// The receiver is not the leader; no command was applied.
     NotLeader,
-    /// One for each command, in order.
+    /// One result per command, in order.
     Results(Vec<Result<Reply, ProposeRefusal>>),
 }
 
-/// Why a forwarded command has no reply.
+/// The reason why a forwarded command has no reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ProposeRefusal {
-    /// Nothing happened: too much waits; milliseconds until it is worth trying again.
+    /// Not applied: the queue is full. Holds the suggested backoff, in ms.
     Busy(u32),
-    /// Nothing happened: no leader.
+    /// Not applied: there is no leader.
     Unavailable,
-    /// Nothing happened: can not be read there.
+    /// Not applied: the leader cannot decode the command, or it is too large.
     Malformed,
-    /// It may have happened.
+    /// The command may have been applied.
     Unknown,
 }
 
-/// A position to wait for before a read.
+/// Response to ReadIndex: the log index that must be applied before a linearizable read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ReadIndexAnswer {
     Index(u64),
     NotLeader,
 }
 
-/// Journal rows that are asked for: after the first, up to and with the second.
+/// A request for the journal rows of the entries in `(after, upto]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HistoryAsked {
     pub(crate) after: u64,
     pub(crate) upto: u64,
 }
 
-/// The part of them that is there.
+/// The part of the requested journal range that the replica has.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HistoryAnswer {
     pub(crate) after: u64,
@@ -243,19 +243,19 @@ pub(crate) struct HistoryAnswer {
     pub(crate) rows: Vec<(u64, serde_bytes::ByteBuf)>,
 }
 
-/// A replica in doubt makes itself known to the leader, or says that it no longer is.
+/// Notifies the leader that the sender's log is suspect, or no longer is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum DoubtAsked {
-    /// My log may have lost acknowledged entries.
+    /// The sender's log may have lost acknowledged entries.
     Begin,
-    /// My log is whole again.
+    /// The sender's log is complete again.
     End,
 }
 
 /// The leader's response to a suspect replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum DoubtAnswer {
-    /// I lead by this vote, and my log ends here.
+    /// The leader's vote and the id of its last entry.
     Leads {
         vote: VoteRow,
         last: Option<LogIdRow>,
@@ -269,8 +269,8 @@ pub(crate) struct LogEndAnswer {
     pub(crate) last: Option<LogIdRow>,
 }
 
-/// The leader tells what each replica executes, as far as it knows, and asks for one more. A program
-/// that does not know the question answers [`Refusal::Malformed`].
+/// A request for the receiver's state versions, with those of all replicas known to the leader. A build without this
+/// request responds with [`Refusal::Malformed`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VersionsAsked {
     pub(crate) known: BTreeMap<u64, VersionRange>,
@@ -285,58 +285,58 @@ pub(crate) struct VersionsAnswer {
 /// The wall clock of a replica's machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ClockAnswer {
-    /// In ms since 1970.
+    /// Time in ms since the Unix epoch.
     pub(crate) wall_ms: u64,
 }
 
-/// The leader compares digests.
+/// The leader's request for a state digest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DigestAsked {
-    /// The entry after which they are compared.
+    /// Index of the entry after which digests are compared.
     pub(crate) index: u64,
 }
 
 /// The running digest of a replica's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DigestAnswer {
-    /// `None` when the replica has not come so far, or does not have it any more.
+    /// `None` if the replica has not applied that entry yet or no longer has its digest.
     pub(crate) digest: Option<u128>,
 }
 
-/// A replica makes its start known.
+/// Announcement of a replica's incarnation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StartAsked {
     pub(crate) start: u64,
-    /// Earlier starts, oldest first.
+    /// Earlier incarnation ids, oldest first.
     pub(crate) before: Vec<u64>,
-    /// Last entry of its log; `None` when that says nothing.
+    /// Index of the sender's last log entry; `None` if it is not meaningful.
     pub(crate) log_end: Option<u64>,
-    /// Last entry that it has applied and will not lose.
+    /// Index of the last entry that the sender has applied and cannot lose.
     pub(crate) applied: u64,
 }
 
-/// Response to a replica that has started.
+/// Response to the announcement of an incarnation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum StartAnswer {
-    /// It follows the start that was known.
+    /// The incarnation is accepted as the successor of the known one.
     Known,
-    /// It can not be reached at its own address yet.
+    /// The sender is not yet reachable at its registered address.
     OutOfReach,
-    /// Another start of it is at its address.
+    /// A different incarnation is running at the sender's registered address.
     Elsewhere,
-    /// The start that was known is none of its earlier ones.
+    /// The known incarnation is not among the sender's earlier ones.
     OtherCopy,
-    /// It had this entry, and has it no more.
+    /// The sender's log no longer has entry `had`.
     Shorter { had: u64 },
 }
 
-/// The start that is at an address.
+/// The incarnation that is running at an address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StartHereAnswer {
     pub(crate) start: u64,
 }
 
-/// A request that waits for its body.
+/// Encodes `envelope` into a buffer with capacity for the body.
 pub(crate) fn begin_request(envelope: &Envelope, body_bytes: usize) -> BytesMut {
     let mut bytes = BytesMut::with_capacity(REQUEST_HEADER_BYTES + body_bytes);
     bytes.put_u8(FORMAT_VERSION);
@@ -350,7 +350,7 @@ pub(crate) fn begin_request(envelope: &Envelope, body_bytes: usize) -> BytesMut 
     bytes
 }
 
-/// Reads who asks whom what, and leaves the body.
+/// Decodes and removes the envelope, leaving the body in `bytes`.
 pub(crate) fn take_envelope(bytes: &mut Bytes) -> Result<Envelope, CodecError> {
     if bytes.len() < REQUEST_HEADER_BYTES {
         return Err(CodecError::Malformed("cut off".to_owned()));
@@ -376,7 +376,7 @@ pub(crate) fn take_envelope(bytes: &mut Bytes) -> Result<Envelope, CodecError> {
     })
 }
 
-/// An answer from `disk`: a value, or why there is none.
+/// Encodes a response from the replica with disk id `disk`.
 pub(crate) fn answer<T: Serialize>(disk: u64, result: Result<&T, &Refusal>) -> Bytes {
     let mut bytes = Vec::with_capacity(64);
     bytes.push(FORMAT_VERSION);
@@ -389,7 +389,7 @@ pub(crate) fn answer<T: Serialize>(disk: u64, result: Result<&T, &Refusal>) -> B
     Bytes::from(bytes)
 }
 
-/// Reads an answer and the disk it came from.
+/// Decodes a response and its sender's disk id.
 pub(crate) fn take_answer<T: DeserializeOwned>(bytes: &[u8]) -> Result<(u64, Result<T, Refusal>), CodecError> {
     if bytes.len() < ANSWER_HEADER_BYTES {
         return Err(CodecError::Malformed("cut off".to_owned()));
@@ -407,7 +407,7 @@ pub(crate) fn take_answer<T: DeserializeOwned>(bytes: &[u8]) -> Result<(u64, Res
     Ok((disk, result))
 }
 
-/// Encodes an append behind its envelope.
+/// Encodes an append with its envelope.
 pub(crate) fn encode_append(
     envelope: &Envelope,
     vote: VoteRow,
@@ -450,7 +450,7 @@ pub(crate) fn encode_append(
     request.freeze()
 }
 
-/// Reads an append. Payloads stay where they are in `body`.
+/// Decodes an append without copying its payloads.
 pub(crate) fn decode_append(mut body: Bytes) -> Result<(AppendHead, Vec<RaftEntry>), CodecError> {
     let malformed = |what: &str| CodecError::Malformed(what.to_owned());
     let (head, used) = codec::decode_part::<AppendHead>(&body)?;
@@ -461,7 +461,7 @@ pub(crate) fn decode_append(mut body: Bytes) -> Result<(AppendHead, Vec<RaftEntr
     let mut entries = Vec::with_capacity(head.entries.len());
     let mut previous = head.previous.map(|id| id.index);
     for entry in &head.entries {
-        // openraft takes it for granted that entries follow each other.
+        // openraft assumes that entries are consecutive.
         if entry.id.index != previous.map_or(0, |index| index.saturating_add(1)) || previous == Some(u64::MAX) {
             return Err(malformed("entries do not follow each other"));
         }
@@ -486,7 +486,7 @@ pub(crate) fn decode_append(mut body: Bytes) -> Result<(AppendHead, Vec<RaftEntr
     Ok((head, entries))
 }
 
-/// Encodes commands that are forwarded, with the time their caller still waits.
+/// Encodes forwarded commands with their remaining timeout.
 pub(crate) fn encode_propose(envelope: &Envelope, deadline_ms: u32, commands: &[impl AsRef<[u8]>]) -> Bytes {
     let bytes: usize = commands.iter().map(|command| command.as_ref().len() + 4).sum();
     let mut request = begin_request(envelope, bytes + 8);
@@ -500,7 +500,7 @@ pub(crate) fn encode_propose(envelope: &Envelope, deadline_ms: u32, commands: &[
     request.freeze()
 }
 
-/// Reads forwarded commands; each stays encoded.
+/// Decodes the timeout and the forwarded commands, which stay encoded.
 pub(crate) fn decode_propose(mut body: Bytes) -> Result<(u32, Vec<Bytes>), CodecError> {
     let malformed = |what: &str| CodecError::Malformed(what.to_owned());
     if body.len() < 8 {
@@ -528,7 +528,7 @@ pub(crate) fn decode_propose(mut body: Bytes) -> Result<(u32, Vec<Bytes>), Codec
     Ok((deadline_ms, commands))
 }
 
-/// Reads a chunk of a snapshot; its bytes are checked against their checksum.
+/// Decodes a snapshot chunk and verifies its checksum.
 pub(crate) fn decode_chunk(mut body: Bytes) -> Result<(ChunkHead, Bytes), CodecError> {
     let (head, used) = codec::decode_part::<ChunkHead>(&body)?;
     body.advance(used);
@@ -541,8 +541,7 @@ pub(crate) fn decode_chunk(mut body: Bytes) -> Result<(ChunkHead, Bytes), CodecE
     Ok((head, body))
 }
 
-/// Reads a request of any kind from raw bytes, for fuzzing: no input may panic. True when it is
-/// well formed.
+/// Returns `true` if `bytes` are a well-formed request. For fuzzing: no input may cause a panic.
 #[must_use]
 pub fn fuzz_request(bytes: &[u8]) -> bool {
     let mut bytes = Bytes::copy_from_slice(bytes);
@@ -564,7 +563,7 @@ pub fn fuzz_request(bytes: &[u8]) -> bool {
     }
 }
 
-/// Reads an answer of any kind from raw bytes, for fuzzing: no input may panic.
+/// Returns `true` if `bytes` are a well-formed response. For fuzzing: no input may cause a panic.
 #[must_use]
 pub fn fuzz_answer(bytes: &[u8]) -> bool {
     take_answer::<AppendAnswer>(bytes).is_ok()

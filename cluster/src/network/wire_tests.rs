@@ -1,4 +1,4 @@
-//! Messages that are cut, mangled or invented are errors, never panics.
+//! Tests that truncated, corrupt or random messages cause errors, never panics.
 
 use proptest::prelude::*;
 
@@ -24,7 +24,7 @@ fn body(mut request: Bytes) -> Bytes {
 }
 
 #[test]
-fn entries_come_out_as_they_went_in() {
+fn append_entries_round_trip() {
     let entries = [entry(5, 0), entry(6, 3_000), entry(7, 1)];
     let (head, decoded) = decode_append(body(append(&entries))).expect("well formed");
     assert_eq!(head.entries.len(), 3);
@@ -32,14 +32,14 @@ fn entries_come_out_as_they_went_in() {
 }
 
 #[test]
-fn entries_that_do_not_follow_each_other_are_refused() {
+fn non_consecutive_entries_are_rejected() {
     assert!(decode_append(body(append(&[entry(6, 1)]))).is_err(), "not behind the previous one");
     assert!(decode_append(body(append(&[entry(5, 1), entry(7, 1)]))).is_err(), "a hole");
     assert!(decode_append(body(append(&[entry(5, 1), entry(5, 1)]))).is_err(), "twice");
 }
 
 #[test]
-fn every_cut_of_a_message_is_an_error() {
+fn truncated_message_is_rejected() {
     let append = append(&[entry(5, 40), entry(6, 40)]);
     let propose = encode_propose(&envelope(Kind::Propose), 9, &[b"one".as_slice(), b"two"]);
     for request in [append, propose] {
@@ -51,7 +51,7 @@ fn every_cut_of_a_message_is_an_error() {
 }
 
 #[test]
-fn a_chunk_with_a_wrong_byte_or_past_its_file_is_refused() {
+fn chunk_with_bad_checksum_or_offset_is_rejected() {
     let chunk = |offset, crc32c| {
         let vote = VoteRow { term: 1, node: 1, committed: true };
         let mut bytes = Vec::new();
@@ -67,7 +67,7 @@ fn a_chunk_with_a_wrong_byte_or_past_its_file_is_refused() {
 }
 
 #[test]
-fn an_answer_keeps_its_disk_and_its_refusal() {
+fn response_round_trips_disk_id_and_refusal() {
     let bytes = answer(9, Ok(&ReadIndexAnswer::Index(4)));
     assert_eq!(take_answer(&bytes), Ok((9, Ok(ReadIndexAnswer::Index(4)))));
     let bytes = answer::<()>(9, Err(&Refusal::InDoubt));
@@ -76,10 +76,10 @@ fn an_answer_keeps_its_disk_and_its_refusal() {
 
 proptest! {
     #[test]
-    fn rubbish_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..400), kind in 1_u8..18) {
+    fn random_message_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..400), kind in 1_u8..18) {
         let _ = fuzz_request(&bytes);
         let _ = fuzz_answer(&bytes);
-        // Past the envelope, where the decoders of bodies are.
+        // Use a valid envelope to reach the body decoders.
         let mut request = begin_request(&envelope(Kind::Append), bytes.len()).to_vec();
         request[1] = kind;
         request.extend_from_slice(&bytes);
@@ -87,10 +87,10 @@ proptest! {
     }
 
     #[test]
-    fn a_mangled_append_never_panics(place in 0_usize..200, bit in 0_u8..8) {
+    fn corrupt_append_never_panics(offset in 0_usize..200, bit in 0_u8..8) {
         let mut request = append(&[entry(5, 40), entry(6, 40)]).to_vec();
-        let place = place % request.len();
-        request[place] ^= 1 << bit;
+        let offset = offset % request.len();
+        request[offset] ^= 1 << bit;
         let _ = fuzz_request(&request);
     }
 }

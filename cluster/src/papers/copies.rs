@@ -1,8 +1,8 @@
-//! Copies of a paper on the other replicas.
+//! Replication of blobs between replicas.
 //!
 //! ```text
-//!  has it ─ hold this ──────────────▶ lacks it
-//!         ◀─ the part at offset … ──           one part at a time, so that Raft's messages pass in between
+//!  holder ─ hold request ───────────▶ receiver
+//!         ◀─ part request (offset) ─           one part at a time, so that Raft messages can interleave
 //!         ◀─ held ──────────────────           hash checked, synced, renamed
 //! ```
 
@@ -20,31 +20,31 @@ use crate::Member;
 use crate::network::wire::Kind;
 use crate::replica_status::Role;
 
-/// Time for one part to arrive, and for a replica to hold a small paper.
-const DEADLINE: Duration = Duration::from_secs(10);
-/// The slowest copying that is waited for.
+/// Timeout for fetching one part, and base timeout of a hold request.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Minimum transfer rate assumed for the timeout of a hold request.
 const BYTES_PER_SECOND_MIN: u64 = 2 << 20;
 
 impl Papers {
-    /// Returns once a majority of the voters has the paper synced, so that the log may name it (accounting 3.4). Works on
-    /// any replica. The remaining replicas, learners too, go on copying afterwards.
+    /// Replicates a blob and returns once a majority of the voters has synced it, after which the log may refer to it
+    /// (accounting 3.4). Works on any replica. The remaining replicas, including learners, keep copying in the
+    /// background.
     ///
     /// # Errors
-    /// [`PaperError::NoMajority`] when too many are out of reach or have no room; otherwise
-    /// as [`Self::open`].
+    /// [`PaperError::NoMajority`] if too many voters are unreachable or out of space; otherwise as for [`Self::open`].
     pub async fn replicate(&self, id: PaperId) -> Result<(), PaperError> {
         let bytes = self.obtain(id, Check::Once, None).await?.bytes();
-        let deadline = DEADLINE + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN);
+        let deadline = TIMEOUT + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN);
         let others = self.others();
         let (held, mut holding) = mpsc::channel(others.len().max(1));
         for (node, member) in others {
-            let asked = self.link.ask::<_, HoldAnswer>(node, &member, Kind::PaperHold, &HoldAsked { id }, deadline);
+            let request = self.link.ask::<_, HoldAnswer>(node, &member, Kind::PaperHold, &HoldAsked { id }, deadline);
             let held = held.clone();
             self.scope.spawn("paper copy", async move {
-                match asked.await {
-                    // Nobody listens any more once there is a majority.
+                match request.await {
+                    // The receiver is dropped once there is a majority.
                     Ok(HoldAnswer::Held) => drop(held.try_send(node)),
-                    answer => tracing::warn!(node, paper = shelf::name(id), ?answer, "a replica has not taken a paper"),
+                    response => tracing::warn!(node, paper = shelf::name(id), ?response, "a replica has not taken a paper"),
                 }
             });
         }
@@ -66,7 +66,7 @@ impl Papers {
         }
     }
 
-    /// The voters; while they are being changed, those before and those after.
+    /// Returns the voters; during a membership change, both the old and the new set.
     fn voters(&self) -> Vec<BTreeSet<u64>> {
         self.raft.metrics().borrow_watched().membership_config.membership().get_joint_config().clone()
     }
@@ -75,7 +75,7 @@ impl Papers {
         self.status.borrow().others()
     }
 
-    /// Fetches a paper from the first replica whose copy is sound. Blocks.
+    /// Fetches a blob from the first replica that has a valid copy. Blocks.
     pub(super) async fn fetch(&self, id: PaperId, holder: Option<u64>) -> Result<(), PaperError> {
         let mut others = Vec::from_iter(self.others());
         others.sort_by_key(|(node, _)| Some(*node) != holder);
@@ -89,15 +89,16 @@ impl Papers {
         Err(PaperError::Missing)
     }
 
-    /// Writes as much as replica `node` gives; the hash tells whether that was all. Errors are this replica's own.
+    /// Appends as much of the blob as replica `node` sends; the caller checks completeness by the hash. Returns only
+    /// local errors.
     async fn fetch_from(&self, node: u64, member: &Member, id: PaperId, to: &mut Unfinished) -> Result<(), PaperError> {
         loop {
             if self.status.borrow().role == Role::Stopped {
                 return Err(PaperError::Stopped);
             }
-            let asked = PartAsked { id, offset: to.bytes };
-            let answer = self.link.ask(node, member, Kind::PaperPart, &asked, DEADLINE).await;
-            let Ok(PartAnswer::Part { paper_bytes, bytes }) = answer else { return Ok(()) };
+            let request = PartAsked { id, offset: to.bytes };
+            let response = self.link.ask(node, member, Kind::PaperPart, &request, TIMEOUT).await;
+            let Ok(PartAnswer::Part { paper_bytes, bytes }) = response else { return Ok(()) };
             let end = to.bytes + bytes.len() as u64;
             if bytes.is_empty() || end > paper_bytes || paper_bytes > PAPER_BYTES_MAX {
                 return Ok(());
@@ -110,30 +111,30 @@ impl Papers {
         }
     }
 
-    /// Replica `from` asks this one to hold a paper.
-    pub(crate) async fn hold(&self, from: u64, asked: HoldAsked) -> HoldAnswer {
-        match self.obtain(asked.id, Check::Once, Some(from)).await {
+    /// Handles the request of replica `from` to hold a blob.
+    pub(crate) async fn hold(&self, from: u64, request: HoldAsked) -> HoldAnswer {
+        match self.obtain(request.id, Check::Once, Some(from)).await {
             Ok(_) => HoldAnswer::Held,
             Err(PaperError::DiskFull) => HoldAnswer::DiskFull,
             Err(error) => {
-                tracing::warn!(paper = shelf::name(asked.id), ?error, "a paper could not be taken");
+                tracing::warn!(paper = shelf::name(request.id), ?error, "a paper could not be taken");
                 HoldAnswer::Failed
             }
         }
     }
 
-    /// Another replica asks for a part of a paper.
-    pub(crate) async fn part(&self, asked: PartAsked) -> PartAnswer {
+    /// Handles another replica's request for a part of a blob.
+    pub(crate) async fn part(&self, request: PartAsked) -> PartAnswer {
         let shelf = self.shelf.clone();
         let read = self.on_disk(async move {
-            let copy = shelf.copy_of(asked.id).await?.ok_or(PaperError::Missing)?;
-            Ok(PartAnswer::Part { paper_bytes: copy.bytes(), bytes: copy.part(asked.offset).await? })
+            let copy = shelf.copy_of(request.id).await?.ok_or(PaperError::Missing)?;
+            Ok(PartAnswer::Part { paper_bytes: copy.bytes(), bytes: copy.part(request.offset).await? })
         });
         read.await.unwrap_or(PartAnswer::Missing)
     }
 }
 
-/// A replica that waits to be added knows no voters, and is no majority of them.
+/// Returns `true` if `holders` are a majority of every voter set, and `false` if no voters are known yet.
 fn is_majority(holders: &BTreeSet<u64>, voters: &[BTreeSet<u64>]) -> bool {
     !voters.is_empty() && voters.iter().all(|voters| voters.intersection(holders).count() * 2 > voters.len())
 }
@@ -143,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn while_voters_change_both_the_old_and_the_new_need_a_majority() {
+    fn joint_membership_needs_majority_of_both_sets() {
         let changing = [BTreeSet::from([1, 2, 3]), BTreeSet::from([3, 4, 5])];
         assert!(!is_majority(&BTreeSet::from([1, 2, 3]), &changing));
         assert!(is_majority(&BTreeSet::from([2, 3, 4]), &changing));

@@ -1,4 +1,4 @@
-//! A paper on its way in: written piece by piece, read, and then kept or dropped.
+//! Streaming writes of a new blob, which can be read before it is stored or discarded.
 
 use std::io;
 
@@ -6,34 +6,34 @@ use super::reader::{PART_BYTES, PaperReader};
 use super::shelf::Unfinished;
 use super::{PAPER_BYTES_MAX, PaperError, PaperId, Papers};
 
-/// Bytes that gather in memory before a thread is asked to write them.
-const GATHER_BYTES: usize = 4 * PART_BYTES;
+/// Size of the write buffer, in bytes.
+const BUFFER_BYTES: usize = 4 * PART_BYTES;
 
-/// A paper that is being written. When it is dropped, nothing is kept.
+/// A blob that is being written. Dropping it discards the data.
 #[derive(Debug)]
 pub struct Draft {
-    /// `None` after a write that failed or was not waited for: a file with a piece missing must never be finished.
+    /// `None` after a failed or cancelled write, so that an incomplete file can never be finished.
     file: Option<Unfinished>,
-    gathered: Vec<u8>,
+    buffer: Vec<u8>,
     bytes_max: u64,
-    removal: Removal,
+    removal: RemovalGuard,
 }
 
-/// A paper that is whole and can be read, but is not kept yet. When it is dropped, nothing is kept.
+/// A complete, readable blob that is not stored yet. Dropping it discards the data.
 #[derive(Debug)]
 pub struct Finished {
     file: Unfinished,
-    removal: Removal,
+    removal: RemovalGuard,
 }
 
-/// Removes an unfinished file when it is dropped.
+/// Guard that removes a temporary file on drop.
 #[derive(Debug)]
-struct Removal {
+struct RemovalGuard {
     papers: Papers,
     name: Option<String>,
 }
 
-impl Drop for Removal {
+impl Drop for RemovalGuard {
     fn drop(&mut self) {
         if let Some(name) = self.name.take() {
             let shelf = self.papers.shelf.clone();
@@ -43,49 +43,49 @@ impl Drop for Removal {
 }
 
 impl Draft {
-    /// Blocks.
+    /// Creates the temporary file. Blocks.
     pub(super) async fn begin(papers: Papers, bytes_max: u64) -> Result<Self, PaperError> {
         let file = papers.shelf.begin().await?;
-        let removal = Removal { papers, name: Some(file.name.clone()) };
-        Ok(Self { file: Some(file), gathered: Vec::new(), bytes_max: bytes_max.min(PAPER_BYTES_MAX), removal })
+        let removal = RemovalGuard { papers, name: Some(file.name.clone()) };
+        Ok(Self { file: Some(file), buffer: Vec::new(), bytes_max: bytes_max.min(PAPER_BYTES_MAX), removal })
     }
 
-    /// Makes all of `from` the paper. Blocks.
+    /// Copies all of `from` into the blob and finishes it. Blocks.
     pub(super) async fn fill_from(mut self, from: &PaperReader) -> Result<Finished, PaperError> {
         let mut file = self.file_for(from.bytes())?;
         self.removal.papers.shelf.append_all(&mut file, from).await?;
         Ok(Finished { file, removal: self.removal })
     }
 
-    /// Adds bytes, in pieces of any size; about a mebibyte is held in memory.
+    /// Appends `bytes`, which may have any size. Up to 1 MiB is buffered in memory.
     ///
     /// # Errors
-    /// [`PaperError::TooLarge`], [`PaperError::DiskFull`], or the disk failed. The draft is of no use then.
+    /// [`PaperError::TooLarge`], [`PaperError::DiskFull`] or [`PaperError::Disk`]. The draft is unusable afterwards.
     pub async fn write(&mut self, mut bytes: &[u8]) -> Result<(), PaperError> {
         let mut file = self.file_for(bytes.len() as u64)?;
-        while let Some((first, rest)) = bytes.split_at_checked(GATHER_BYTES - self.gathered.len()) {
-            self.gathered.extend_from_slice(first);
+        while let Some((first, rest)) = bytes.split_at_checked(BUFFER_BYTES - self.buffer.len()) {
+            self.buffer.extend_from_slice(first);
             file = self.flush(file).await?;
             bytes = rest;
         }
-        self.gathered.extend_from_slice(bytes);
+        self.buffer.extend_from_slice(bytes);
         self.file = Some(file);
         Ok(())
     }
 
-    /// Ends the paper.
+    /// Writes the buffered bytes and completes the blob.
     ///
     /// # Errors
-    /// As [`Self::write`].
+    /// As for [`Self::write`].
     pub async fn finish(mut self) -> Result<Finished, PaperError> {
         let file = self.file_for(0)?;
         Ok(Finished { file: self.flush(file).await?, removal: self.removal })
     }
 
-    /// Takes the file out, when it may grow by `more` bytes.
+    /// Takes the file, after checking that it may grow by `more` bytes.
     fn file_for(&mut self, more: u64) -> Result<Unfinished, PaperError> {
         let file = self.file.take().ok_or_else(|| io::Error::other("an earlier write did not succeed"))?;
-        if (file.bytes + self.gathered.len() as u64).saturating_add(more) > self.bytes_max {
+        if (file.bytes + self.buffer.len() as u64).saturating_add(more) > self.bytes_max {
             return Err(PaperError::TooLarge { bytes_max: self.bytes_max });
         }
         Ok(file)
@@ -93,42 +93,42 @@ impl Draft {
 
     async fn flush(&mut self, mut file: Unfinished) -> Result<Unfinished, PaperError> {
         let papers = &self.removal.papers;
-        let (shelf, bytes) = (papers.shelf.clone(), std::mem::take(&mut self.gathered));
+        let (shelf, bytes) = (papers.shelf.clone(), std::mem::take(&mut self.buffer));
         papers.on_disk(async move { shelf.append(&mut file, &bytes).await.map(|()| file) }).await
     }
 }
 
 impl Finished {
-    /// Its SHA-256.
+    /// Returns the SHA-256 of the blob.
     #[must_use]
     pub fn id(&self) -> PaperId {
         self.file.id()
     }
 
-    /// Its length in bytes.
+    /// Returns the length of the blob, in bytes.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.file.bytes
     }
 
-    /// Reads it from its beginning, for as long as it is neither kept nor dropped.
+    /// Returns a reader at the start of the blob, valid until the blob is stored or dropped.
     #[must_use]
     pub fn reader(&self) -> PaperReader {
         self.file.reader()
     }
 
-    /// Keeps it on this replica; durable when this returns. See [`Papers::replicate`] for the others.
+    /// Stores the blob durably on this replica. [`Papers::replicate`] copies it to the others.
     ///
     /// # Errors
-    /// When the disk fails or the replica has stopped.
+    /// Fails if the disk fails or the replica has stopped.
     pub async fn keep(self) -> Result<PaperId, PaperError> {
         let papers = self.removal.papers.clone();
-        papers.on_disk(self.put_in_place()).await
+        papers.on_disk(self.commit()).await
     }
 
-    async fn put_in_place(mut self) -> Result<PaperId, PaperError> {
+    async fn commit(mut self) -> Result<PaperId, PaperError> {
         let (id, papers) = (self.id(), self.removal.papers.clone());
-        // A sound copy stays in place: somebody may be reading it.
+        // Do not replace a valid copy: it may have readers.
         match papers.shelf.copy_of(id).await? {
             Some(copy) if copy.has_hash(id).await => papers.shelf.sync().await?,
             _ => {
@@ -136,7 +136,7 @@ impl Finished {
                 self.removal.name = None;
             }
         }
-        papers.sound.lock().insert(id);
+        papers.verified.lock().insert(id);
         Ok(id)
     }
 }

@@ -1,34 +1,34 @@
-//! Why a paper was not written, copied or found.
+//! Errors of the blob store.
 
 use std::io;
 
-/// A paper that was not written, copied or found. Every operation may be repeated.
+/// An error from writing, replicating or reading a blob. Every operation is safe to retry.
 #[derive(Debug, thiserror::Error)]
 pub enum PaperError {
-    /// It is longer than was allowed.
+    /// The blob exceeds the size limit.
     #[error("the file is longer than {bytes_max} bytes")]
     TooLarge {
-        /// The largest size taken, in bytes.
+        /// The size limit, in bytes.
         bytes_max: u64,
     },
-    /// The disk has no room for it beside what is reserved for the log (accounting 8.2).
+    /// The blob does not fit on the disk without using the space reserved for the log (accounting 8.2).
     #[error("the disk has no room for the file")]
     DiskFull,
     /// The disk failed.
     #[error("the file cannot be read or written")]
     Disk(#[source] io::Error),
-    /// No replica in reach has a sound copy.
+    /// No reachable replica has a valid copy.
     #[error("no replica in reach has a sound copy of the file")]
     Missing,
-    /// Too few replicas have taken it; the log must not name it yet.
+    /// Too few voters have stored the blob; the log must not refer to it yet.
     #[error("only {holders} of {voters} voting replicas have the file")]
     NoMajority {
-        /// Voters that have it synced.
+        /// Number of voters that have synced the blob.
         holders: usize,
-        /// All voters.
+        /// Total number of voters.
         voters: usize,
     },
-    /// This replica has stopped for good.
+    /// This replica has stopped permanently.
     #[error("this replica has stopped")]
     Stopped,
 }

@@ -1,32 +1,32 @@
-//! What replicas say to each other about papers.
+//! Messages for blob replication.
 
 use serde::{Deserialize, Serialize};
 
 use super::PaperId;
 
-/// Asks a replica to hold a paper, which the asking one has. Answered once that is done or has failed.
+/// A request to fetch and store a blob that the sender has. The response is sent on completion or failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HoldAsked {
     pub(crate) id: PaperId,
 }
 
-/// Whether a replica holds a paper.
+/// Response to a hold request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum HoldAnswer {
-    /// It has a sound copy, synced.
+    /// The replica has a valid, synced copy.
     Held,
     DiskFull,
     Failed,
 }
 
-/// Asks for the part of a paper that begins at an offset, in bytes.
+/// A request for the part of a blob that starts at byte `offset`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PartAsked {
     pub(crate) id: PaperId,
     pub(crate) offset: u64,
 }
 
-/// A part of a replica's copy, unchecked: who asked checks the hash of the whole.
+/// A part of a replica's copy. It is unverified: the requester checks the hash of the whole blob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PartAnswer {
     Part {

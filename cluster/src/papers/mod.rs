@@ -1,13 +1,14 @@
-//! Papers: files that are too large for the log, such as a counterparty's statement (accounting 3.4). A paper is named by
-//! its SHA-256 and never changes, so any copy that has the right hash is as good as another.
+//! Content-addressed blob store for files too large for the Raft log, such as a counterparty's statement (accounting
+//! 3.4). Blobs are immutable and keyed by SHA-256, so all copies with the right hash are interchangeable.
 //!
 //! ```text
-//!  begin ─▶ Draft ─ finish ─▶ Finished ─ keep ─▶ papers/SHA-256 ─ replicate ─▶ a majority has it: the log may name it
-//!             └─── dropped: nothing is kept ─┘          ▲
-//!                                  open, ensure ────────┴─ fetched from another replica when missing or damaged
+//!  begin ─▶ Draft ─ finish ─▶ Finished ─ keep ─▶ papers/SHA-256 ─ replicate ─▶ on a majority: the log may refer to it
+//!             └─── dropped: data discarded ──┘          ▲
+//!                                  open, ensure ────────┴─ fetched from another replica if missing or corrupt
 //! ```
 //!
-//! Replication does not know which papers the log names: whoever does calls [`Papers::ensure`] on every replica.
+//! This crate does not know which blobs the log refers to. The caller must call [`Papers::ensure`] for them on every
+//! replica.
 
 pub(crate) mod copies;
 pub(crate) mod draft;
@@ -35,10 +36,10 @@ use crate::raft_runtime::NodeScope;
 use crate::replica_status::ReplicaStatus;
 use shelf::Shelf;
 
-/// The largest paper, in bytes.
+/// Maximum size of a blob, in bytes.
 pub const PAPER_BYTES_MAX: u64 = 1 << 30;
 
-/// The papers of one replica. Cheap to clone. No method blocks its caller's thread.
+/// The blob store of one replica. Cheap to clone. No method blocks the calling thread.
 #[derive(Clone)]
 pub struct Papers {
     shelf: Arc<Shelf>,
@@ -46,10 +47,10 @@ pub struct Papers {
     scope: Arc<NodeScope>,
     raft: Raft,
     status: watch::Receiver<ReplicaStatus>,
-    /// Papers whose copy was found sound, or was written, since this replica started.
-    sound: Arc<Mutex<BTreeSet<PaperId>>>,
-    /// One who checks or fetches a paper at a time, so that it crosses the network once.
-    turns: Arc<Mutex<BTreeMap<PaperId, Weak<tokio::sync::Mutex<()>>>>>,
+    /// Blobs that were verified or written since this replica started.
+    verified: Arc<Mutex<BTreeSet<PaperId>>>,
+    /// Per-blob locks that serialize verification and fetching, so that a blob is transferred only once.
+    locks: Arc<Mutex<BTreeMap<PaperId, Weak<tokio::sync::Mutex<()>>>>>,
 }
 
 impl std::fmt::Debug for Papers {
@@ -66,54 +67,55 @@ impl Papers {
         raft: Raft,
         status: watch::Receiver<ReplicaStatus>,
     ) -> Self {
-        Self { shelf: Arc::new(shelf), link, scope, raft, status, sound: Arc::default(), turns: Arc::default() }
+        Self { shelf: Arc::new(shelf), link, scope, raft, status, verified: Arc::default(), locks: Arc::default() }
     }
 
-    /// Begins a paper of at most `bytes_max` bytes, and never more than [`PAPER_BYTES_MAX`].
+    /// Starts a blob of at most `bytes_max` bytes, capped at [`PAPER_BYTES_MAX`].
     ///
     /// # Errors
-    /// When the disk fails or the replica has stopped.
+    /// Fails if the disk fails or the replica has stopped.
     pub async fn begin(&self, bytes_max: u64) -> Result<Draft, PaperError> {
         let papers = self.clone();
         self.on_disk(async move { Draft::begin(papers, bytes_max).await }).await
     }
 
-    /// Keeps bytes that are in memory as a paper, on this replica alone.
+    /// Stores `bytes` as a blob on this replica only.
     ///
     /// # Errors
-    /// As [`Draft::write`] and [`Finished::keep`].
+    /// As for [`Draft::write`] and [`Finished::keep`].
     pub async fn put(&self, bytes: &[u8]) -> Result<PaperId, PaperError> {
         let mut draft = self.begin(PAPER_BYTES_MAX).await?;
         draft.write(bytes).await?;
         draft.finish().await?.keep().await
     }
 
-    /// Copies the file `name` of another folder, such as an inbox. The file stays where it is.
+    /// Copies the file `name` of another directory, such as an inbox, into a new blob. The source file is left in
+    /// place.
     ///
     /// # Errors
-    /// As [`Draft::write`]; [`PaperError::Disk`] also when the file can not be read.
-    pub async fn take_from(&self, folder: Arc<dyn Disk>, name: &str, bytes_max: u64) -> Result<Finished, PaperError> {
+    /// As for [`Draft::write`]; also [`PaperError::Disk`] if the source file cannot be read.
+    pub async fn take_from(&self, dir: Arc<dyn Disk>, name: &str, bytes_max: u64) -> Result<Finished, PaperError> {
         let (papers, name) = (self.clone(), name.to_owned());
         self.on_disk(async move {
-            let from = PaperReader::whole(folder.open_existing(&name).await?).await?;
+            let from = PaperReader::whole(dir.open_existing(&name).await?).await?;
             Draft::begin(papers, bytes_max).await?.fill_from(&from).await
         })
         .await
     }
 
-    /// Opens a paper after checking its hash. A copy that is missing or damaged is fetched from another replica first.
+    /// Opens a blob after verifying its hash. A missing or corrupt copy is first fetched from another replica.
     ///
     /// # Errors
-    /// [`PaperError::Missing`] when no replica in reach has a sound copy; otherwise this replica's disk failed or is full.
+    /// [`PaperError::Missing`] if no reachable replica has a valid copy. Also fails if the local disk fails or is full.
     pub async fn open(&self, id: PaperId) -> Result<PaperReader, PaperError> {
         self.obtain(id, Check::Again, None).await
     }
 
-    /// Sees to it that this replica has a sound copy, as [`Self::open`] does. A copy that was checked since the replica
-    /// started is not read again.
+    /// Ensures that this replica has a valid copy, like [`Self::open`], but does not reread a copy that was verified
+    /// since the replica started.
     ///
     /// # Errors
-    /// As [`Self::open`].
+    /// As for [`Self::open`].
     pub async fn ensure(&self, id: PaperId) -> Result<(), PaperError> {
         self.obtain(id, Check::Once, None).await.map(drop)
     }
@@ -122,42 +124,42 @@ impl Papers {
         &self.shelf
     }
 
-    /// A sound and durable copy; replica `holder` is asked first when there is none here.
+    /// Returns a valid, durable copy. If there is none locally, fetches it, trying replica `holder` first.
     async fn obtain(&self, id: PaperId, check: Check, holder: Option<u64>) -> Result<PaperReader, PaperError> {
         let papers = self.clone();
         self.on_disk(async move {
-            let turn = papers.turn(id);
-            let _turn = turn.lock().await;
-            let is_known = papers.sound.lock().contains(&id);
+            let blob_lock = papers.blob_lock(id);
+            let _guard = blob_lock.lock().await;
+            let is_known = papers.verified.lock().contains(&id);
             if let Some(copy) = papers.shelf.copy_of(id).await? {
                 if is_known && check == Check::Once {
                     return Ok(copy);
                 }
                 if copy.has_hash(id).await {
-                    // A process that died between the rename and the sync of the folder left a name that is not durable.
+                    // A crash between the rename and the directory sync may have left the name not durable.
                     papers.shelf.sync().await?;
-                    papers.sound.lock().insert(id);
+                    papers.verified.lock().insert(id);
                     return Ok(copy);
                 }
                 tracing::warn!(paper = shelf::name(id), "a paper is damaged; it is fetched from another replica");
             }
-            papers.sound.lock().remove(&id);
+            papers.verified.lock().remove(&id);
             papers.fetch(id, holder).await?;
-            papers.sound.lock().insert(id);
+            papers.verified.lock().insert(id);
             papers.shelf.copy_of(id).await?.ok_or(PaperError::Missing)
         })
         .await
     }
 
-    fn turn(&self, id: PaperId) -> Arc<tokio::sync::Mutex<()>> {
-        let mut turns = self.turns.lock();
-        turns.retain(|_, turn| turn.strong_count() > 0);
-        let turn = turns.get(&id).and_then(Weak::upgrade).unwrap_or_default();
-        turns.insert(id, Arc::downgrade(&turn));
-        turn
+    fn blob_lock(&self, id: PaperId) -> Arc<tokio::sync::Mutex<()>> {
+        let mut locks = self.locks.lock();
+        locks.retain(|_, blob_lock| blob_lock.strong_count() > 0);
+        let blob_lock = locks.get(&id).and_then(Weak::upgrade).unwrap_or_default();
+        locks.insert(id, Arc::downgrade(&blob_lock));
+        blob_lock
     }
 
-    /// Runs `work`, which blocks, to its end, also when its caller goes away.
+    /// Runs the blocking `work` to completion on a dedicated thread, even if the caller is cancelled.
     async fn on_disk<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, PaperError>> + Send + 'static,
@@ -166,11 +168,11 @@ impl Papers {
     }
 }
 
-/// How often the hash of a copy is checked.
+/// When the hash of a copy is verified.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Check {
-    /// Once after each start of the replica.
+    /// Once per start of the replica.
     Once,
-    /// Now.
+    /// On this call, even if it was verified before.
     Again,
 }

@@ -1,4 +1,4 @@
-//! Reads a paper, for code that knows `std::io` and nothing of seams.
+//! `std::io` adapter for reading a blob.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;
@@ -9,11 +9,11 @@ use sha2::{Digest, Sha256};
 
 use super::PaperId;
 
-/// Bytes read, written or sent at once. A Raft message waits behind one such part of each transfer at most.
+/// Size of one read, write or transfer, in bytes. A Raft message waits for at most one such part per transfer.
 pub(super) const PART_BYTES: usize = 256 << 10;
 
-/// The bytes of a paper. Reading blocks and is not buffered, so it belongs into long work. A clone has a position of its
-/// own.
+/// A reader of a blob. Reads are blocking and unbuffered, so use it on a blocking thread. Each clone has its own
+/// position.
 #[derive(Clone)]
 pub struct PaperReader {
     file: Arc<dyn DiskFile>,
@@ -31,18 +31,18 @@ impl PaperReader {
         Ok(Self::new(file, bytes))
     }
 
-    /// Length of the paper in bytes.
+    /// Returns the length of the blob, in bytes.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// How many of `wanted` bytes there are from `offset` on.
+    /// Returns how many of `wanted` bytes are available from `offset` on.
     fn available(&self, offset: u64, wanted: usize) -> usize {
         usize::try_from(self.bytes.saturating_sub(offset)).map_or(wanted, |left| left.min(wanted))
     }
 
-    /// The part that begins at `offset`; empty at the end.
+    /// Reads the part that starts at `offset`; it is empty at the end of the blob.
     pub(super) async fn part(&self, offset: u64) -> io::Result<Vec<u8>> {
         let mut part = vec![0; self.available(offset, PART_BYTES)];
         if !part.is_empty() {
@@ -51,7 +51,7 @@ impl PaperReader {
         Ok(part)
     }
 
-    /// False also for a copy that can not be read: another one helps against both.
+    /// Returns `true` if the contents hash to `id`. An unreadable copy counts as a mismatch, as the remedy is the same.
     pub(crate) async fn has_hash(&self, id: PaperId) -> bool {
         let mut hash = Sha256::new();
         for offset in (0..self.bytes).step_by(PART_BYTES) {

@@ -1,8 +1,8 @@
-//! The folder `papers`, of a replica or of a backup. Everything here blocks.
+//! The blob directory `papers` of a replica or a backup. All operations block.
 //!
 //! ```text
-//!  64 hexadecimal digits   a paper, named by its SHA-256
-//!  .unfinished-NUMBER      one that is being written; removed at the next start
+//!  64 hexadecimal digits   a blob, named by its SHA-256
+//!  .unfinished-NUMBER      a blob that is being written; removed at the next start
 //! ```
 
 use std::io;
@@ -17,26 +17,26 @@ use super::reader::{PART_BYTES, PaperReader};
 use super::{PaperError, PaperId};
 use crate::bulk_file::BulkFile;
 
-const FOLDER: &str = "papers";
+const DIR: &str = "papers";
 const UNFINISHED: &str = ".unfinished-";
-/// Papers hold subscribers' numbers.
+/// File mode of blobs, which contain subscribers' phone numbers.
 const MODE: u32 = 0o640;
 
-/// File name of a paper.
+/// Returns the file name of a blob.
 pub(crate) fn name(id: PaperId) -> String {
     hex::encode(id)
 }
 
-/// See the module.
+/// A blob directory.
 pub(crate) struct Shelf {
     disk: Arc<dyn Disk>,
-    /// Room on the disk that papers leave to others, in bytes.
+    /// Disk space that blobs must leave free, in bytes.
     reserve_bytes: u64,
     next_unfinished: AtomicU64,
     kept: watch::Sender<()>,
 }
 
-/// A file that is being written and has no name of its own yet.
+/// A temporary file that is being written.
 pub(super) struct Unfinished {
     pub(super) name: String,
     file: Arc<dyn DiskFile>,
@@ -45,7 +45,7 @@ pub(super) struct Unfinished {
 }
 
 impl Unfinished {
-    /// The hash of what was written so far.
+    /// Returns the hash of the bytes written so far.
     pub(super) fn id(&self) -> PaperId {
         self.hash.clone().finalize().into()
     }
@@ -56,13 +56,13 @@ impl Unfinished {
 }
 
 impl Shelf {
-    /// The papers below `parent`, to be read while another process may be adding to them.
+    /// Opens the blob directory below `parent` for reading. Another process may be writing to it.
     pub(crate) async fn to_read(parent: &Arc<dyn Disk>) -> io::Result<Self> {
-        let disk = parent.folder(FOLDER).await?;
+        let disk = parent.folder(DIR).await?;
         Ok(Self { disk, reserve_bytes: 0, next_unfinished: AtomicU64::new(0), kept: watch::Sender::new(()) })
     }
 
-    /// The papers below `parent`, for the only one who writes them; what was left unfinished is removed.
+    /// Opens the blob directory below `parent` as its only writer, and removes leftover temporary files.
     pub(crate) async fn open(parent: &Arc<dyn Disk>, reserve_bytes: u64) -> io::Result<Self> {
         let shelf = Self { reserve_bytes, ..Self::to_read(parent).await? };
         for name in shelf.disk.list().await?.iter().filter(|name| name.starts_with(UNFINISHED)) {
@@ -71,18 +71,18 @@ impl Shelf {
         Ok(shelf)
     }
 
-    /// All papers, sorted; sound or not.
+    /// Returns the ids of all blobs, sorted and unverified.
     pub(crate) async fn list(&self) -> io::Result<Vec<PaperId>> {
         let names = self.disk.list().await?;
         Ok(names.iter().filter_map(|name| hex::FromHex::from_hex(name).ok()).collect())
     }
 
-    /// Changes whenever a paper was kept.
+    /// Returns a receiver that is notified whenever a blob is stored.
     pub(crate) fn kept(&self) -> watch::Receiver<()> {
         self.kept.subscribe()
     }
 
-    /// The file that has the paper's name, unchecked.
+    /// Opens the file of blob `id` without verifying it.
     pub(crate) async fn copy_of(&self, id: PaperId) -> io::Result<Option<PaperReader>> {
         match self.disk.open_existing(&name(id)).await {
             Ok(file) => PaperReader::whole(file).await.map(Some),
@@ -97,13 +97,13 @@ impl Shelf {
         Ok(Unfinished { name, file, hash: Sha256::new(), bytes: 0 })
     }
 
-    /// Refuses what would take the reserve: a log that finds the disk full ends its replica.
+    /// Fails if writing `bytes` would use the reserved space: a full disk under the log stops the replica.
     pub(super) async fn check_room(&self, bytes: u64) -> Result<(), PaperError> {
-        let has_room = self.disk.free_bytes().await? >= bytes.saturating_add(self.reserve_bytes);
-        if has_room { Ok(()) } else { Err(PaperError::DiskFull) }
+        let has_space = self.disk.free_bytes().await? >= bytes.saturating_add(self.reserve_bytes);
+        if has_space { Ok(()) } else { Err(PaperError::DiskFull) }
     }
 
-    /// After an error the file is of no use.
+    /// Appends `bytes`. The file is unusable after an error.
     pub(super) async fn append(&self, to: &mut Unfinished, bytes: &[u8]) -> Result<(), PaperError> {
         self.check_room(bytes.len() as u64).await?;
         to.file.write_at(to.bytes, bytes).await?;
@@ -120,7 +120,7 @@ impl Shelf {
         Ok(())
     }
 
-    /// Gives the file the name of its hash, in place of whatever had it. Durable when this returns.
+    /// Syncs the file and durably renames it to its hash, replacing any file of that name.
     pub(super) async fn keep(&self, whole: &Unfinished) -> io::Result<()> {
         whole.file.sync().await?;
         self.disk.rename(&whole.name, &name(whole.id())).await?;
@@ -129,7 +129,8 @@ impl Shelf {
         Ok(())
     }
 
-    /// Keeps a file whose writing went well and gave paper `id`, and removes any other; true when it is kept.
+    /// Stores the file if it was written successfully and hashes to `id`, and removes it otherwise. Returns `true` if
+    /// it was stored.
     pub(super) async fn conclude(
         &self,
         file: Unfinished,
@@ -146,7 +147,7 @@ impl Shelf {
         kept
     }
 
-    /// Keeps a copy of `from`; false, and nothing is kept, when its hash is not `id`.
+    /// Stores a copy of `from`. Returns `false` and stores nothing if its hash is not `id`.
     pub(crate) async fn copy_in(&self, id: PaperId, from: &PaperReader) -> Result<bool, PaperError> {
         let mut file = self.begin().await?;
         let written = self.append_all(&mut file, from).await;
@@ -157,7 +158,7 @@ impl Shelf {
         self.disk.sync_dir().await
     }
 
-    /// Removes an unfinished file. What fails here is done at the next start.
+    /// Removes a temporary file. After a failure it is removed at the next start.
     pub(super) async fn discard(&self, name: &str) {
         if self.disk.remove(name).await.is_ok() {
             let _ = self.sync().await;

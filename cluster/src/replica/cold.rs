@@ -1,4 +1,4 @@
-//! Reads and proposals that need rows which were evicted to the journal.
+//! Reads and proposals that need rows evicted to the journal store.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,54 +17,55 @@ use crate::network::wire::Kind;
 use crate::replica_status::Role;
 
 impl Replica {
-    /// As [`Self::read`], of a state that has all there is of `names`, however old.
+    /// Like [`Self::read`], but first loads any evicted rows of `names`.
     ///
     /// # Errors
-    /// [`ReadError::Unavailable`] while this replica's journal lacks them.
-    pub async fn read_about<R>(&self, names: &[Name], look: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
+    /// [`ReadError::Unavailable`] if this replica's journal store still lacks them at the timeout.
+    pub async fn read_about<R>(&self, names: &[Name], query: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
         let state = {
             let state = self.inner.shared.state.read();
             if !names.iter().any(|name| state.may_be_cold(*name)) {
-                return Ok(look(&state));
+                return Ok(query(&state));
             }
             Box::new(state.clone())
         };
-        Ok(look(&*self.with_cold_rows(&state, names.to_vec()).await?))
+        Ok(query(&*self.with_cold_rows(&state, names.to_vec()).await?))
     }
 
-    /// As [`Self::read_at`] and [`Self::read_about`]: a replica that catches up may be so far past `index` that the row has left again.
+    /// Combines [`Self::read_at`] and [`Self::read_about`]. A replica that is catching up may be so far past `index`
+    /// that the row has been evicted again.
     ///
     /// # Errors
-    /// Those of both.
+    /// As for those two methods.
     pub async fn read_at_about<R>(
         &self,
         index: u64,
         name: impl Into<Name>,
-        look: impl FnOnce(&State) -> R,
+        query: impl FnOnce(&State) -> R,
     ) -> Result<R, ReadError> {
         let names = [name.into()];
         self.read_at(index, |_| ()).await?;
-        self.read_about(&names, look).await
+        self.read_about(&names, query).await
     }
 
-    /// As [`Self::read_linearizable`] and [`Self::read_about`].
+    /// Combines [`Self::read_linearizable`] and [`Self::read_about`].
     ///
     /// # Errors
-    /// Those of both.
+    /// As for those two methods.
     pub async fn read_linearizable_about<R>(
         &self,
         name: impl Into<Name>,
-        look: impl FnOnce(&State) -> R,
+        query: impl FnOnce(&State) -> R,
     ) -> Result<R, ReadError> {
         let names = [name.into()];
         self.read_linearizable(|_| ()).await?;
-        self.read_about(&names, look).await
+        self.read_about(&names, query).await
     }
 
-    /// A copy of `state`, which is this replica's, that has all there is of `names`.
+    /// Returns a copy of `state`, which must be this replica's, with the evicted rows of `names` loaded.
     ///
     /// # Errors
-    /// As [`Self::read_about`].
+    /// As for [`Self::read_about`].
     pub fn with_cold_rows<'a>(
         &'a self,
         state: &'a State,
@@ -74,11 +75,11 @@ impl Replica {
         Box::pin(self.inner.cold.read(state, self.deadline(), read))
     }
 
-    /// Brings back the first answer to a request and what it names, for whoever goes on from that answer without proposing the
-    /// request again. The state holds everything acknowledged before afterwards.
+    /// Recalls the stored reply to `request` and the rows that it refers to, for a caller that uses the reply without
+    /// proposing the request again. Afterwards the state includes all writes acknowledged before the call.
     ///
     /// # Errors
-    /// See [`ReadError`].
+    /// [`ReadError`] if there is no leader, the recall fails, or the replica has stopped.
     pub fn recall_answer(&self, request: Option<Request>) -> BoxFuture<'_, Result<(), ReadError>> {
         Box::pin(async move {
             let (name, deadline) = (request.map(|request| Name::Request(request.key)), self.deadline());
@@ -99,8 +100,9 @@ impl Replica {
         })
     }
 
-    /// Refuses to let a replica go that has more of the journal than most of the new `voters`: a snapshot has no cold rows, and a
-    /// new replica copies them for long after it has caught up with the log. One that does not answer can always go.
+    /// Refuses to remove a voter whose journal is more complete than that of at least half of the new `voters`.
+    /// Snapshots contain no cold rows, so a new replica keeps copying them long after it has caught up with the log. An
+    /// unresponsive voter can always be removed.
     pub(crate) async fn check_journal_stays(&self, voters: &BTreeSet<u64>) -> Result<(), MembershipError> {
         let (inner, status) = (&self.inner, self.watch().borrow().clone());
         if status.role != Role::Leader || self.read(State::cold_until).is_none() {
@@ -108,8 +110,8 @@ impl Replica {
         }
         let mut missing = BTreeMap::from([(status.node, inner.history.missing_entries())]);
         for (node, member) in status.others() {
-            let asked = inner.link.ask(node, &member, Kind::HistoryGaps, &(), inner.options.election_max);
-            missing.extend(asked.await.map(|entries: u64| (node, entries)));
+            let pending = inner.link.ask(node, &member, Kind::HistoryGaps, &(), inner.options.election_max);
+            missing.extend(pending.await.map(|entries: u64| (node, entries)));
         }
         let leaving = missing.iter().filter(|(node, _)| status.voters.contains_key(node) && !voters.contains(node));
         let Some((leaves, fewest)) = leaving.min_by_key(|(_, entries)| **entries) else { return Ok(()) };
@@ -124,8 +126,8 @@ impl Replica {
         )))
     }
 
-    /// Waits until this replica has the rows that a reply names. A repeated answer has the index of the first, so reading at
-    /// that index would not wait for the entry that brought them back.
+    /// Waits until this replica has the rows that `reply` refers to. A replayed reply carries the original index, so
+    /// reading at that index would not wait for the entry that recalled the rows.
     pub(crate) async fn with_its_rows(&self, reply: Reply) -> Result<Reply, ProposeError> {
         if reply.replayed && self.read(|state| state.names_old_rows(&reply.outcome)) {
             self.read_linearizable(|_| ()).await.map_err(|_| ProposeError::Unknown)?;
@@ -133,7 +135,8 @@ impl Replica {
         Ok(reply)
     }
 
-    /// Proposes a command behind the rows that it names. A proof may be overtaken, so it goes on until the deadline.
+    /// Proposes a command after recalling the rows that it refers to. A proof may become stale, so this retries until
+    /// the deadline.
     pub(crate) fn propose_recalling(
         &self,
         command: Command,

@@ -9,17 +9,18 @@ use super::Replica;
 use crate::contact::{Contact, quorum_silent, silent_since};
 use crate::replica_status::Role;
 
-/// Elections that a silence may take before it means that somebody is gone: a killed leader is followed within two.
-const PATIENCE_ELECTIONS: u32 = 3;
-/// Shortest such silence.
-const PATIENCE_MIN: Duration = Duration::from_millis(2_400);
+/// Number of election timeouts of silence after which a replica counts as unreachable. A dead leader is replaced within
+/// two.
+const CONTACT_TIMEOUT_ELECTIONS: u32 = 3;
+/// Lower limit of that timeout.
+const CONTACT_TIMEOUT_MIN: Duration = Duration::from_millis(2_400);
 
 impl Replica {
-    /// Contact with the rest of the group, as it is now.
+    /// Returns the current connectivity to the rest of the group.
     #[must_use]
     pub fn contact(&self) -> Contact {
         let inner = &self.inner;
-        let patience = (inner.options.election_max * PATIENCE_ELECTIONS).max(PATIENCE_MIN);
+        let patience = (inner.options.election_max * CONTACT_TIMEOUT_ELECTIONS).max(CONTACT_TIMEOUT_MIN);
         let clock_ahead_ms = inner.clock.ahead_ms();
         let (role, has_leader, is_alone) = {
             let status = inner.status.borrow();
@@ -30,7 +31,7 @@ impl Replica {
             let is_led = role != Role::Stopped && has_leader && silent.is_some_and(|silent| silent <= patience);
             return Contact { is_led, replicas: BTreeMap::new(), patience, clock_ahead_ms };
         }
-        // One that was elected a moment ago has heard nobody as a leader yet.
+        // A newly elected leader has not received any acknowledgement yet.
         let has_led = inner.leader_heard.has_led(inner.clock.as_ref());
         let quorum = quorum_silent(&inner.raft).unwrap_or(has_led);
         let metrics = inner.raft.metrics();

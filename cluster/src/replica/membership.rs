@@ -1,4 +1,4 @@
-//! Changes of the group: who is in it, who votes, who leads.
+//! Membership changes and leadership transfer.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,11 +18,11 @@ use crate::replica_status::Role;
 use crate::types::Types;
 use crate::versions;
 
-/// Time for a new replica to catch up.
-const CATCH_UP_DEADLINE: Duration = Duration::from_secs(10);
+/// Timeout for a new replica to catch up.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Replica {
-    /// A number above those of all members that no replica met here has had.
+    /// Returns a node id that is higher than those of all members and was never used by a replica known here.
     #[must_use]
     pub fn unused_number(&self) -> u64 {
         let status = self.inner.status.borrow();
@@ -33,20 +33,20 @@ impl Replica {
         number
     }
 
-    /// Adds a replica without a vote and waits until it has caught up. Leader only. One that does not
-    /// execute the state version in force is refused.
+    /// Adds a learner and waits until it has caught up. Leader only.
     ///
     /// # Errors
-    /// See [`MembershipError`].
+    /// [`MembershipError::Refused`] if the learner does not execute the active state version;
+    /// [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout.
     pub fn add_learner(&self, node: u64, member: Member) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let inner = &self.inner;
-            // Until it is there, so that nothing is raised that it was not asked about.
+            // Held until the learner is added, so that the state version is not raised without its consent.
             let _changing = inner.heard.changing.lock().await;
             self.check_versions_of(node, &member).await?;
-            self.end_interrupted_change().await?;
+            self.complete_interrupted_change().await?;
             let added = self.change(inner.raft.add_learner(node, member, false)).await?;
-            let deadline = inner.clock.monotonic() + CATCH_UP_DEADLINE;
+            let deadline = inner.clock.monotonic() + CATCH_UP_TIMEOUT;
             let mut status = inner.status.clone();
             loop {
                 {
@@ -69,42 +69,43 @@ impl Replica {
         })
     }
 
-    /// Does a replica that is to be added execute the version in force?
+    /// Checks that a replica to be added executes the active state version.
     async fn check_versions_of(&self, node: u64, member: &Member) -> Result<(), MembershipError> {
         let inner = &self.inner;
         {
             let status = inner.status.borrow();
             if status.role != Role::Leader || status.member(node).is_some() {
-                // Whoever leads is asked, or it is one of us already.
+                // A non-leader refuses the change later; an existing member needs no check.
                 return Ok(());
             }
         }
-        // Confirmed: an entry that raises may be committed and not be applied here yet.
-        let in_force = match self.read_linearizable(State::version).await {
+        // Linearizable read: a version upgrade may be committed but not yet applied here.
+        let active = match self.read_linearizable(State::version).await {
             Ok(version) => version,
             Err(_) => return Err(MembershipError::NotLeader(None)),
         };
-        let deadline = inner.clock.monotonic() + CATCH_UP_DEADLINE;
+        let deadline = inner.clock.monotonic() + CATCH_UP_TIMEOUT;
         let offered = loop {
             let left = deadline.saturating_sub(inner.clock.monotonic());
             match versions::ask(&inner.link, node, member, inner.heard.all(), left).await {
                 Ok(range) => break Some(range),
                 Err(LinkError::Refused(_)) => break None,
-                // It may be starting. Of the first version nothing has to be known.
-                Err(_) if in_force > StateVersion::FIRST && inner.clock.monotonic() + RETRY_PAUSE < deadline => {
+                // The replica may still be starting. The first version needs no confirmation.
+                Err(_) if active > StateVersion::FIRST && inner.clock.monotonic() + RETRY_PAUSE < deadline => {
                     inner.clock.sleep(RETRY_PAUSE).await;
                 }
                 Err(_) => break None,
             }
         };
-        versions::why_not(node, offered, in_force).map_or(Ok(()), |why| Err(MembershipError::Refused(why)))
+        versions::why_not(node, offered, active).map_or(Ok(()), |why| Err(MembershipError::Refused(why)))
     }
 
-    /// Makes exactly these replicas the voters; each must be a voter or a learner already. Leader only. Refused while those
-    /// that leave have more of the journal than most of those that stay.
+    /// Replaces the set of voters. Each must already be a voter or a learner. Leader only.
     ///
     /// # Errors
-    /// See [`MembershipError`].
+    /// [`MembershipError::Refused`] for an unknown replica, or if a leaving voter has a more complete journal than at
+    /// least half of the new voters; [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on
+    /// timeout.
     pub fn change_voters(&self, voters: Vec<u64>) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let voters: BTreeSet<u64> = voters.into_iter().collect();
@@ -114,15 +115,15 @@ impl Replica {
         })
     }
 
-    /// Takes a replica without a vote out of the group; nothing happens when it is not in it. Leader
-    /// only.
+    /// Removes a learner, or does nothing if `node` is not a member. Leader only.
     ///
     /// # Errors
-    /// See [`MembershipError`]; refused for one that votes.
+    /// [`MembershipError::Refused`] if `node` is a voter; [`MembershipError::NotLeader`] on another replica;
+    /// [`MembershipError::Unknown`] on timeout.
     pub fn remove_learner(&self, node: u64) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let _changing = self.inner.heard.changing.lock().await;
-            self.end_interrupted_change().await?;
+            self.complete_interrupted_change().await?;
             {
                 let status = self.inner.status.borrow();
                 if status.role == Role::Leader && status.voters.contains_key(&node) {
@@ -136,19 +137,18 @@ impl Replica {
         })
     }
 
-    /// Ends a change of voters that was begun and not ended, because its leader died in the middle or
-    /// gave up waiting, as it was meant: those who lost their vote leave the group. Adding a learner
-    /// would end it, too, and keep them for ever.
-    async fn end_interrupted_change(&self) -> Result<(), MembershipError> {
-        let meant = {
+    /// Completes a change of voters that was left in the joint configuration by a leader that died or timed out, and
+    /// removes the former voters. Adding a learner would also complete it, but would keep them in the group.
+    async fn complete_interrupted_change(&self) -> Result<(), MembershipError> {
+        let target = {
             let metrics = self.inner.raft.metrics();
             let metrics = metrics.borrow_watched();
             match metrics.membership_config.membership().get_joint_config().as_slice() {
-                [_, .., meant] => meant.clone(),
+                [_, .., target] => target.clone(),
                 _ => return Ok(()),
             }
         };
-        self.change(self.inner.raft.change_membership(meant, false)).await.map(|_| ())
+        self.change(self.inner.raft.change_membership(target, false)).await.map(|_| ())
     }
 
     async fn change(
@@ -175,10 +175,11 @@ impl Replica {
         }
     }
 
-    /// Hands leadership to another voter, for a planned stop. Leader only.
+    /// Transfers leadership to voter `to`, for example before a planned stop. Leader only.
     ///
     /// # Errors
-    /// See [`MembershipError`].
+    /// [`MembershipError::Refused`] if `to` is not a voter; [`MembershipError::NotLeader`] on another replica;
+    /// [`MembershipError::Unknown`] on timeout.
     pub fn transfer_leadership(&self, to: u64) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let inner = &self.inner;

@@ -1,4 +1,4 @@
-//! One replica of a province: the only door to the log and to the state.
+//! The public handle of a replica, and the only access to its log and state.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,27 +28,27 @@ mod cold;
 mod contact;
 mod membership;
 
-/// Pause before a read or a wait is tried again.
+/// Backoff before a read or a wait is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
-/// Time for a snapshot that is asked for.
-const SNAPSHOT_DEADLINE: Duration = Duration::from_secs(600);
+/// Timeout of [`Replica::snapshot_now`].
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// One replica. Cheap to clone.
+/// A replica of a province's Raft group. Cheap to clone.
 #[derive(Clone)]
 pub struct Replica {
     pub(crate) inner: Arc<ReplicaTasks>,
 }
 
 impl Replica {
-    /// Starts a replica from what its disk holds; founds the group when the disk is empty and the
-    /// options name founders. `fatal` is called once when the replica must not go on (disk error,
-    /// damage, divergence, broken money invariant); the process then ends.
+    /// Starts a replica from its data directory, and initializes the group if the directory is empty and the options
+    /// list initial members. `fatal` is called once if the replica must stop (disk error, corruption, divergence,
+    /// violated money invariant); the process must then exit.
     ///
-    /// When this returns the replica serves the others, and its state is what its own disk knows to
-    /// be committed. [`Self::wait_recovered`] waits until it is what the group has committed.
+    /// On return the replica serves its peers, and its state includes the entries that its own disk records as
+    /// committed. [`Self::wait_recovered`] waits until it has caught up with the group.
     ///
     /// # Errors
-    /// See [`StartError`].
+    /// [`StartError`] if the data directory is unreadable, corrupt or another replica's, or the options are invalid.
     pub fn start(
         options: ReplicaOptions,
         seams: Seams,
@@ -57,10 +57,10 @@ impl Replica {
         Box::pin(async move { Ok(Self { inner: ReplicaTasks::start(options, seams, fatal, None).await? }) })
     }
 
-    /// The same, with someone who looks on while entries are applied.
+    /// Like [`Self::start`], but reports every applied entry to `observer`.
     ///
     /// # Errors
-    /// See [`StartError`].
+    /// As for [`Self::start`].
     pub fn start_observed(
         options: ReplicaOptions,
         seams: Seams,
@@ -70,21 +70,18 @@ impl Replica {
         Box::pin(async move { Ok(Self { inner: ReplicaTasks::start(options, seams, fatal, Some(observer)).await? }) })
     }
 
-    /// Proposes a command and waits for its reply. On a follower the command is passed to the
-    /// leader. Many commands that wait share one log entry.
+    /// Proposes a command and waits for its reply. A follower forwards the command to the leader. Concurrent commands
+    /// share one log entry. Evicted rows that the command refers to are recalled first.
     ///
-    /// The only way into the log, so the only place that asks whether every replica can read the command: a program
-    /// of an older state version would have to stop at such an entry. Until the version is in force the command is
-    /// refused as [`mpss_domain::Refusal::NotYet`], and the log knows nothing of it.
-    ///
-    /// Rows that it names and that have left memory are recalled first.
+    /// A command of a state version that is not active yet is refused as [`mpss_domain::Refusal::NotYet`] without
+    /// entering the log, because an older binary would have to stop at such an entry.
     ///
     /// # Errors
-    /// See [`ProposeError`]; only `Unknown` may have happened.
+    /// [`ProposeError`]. The command may have been applied only after [`ProposeError::Unknown`].
     pub fn propose(&self, command: Command) -> BoxFuture<'_, Result<Reply, ProposeError>> {
         Box::pin(async move {
             if self.inner.shared.refuse_if_too_new(&command.verb).is_some() {
-                // This replica may lag, and the command may be the retry of one that was applied.
+                // This replica may lag, and the command may be a retry of one that was applied.
                 self.linearized().await?;
                 if let Some(refusal) = self.inner.shared.refuse_if_too_new(&command.verb) {
                     return Ok(refusal);
@@ -94,7 +91,7 @@ impl Replica {
             let deadline = self.deadline();
             if !is_cold {
                 let reply = self.inner.queue.push(codec::encode_command(&command).into(), deadline, false)?.await?;
-                // Whoever brings proofs of their own is told what came of them.
+                // A caller that submits its own proofs gets their outcome without a retry.
                 if reply.outcome != Outcome::NotInMemory || matches!(command.verb, Verb::Recall(_)) {
                     return self.with_its_rows(reply).await;
                 }
@@ -104,37 +101,39 @@ impl Replica {
         })
     }
 
-    /// The end of what begins now, in the clock's monotonic time.
+    /// Returns the deadline of an operation that starts now, in monotonic time.
     pub(crate) fn deadline(&self) -> Duration {
         self.inner.clock.monotonic() + self.inner.options.propose_deadline
     }
 
-    /// Reads this replica's state as it is, which on a follower may be behind.
-    pub fn read<R>(&self, look: impl FnOnce(&State) -> R) -> R {
-        look(&self.inner.shared.state.read())
+    /// Reads this replica's local state, which may be stale on a follower.
+    pub fn read<R>(&self, query: impl FnOnce(&State) -> R) -> R {
+        query(&self.inner.shared.state.read())
     }
 
-    /// Waits until this replica has applied log entry `index`, then reads. For showing what a
-    /// command forwarded to the leader did.
+    /// Waits until this replica has applied entry `index`, then reads. Use it to read the result of a command that was
+    /// forwarded to the leader.
     ///
     /// # Errors
-    /// [`ReadError::Unavailable`] when the entry does not arrive in time.
-    pub async fn read_at<R>(&self, index: u64, look: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
+    /// [`ReadError::Unavailable`] if the entry is not applied in time; [`ReadError::Stopped`] if the replica has
+    /// stopped.
+    pub async fn read_at<R>(&self, index: u64, query: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
         self.reached(index).await?;
-        Ok(self.read(look))
+        Ok(self.read(query))
     }
 
     fn reached(&self, index: u64) -> BoxFuture<'_, Result<(), ReadError>> {
         Box::pin(self.wait_applied(index, self.deadline()))
     }
 
-    /// Reads a state that holds everything acknowledged before this call, on any replica.
+    /// Performs a linearizable read on any replica: the state includes all writes acknowledged before the call.
     ///
     /// # Errors
-    /// See [`ReadError`].
-    pub async fn read_linearizable<R>(&self, look: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
+    /// [`ReadError::Unavailable`] if no leader confirms the read in time; [`ReadError::Stopped`] if the replica has
+    /// stopped.
+    pub async fn read_linearizable<R>(&self, query: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
         self.linearized().await?;
-        Ok(self.read(look))
+        Ok(self.read(query))
     }
 
     fn linearized(&self) -> BoxFuture<'_, Result<(), ReadError>> {
@@ -152,8 +151,8 @@ impl Replica {
         })
     }
 
-    /// A position that holds everything acknowledged before this call, confirmed by the leader;
-    /// `None` when there is none to confirm it now.
+    /// Returns a log index, confirmed by the leader, that covers all writes acknowledged before the call, or `None` if
+    /// no leader can confirm one now.
     async fn read_index(&self, deadline: Duration) -> Result<Option<u64>, ReadError> {
         let inner = &self.inner;
         let (role, leader) = {
@@ -168,8 +167,8 @@ impl Replica {
                 Ok(Some(*inner.shared.applied.subscribe().borrow()))
             }
             (Role::Leader, _) => {
-                // Confirmed by a quorum each time (many reads share a round): the lease alone does not
-                // hold against a voter that was restarted.
+                // Always confirm with a quorum (concurrent reads share a round): a lease is not safe against a
+                // restarted voter.
                 let confirmed = tokio::select! {
                     biased;
                     confirmed = inner.raft.get_read_linearizer(ReadPolicy::ReadIndex) => confirmed,
@@ -182,8 +181,8 @@ impl Replica {
                 }
             }
             (_, Some((node, member))) if node != inner.options.node => {
-                let asked = inner.link.ask::<_, ReadIndexAnswer>(node, &member, Kind::ReadIndex, &(), left);
-                match asked.await {
+                let pending = inner.link.ask::<_, ReadIndexAnswer>(node, &member, Kind::ReadIndex, &(), left);
+                match pending.await {
                     Ok(ReadIndexAnswer::Index(index)) => Ok(Some(index)),
                     Ok(ReadIndexAnswer::NotLeader) | Err(_) => Ok(None),
                 }
@@ -214,11 +213,12 @@ impl Replica {
         }
     }
 
-    /// Waits until this replica's state holds everything the group had committed when this was
-    /// called. For a replica that has just been started.
+    /// Waits until this replica has applied everything that the group had committed at the time of the call. Intended
+    /// for use after startup.
     ///
     /// # Errors
-    /// [`ReadError::Unavailable`] when `deadline` passes first.
+    /// [`ReadError::Unavailable`] if that takes longer than `deadline`; [`ReadError::Stopped`] if the replica has
+    /// stopped.
     pub fn wait_recovered(&self, deadline: Duration) -> BoxFuture<'_, Result<(), ReadError>> {
         Box::pin(async move {
             let end = self.inner.clock.monotonic() + deadline;
@@ -232,75 +232,74 @@ impl Replica {
         })
     }
 
-    /// A clone of the state at one log position, for long looks. Cheap; never stops `apply`.
+    /// Returns a clone of the current state, for long reads. It is cheap, and holding it does not block `apply`.
     #[must_use]
     pub fn view(&self) -> State {
         self.read(State::clone)
     }
 
-    /// Changes of role, leader, positions and membership.
+    /// Returns a receiver of this replica's role, leader, log positions and membership.
     #[must_use]
     pub fn watch(&self) -> watch::Receiver<ReplicaStatus> {
         self.inner.status.clone()
     }
 
-    /// Rises when effects were added by an applied entry; holds the log index.
+    /// Returns a receiver of the index of the last applied entry that added effects.
     #[must_use]
     pub fn effects(&self) -> watch::Receiver<u64> {
         self.inner.shared.effects.subscribe()
     }
 
-    /// The clock of this replica's group, by which everything is stamped.
+    /// Returns the group clock, from which log time is taken.
     #[must_use]
     pub fn clock(&self) -> Arc<dyn Clock> {
         self.inner.clock.clone()
     }
 
-    /// The read side of this replica.
+    /// Returns this replica's journal store.
     #[must_use]
     pub fn history(&self) -> &History {
         &self.inner.history
     }
 
-    /// [`History::stream_part`] on a thread of its own.
+    /// Runs [`History::stream_part`] on a dedicated thread.
     ///
     /// # Errors
-    /// See [`HistoryError`].
+    /// As for [`History::stream_part`]; also [`HistoryError::Store`] if the replica has stopped.
     pub async fn read_stream(&self, stream: u64, from: u64, limit: usize) -> Result<StreamPart, HistoryError> {
         let history = self.history().clone();
         let read = self.inner.scope.on_dedicated("stream", async move { history.stream_part(stream, from, limit) });
         read.await.ok_or_else(|| HistoryError::Store(Box::new(ReadError::Stopped)))?
     }
 
-    /// The files that are too large for the log.
+    /// Returns the blob store, for files that are too large for the log.
     #[must_use]
     pub fn papers(&self) -> &Papers {
         &self.inner.papers
     }
 
-    /// The state version in force here, and what is known of the versions each replica executes.
+    /// Returns the locally active state version and the known version range of each replica.
     #[must_use]
     pub fn versions(&self) -> Versions {
         self.read(|state| Versions::of(state, &self.inner.heard))
     }
 
-    /// Changes whenever something is heard of the versions that the other replicas execute; what is known
-    /// then, [`Replica::versions`] tells.
+    /// Returns a receiver that is notified when other replicas report their state versions. [`Replica::versions`]
+    /// returns the full picture.
     #[must_use]
     pub fn versions_heard(&self) -> watch::Receiver<BTreeMap<u64, VersionRange>> {
         self.inner.heard.watch()
     }
 
-    /// Takes a snapshot now and waits for it.
+    /// Takes a snapshot and waits for it to complete.
     ///
     /// # Errors
-    /// [`ReadError::Stopped`] when the replica has stopped, [`ReadError::Unavailable`] when it takes
-    /// too long.
+    /// [`ReadError::Stopped`] if the replica has stopped; [`ReadError::Unavailable`] on timeout.
     pub fn snapshot_now(&self) -> BoxFuture<'_, Result<(), ReadError>> {
         Box::pin(async move {
             let inner = &self.inner;
             let target = *inner.shared.applied.borrow();
-            let deadline = inner.clock.monotonic() + SNAPSHOT_DEADLINE;
+            let deadline = inner.clock.monotonic() + SNAPSHOT_TIMEOUT;
             let mut status = inner.status.clone();
             loop {
                 {
@@ -312,7 +311,7 @@ impl Replica {
                         return Ok(());
                     }
                 }
-                // One that was begun before may end below the target; then this begins the next.
+                // A snapshot already in progress may end before the target, so trigger again on every iteration.
                 inner.raft.trigger().snapshot().await.map_err(|_| ReadError::Stopped)?;
                 tokio::select! {
                     biased;
@@ -327,19 +326,19 @@ impl Replica {
         })
     }
 
-    /// Number of the replica's folder, drawn when it was first used: no other folder has it, whatever its replica's number.
+    /// Returns the disk id of the data directory: a random number drawn on first use, independent of the node id.
     #[must_use]
     pub fn folder(&self) -> u64 {
         self.inner.link.disk
     }
 
-    /// Keeps a backup of this replica from now on, a second behind what it has applied; tells the last log entry in it. What goes wrong is
-    /// logged and tried again.
+    /// Starts a continuous backup that lags about a second behind the applied entries, and returns a receiver of the
+    /// last log index in it. Errors are logged and retried.
     pub fn keep_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
         self.inner.keep_backup(options)
     }
 
-    /// Stops cleanly: no more proposals, what is accepted is finished, files are closed.
+    /// Shuts down gracefully: rejects new proposals, completes the accepted ones and closes all files.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.inner.shutdown().await;

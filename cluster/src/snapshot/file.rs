@@ -1,4 +1,4 @@
-//! The bytes of a snapshot file.
+//! Reading and writing of snapshot files.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -15,9 +15,9 @@ use crate::codec;
 use crate::executes::Executes;
 use crate::stored::SnapshotHead;
 
-/// Bytes in front of the first chunk.
+/// Size of the header area before the first chunk, in bytes.
 pub(crate) const HEAD_BYTES: u64 = 64 << 10;
-/// Encoded state in one chunk, at most.
+/// Maximum size of the encoded state in one chunk, in bytes.
 const CHUNK_BYTES: usize = 256 << 10;
 const CHUNK_HEADER_BYTES: u64 = 8;
 
@@ -37,17 +37,17 @@ impl std::fmt::Debug for SnapshotFile {
 }
 
 fn chunk_checksum(number: u64, bytes: &[u8]) -> u32 {
-    // The number keeps chunks from changing places unnoticed.
+    // Including the chunk number detects reordered chunks.
     crc32c::crc32c_append(crc32c::crc32c(&number.to_le_bytes()), bytes)
 }
 
-/// The length of a file with this much content.
+/// Returns the length of a file with `content_bytes` of encoded state.
 pub(crate) fn file_bytes(content_bytes: u64) -> u64 {
     HEAD_BYTES + content_bytes + content_bytes.div_ceil(CHUNK_BYTES as u64) * CHUNK_HEADER_BYTES
 }
 
-/// Writes `state` over whatever file `name` holds: content first, the head that makes it valid last. Durable
-/// when this returns, under a name that is not.
+/// Overwrites the file `name` with `state`: the content first, then the header that makes it valid. Syncs the file but
+/// not the directory.
 pub(crate) async fn write(
     disk: &Arc<dyn Disk>,
     name: &str,
@@ -58,7 +58,7 @@ pub(crate) async fn write(
     let mut chunks = ChunkWriter {
         file: file.clone(),
         streams: disk.path().is_some(),
-        waiting: Vec::new(),
+        pending: Vec::new(),
         buffer: Vec::with_capacity(CHUNK_BYTES),
         offset: HEAD_BYTES,
         number: 0,
@@ -67,7 +67,7 @@ pub(crate) async fn write(
     };
     codec::encode_stream(state, &mut chunks)?;
     chunks.end_chunk()?;
-    for (offset, bytes) in std::mem::take(&mut chunks.waiting) {
+    for (offset, bytes) in std::mem::take(&mut chunks.pending) {
         file.write_at(offset, &bytes).await?;
     }
     let head = SnapshotHead {
@@ -88,13 +88,13 @@ pub(crate) async fn write(
     Ok(SnapshotFile { disk: disk.clone(), file, name: name.to_owned(), head })
 }
 
-/// Cuts what is written into checked chunks.
+/// Writer that splits its input into checksummed chunks.
 struct ChunkWriter {
     file: Arc<dyn DiskFile>,
-    /// The disk completes writes before it returns, so chunks go out as they fill; otherwise they
-    /// wait until there is somewhere to await.
+    /// `true` if the disk completes writes synchronously, so that chunks are written as they fill. Otherwise they are
+    /// buffered until the caller can await.
     streams: bool,
-    waiting: Vec<(u64, Vec<u8>)>,
+    pending: Vec<(u64, Vec<u8>)>,
     buffer: Vec<u8>,
     offset: u64,
     number: u64,
@@ -125,7 +125,7 @@ impl ChunkWriter {
                 .now_or_never()
                 .expect("a disk with a path completes its operations before it returns");
         }
-        self.waiting.push((offset, chunk));
+        self.pending.push((offset, chunk));
         Ok(())
     }
 }
@@ -140,7 +140,7 @@ impl Write for ChunkWriter {
         Ok(taken)
     }
 
-    /// The encoder writes byte by byte, and nearly all of them fit.
+    /// Fast path: the encoder writes a few bytes at a time, which almost always fit into the buffer.
     #[inline]
     fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
         while self.buffer.len() + bytes.len() >= CHUNK_BYTES {
@@ -155,8 +155,7 @@ impl Write for ChunkWriter {
     }
 }
 
-/// Reads the head of file `name` and checks that this replica executes its version and that the file
-/// is as long as the head says.
+/// Reads the header of the file `name`, and checks its state version and the file length.
 pub(crate) async fn open(disk: &Arc<dyn Disk>, name: &str, executes: Executes) -> io::Result<SnapshotFile> {
     let file = disk.open(name).await?;
     let length = file.len().await?;
@@ -172,7 +171,7 @@ pub(crate) async fn open(disk: &Arc<dyn Disk>, name: &str, executes: Executes) -
     Ok(SnapshotFile { disk: disk.clone(), file, name: name.to_owned(), head })
 }
 
-/// Copies a snapshot from elsewhere into file `name` of `disk`. Durable when this returns.
+/// Copies a snapshot to the file `name` of `disk` and syncs the file.
 pub(crate) async fn copy(
     disk: &Arc<dyn Disk>,
     name: &str,
@@ -195,8 +194,7 @@ pub(crate) async fn copy(
     open(disk, name, executes).await
 }
 
-/// Where content is read from: the file itself when its disk completes reads before it returns, else
-/// a copy made before.
+/// Source of the content: the file itself if its disk completes reads synchronously, otherwise a copy in memory.
 enum Source {
     File(Arc<dyn DiskFile>),
     Copy(Bytes),
@@ -229,7 +227,7 @@ impl Source {
     }
 }
 
-/// Reads content chunk by chunk, checking each.
+/// Reader that verifies the content chunk by chunk.
 struct ChunkReader {
     source: Source,
     content_bytes: u64,
@@ -255,7 +253,7 @@ impl ChunkReader {
         }
     }
 
-    /// Loads the next chunk; false at the end.
+    /// Loads the next chunk. Returns `false` at the end.
     fn next_chunk(&mut self) -> io::Result<bool> {
         if self.read_bytes == self.content_bytes {
             return Ok(false);
@@ -281,7 +279,7 @@ impl ChunkReader {
         Ok(true)
     }
 
-    /// Reads to the end and compares the digest of everything.
+    /// Checks that all content was consumed and that its digest matches.
     fn finish(mut self, head: &SnapshotHead) -> io::Result<()> {
         if self.at < self.chunk.len() {
             return Err(corrupt("something is behind the state"));
@@ -308,7 +306,7 @@ impl Read for ChunkReader {
     }
 }
 
-/// Checks every byte of the content against its checksums, without building the state.
+/// Verifies all checksums of the content without decoding the state.
 pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<()> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
     let mut chunks = ChunkReader::new(source, &snapshot.head);
@@ -317,7 +315,7 @@ pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io:
     chunks.finish(&snapshot.head)
 }
 
-/// Builds the state, checking every byte.
+/// Decodes the state and verifies all checksums.
 pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<State> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
     let mut chunks = ChunkReader::new(source, &snapshot.head);
@@ -327,12 +325,12 @@ pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::R
         return Err(corrupt("the state is another one than the head says"));
     }
     #[cfg(feature = "mutants")]
-    let state = forgetting(state);
+    let state = apply_mutant(state);
     Ok(state)
 }
 
 #[cfg(feature = "mutants")]
-fn forgetting(mut state: State) -> State {
+fn apply_mutant(mut state: State) -> State {
     if crate::mutant::Mutant::SnapshotForgetsRequests.is_planted() {
         state.forget_requests();
     }

@@ -1,4 +1,4 @@
-//! The bytes of a snapshot, compared with a golden file, and snapshots of other state versions.
+//! Golden test of the snapshot format, and tests of snapshots of other state versions.
 #![allow(clippy::unwrap_used)]
 
 use mpss_domain::command;
@@ -26,22 +26,22 @@ use crate::executes::Executes;
 use crate::stored::{LogIdRow, MembershipRow, SnapshotHead, StoredMembershipRow, VoteRow};
 use crate::{codec, sealed_file};
 
-/// 2026-11-23 10:00 in China.
+/// 2026-11-23 10:00 China time.
 const MORNING: u64 = 1_795_399_200_000;
 const RIGHT: PasswordVerdict = PasswordVerdict { verifier_version: 1, matches: true };
 const STORED_VALUE: AccountSelector = AccountSelector::Kind(AccountKind::StoredValue);
 
-/// The golden file, without the zeros behind its head.
-const FROZEN: &str = include_str!("golden.txt");
+/// The golden snapshot, without the zero padding after its header.
+const GOLDEN: &str = include_str!("golden.txt");
 
 fn province(code: u8) -> ProvinceId {
     ProvinceId::new(code).unwrap()
 }
 
-/// A province with a row in every table.
-fn a_day() -> State {
+/// Returns a state with a row in every table.
+fn sample_state() -> State {
     let mut state = State::new(province(44));
-    let mut ask = |minute: u64, request: Option<Request>, verb: Verb| {
+    let mut apply = |minute: u64, request: Option<Request>, verb: Verb| {
         let batch = Batch { at: LogTime(MORNING + minute * 60_000), commands: vec![Command::new(request, verb)] };
         state.apply(state.index() + 1, &batch).replies.remove(0).outcome
     };
@@ -50,7 +50,7 @@ fn a_day() -> State {
         |first, last, code| NumberRange { first, last, province: province(code), operator: Operator::ChinaTelecom };
     let ranges = vec![range(1_890_000, 1_890_099, 44), range(1_890_100, 1_890_199, 51)];
     let plan = NumberPlan { epoch: 1, ranges, ported: std::collections::BTreeMap::new() };
-    ask(0, None, Verb::InstallNumberPlan(Box::new(plan)));
+    apply(0, None, Verb::InstallNumberPlan(Box::new(plan)));
     let opening = |n| {
         Verb::OpenAccount(command::OpenAccount {
             msisdn: msisdn(n),
@@ -66,12 +66,12 @@ fn a_day() -> State {
     };
     let mut accounts = Vec::new();
     for n in 1..=2 {
-        let Outcome::Account(view) = ask(1, Some(Request { key: u128::from(n), content: 1 }), opening(n)) else {
+        let Outcome::Account(view) = apply(1, Some(Request { key: u128::from(n), content: 1 }), opening(n)) else {
             panic!("opened")
         };
         accounts.push(view.account.id);
     }
-    ask(
+    apply(
         2,
         None,
         Verb::TopUpCash(command::TopUpCash {
@@ -80,7 +80,7 @@ fn a_day() -> State {
             agent: "agent".to_owned(),
         }),
     );
-    ask(
+    apply(
         2,
         None,
         Verb::FreezeAccount(command::FreezeAccount {
@@ -89,7 +89,7 @@ fn a_day() -> State {
             until: Some(LogTime(MORNING + (1 << 32))),
         }),
     );
-    let Outcome::Sp(sp) = ask(
+    let Outcome::Sp(sp) = apply(
         3,
         None,
         Verb::AdmitSp(command::AdmitSp { name: "彩票".to_owned(), notice_url: "http://sp.example/".to_owned() }),
@@ -104,15 +104,15 @@ fn a_day() -> State {
         price: Money::yuan(2),
         delivery_deadline_ms: 90_000,
     };
-    let Outcome::Product(product) = ask(
+    let Outcome::Product(product) = apply(
         4,
         None,
         Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms, by: "u".to_owned() }),
     ) else {
         panic!("uploaded")
     };
-    ask(5, None, Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".to_owned() }));
-    ask(5, None, Verb::PublishProduct(command::PublishProduct { product }));
+    apply(5, None, Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".to_owned() }));
+    apply(5, None, Verb::PublishProduct(command::PublishProduct { product }));
     let buying = Verb::PlaceOrder(command::Purchase {
         msisdn: msisdn(1),
         home: province(44),
@@ -125,10 +125,10 @@ fn a_day() -> State {
         verdict: Some(RIGHT),
         kind: command::PurchaseKind::Plain,
     });
-    let Outcome::Order(order) = ask(6, Some(Request { key: 7, content: 7 }), buying.clone()) else { panic!("taken") };
-    ask(6, None, Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, true)] }));
-    ask(6, None, Verb::RefundOrder(command::RefundOrder { order, amount: Money::yuan(1), note: String::new() }));
-    ask(7, Some(Request { key: 8, content: 8 }), buying);
+    let Outcome::Order(order) = apply(6, Some(Request { key: 7, content: 7 }), buying.clone()) else { panic!("taken") };
+    apply(6, None, Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, true)] }));
+    apply(6, None, Verb::RefundOrder(command::RefundOrder { order, amount: Money::yuan(1), note: String::new() }));
+    apply(7, Some(Request { key: 8, content: 8 }), buying);
     let at = LogTime(MORNING);
     let pay = PayRequest {
         payment: PaymentId::issue(at, province(51), 1),
@@ -144,7 +144,7 @@ fn a_day() -> State {
         verdict: RIGHT,
         kind: command::PaymentKind::Plain,
     };
-    ask(8, None, Verb::Pay(Box::new(pay)));
+    apply(8, None, Verb::Pay(Box::new(pay)));
     let transfer = Verb::Transfer(command::TransferOrder {
         payer: msisdn(1),
         payee: msisdn(1_000_001),
@@ -153,7 +153,7 @@ fn a_day() -> State {
         amount: Money::yuan(5),
         verdict: RIGHT,
     });
-    assert!(matches!(ask(9, None, transfer), Outcome::Transfer(_)), "one is on its way");
+    assert!(matches!(apply(9, None, transfer), Outcome::Transfer(_)), "one is on its way");
     let credit = |serial, payee| {
         Verb::CreditTransfer(command::CreditTransfer {
             transfer: TransferId::issue(at, province(51), serial),
@@ -163,9 +163,9 @@ fn a_day() -> State {
             epoch: 1,
         })
     };
-    assert!(matches!(ask(10, None, credit(1, 1)), Outcome::Credited(_)), "one arrived");
-    assert!(matches!(ask(10, None, credit(2, 9)), Outcome::Refused(_)), "one was refused");
-    ask(11, None, Verb::Tick);
+    assert!(matches!(apply(10, None, credit(1, 1)), Outcome::Credited(_)), "one arrived");
+    assert!(matches!(apply(10, None, credit(2, 9)), Outcome::Refused(_)), "one was refused");
+    apply(11, None, Verb::Tick);
     state.check_all().unwrap();
     state
 }
@@ -189,9 +189,9 @@ fn head() -> SnapshotHead {
     }
 }
 
-/// One line of the frozen text.
-fn frozen(name: &str) -> &'static str {
-    let line = FROZEN.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
+/// Returns the value of one line of the golden file.
+fn golden(name: &str) -> &'static str {
+    let line = GOLDEN.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
     line.unwrap_or_else(|| panic!("{name} is not frozen"))
 }
 
@@ -206,32 +206,32 @@ fn bytes_of(hex: &str) -> Vec<u8> {
     (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
 }
 
-/// A disk with the frozen file on it.
-async fn frozen_device() -> Device {
-    let mut file = bytes_of(frozen("head"));
+/// Returns a device that holds the golden snapshot.
+async fn golden_device() -> Device {
+    let mut file = bytes_of(golden("head"));
     file.resize(usize::try_from(HEAD_BYTES).unwrap(), 0);
-    file.extend_from_slice(&bytes_of(frozen("content")));
+    file.extend_from_slice(&bytes_of(golden("content")));
     device_with(&file).await
 }
 
 async fn device_with(bytes: &[u8]) -> Device {
     let device = Device::default();
-    let disk = folder(&device).await;
-    let file = disk.open(frozen("name")).await.unwrap();
+    let disk = snapshot_dir(&device).await;
+    let file = disk.open(golden("name")).await.unwrap();
     file.write_at(0, bytes).await.unwrap();
     file.sync().await.unwrap();
     disk.sync_dir().await.unwrap();
     device
 }
 
-async fn folder(device: &Device) -> Arc<dyn Disk> {
+async fn snapshot_dir(device: &Device) -> Arc<dyn Disk> {
     device.open().folder("snapshots").await.unwrap()
 }
 
-/// What a state is written as: the file's name and its bytes.
+/// Writes `state` as a snapshot and returns the file's name and bytes.
 async fn written(state: &State) -> (String, Vec<u8>) {
     let device = Device::default();
-    let (store, _) = SnapshotStore::open(folder(&device).await, province(44), Executes::everything()).await.unwrap();
+    let (store, _) = SnapshotStore::open(snapshot_dir(&device).await, province(44), Executes::everything()).await.unwrap();
     store.build(state, head()).await.unwrap();
     let name = device.names("snapshots").remove(0);
     let bytes = device.edit("snapshots", &name, |bytes| bytes.clone());
@@ -240,45 +240,45 @@ async fn written(state: &State) -> (String, Vec<u8>) {
 
 #[tokio::test]
 async fn golden_snapshot_loads() {
-    let device = frozen_device().await;
-    let opened = SnapshotStore::open(folder(&device).await, province(44), Executes::everything()).await;
+    let device = golden_device().await;
+    let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), Executes::everything()).await;
     let (store, state) = opened.unwrap();
     let state = state.expect("there is one");
     assert_eq!(state.version(), StateVersion::FIRST);
-    assert_eq!(format!("{:032x}", state.digest()), frozen("running digest"));
-    assert_eq!(format!("{:032x}", state.content_digest()), frozen("content digest"));
+    assert_eq!(format!("{:032x}", state.digest()), golden("running digest"));
+    assert_eq!(format!("{:032x}", state.content_digest()), golden("content digest"));
     assert_eq!(store.current().unwrap().head.last_log_id, head().last_log_id);
     state.check_all().unwrap();
 }
 
 #[tokio::test]
 async fn snapshot_bytes_equal_the_golden_file() {
-    let (name, bytes) = written(&a_day()).await;
+    let (name, bytes) = written(&sample_state()).await;
     let (head, content) = bytes.split_at(usize::try_from(HEAD_BYTES).unwrap());
     let used = head.iter().rposition(|byte| *byte != 0).unwrap() + 1;
     if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
-        let (head, content, state) = (hex(&head[..used]), hex(content), a_day());
+        let (head, content, state) = (hex(&head[..used]), hex(content), sample_state());
         let digests =
             format!("running digest: {:032x}\ncontent digest: {:032x}", state.digest(), state.content_digest());
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/snapshot/golden.txt");
         return std::fs::write(path, format!("name: {name}\n{digests}\nhead: {head}\ncontent: {content}\n")).unwrap();
     }
-    assert_eq!(name, frozen("name"));
-    assert_eq!(hex(&head[..used]), frozen("head"));
-    assert_eq!(hex(content), frozen("content"));
-    assert_eq!(format!("{:032x}", a_day().digest()), frozen("running digest"), "and its digests are the same");
+    assert_eq!(name, golden("name"));
+    assert_eq!(hex(&head[..used]), golden("head"));
+    assert_eq!(hex(content), golden("content"));
+    assert_eq!(format!("{:032x}", sample_state().digest()), golden("running digest"), "and its digests are the same");
 }
 
 #[tokio::test]
-async fn a_snapshot_keeps_its_version_and_tells_programs_that_are_too_old() {
-    let mut state = a_day();
+async fn snapshot_keeps_version_and_older_binary_rejects_it() {
+    let mut state = sample_state();
     let raise = Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST });
     let batch = Batch { at: state.now(), commands: vec![Command::internal(raise)] };
     state.apply(state.index() + 1, &batch);
     let (name, bytes) = written(&state).await;
     let read = async |executes| {
         let device = device_with(&bytes).await;
-        SnapshotStore::open(folder(&device).await, province(44), executes).await.map(|(_, state)| state.unwrap())
+        SnapshotStore::open(snapshot_dir(&device).await, province(44), executes).await.map(|(_, state)| state.unwrap())
     };
     let same = read(Executes::everything()).await.unwrap();
     assert_eq!((same.version(), same.digest()), (StateVersion::NEWEST, state.digest()));
@@ -287,29 +287,29 @@ async fn a_snapshot_keeps_its_version_and_tells_programs_that_are_too_old() {
     let refused = read(Executes::up_to(StateVersion::FIRST)).await.map(|_| ()).unwrap_err();
     let what =
         format!("{name} cannot be used: this replica executes state versions 1 to 1; the snapshot is of version");
-    assert!(matches!(&refused, StartError::Foreign(said) if said.starts_with(&what)), "{refused}");
+    assert!(matches!(&refused, StartError::Foreign(message) if message.starts_with(&what)), "{refused}");
 }
 
 #[tokio::test]
-async fn a_snapshot_from_the_future_is_told_from_a_damaged_one() {
+async fn snapshot_of_newer_version_is_not_treated_as_corrupt() {
     let next = StateVersion(StateVersion::NEWEST.0 + 1);
-    // Nothing behind the version can be known.
+    // The format after the version field is unknown.
     let mut body = vec![codec::FORMAT_VERSION];
     codec::encode_onto(&next, &mut body);
     body.extend_from_slice(b"whatever a later program writes");
     let mut file = sealed_file::seal_bytes(&body);
     file.resize(usize::try_from(HEAD_BYTES).unwrap() + 100, 7);
     let device = device_with(&file).await;
-    let opened = SnapshotStore::open(folder(&device).await, province(44), Executes::everything()).await;
+    let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), Executes::everything()).await;
     let refused = opened.map(|_| ()).unwrap_err();
     let what = format!("the snapshot is of version {next}: install the newer program");
-    assert!(matches!(&refused, StartError::Foreign(said) if said.ends_with(&what)), "{refused}");
+    assert!(matches!(&refused, StartError::Foreign(message) if message.ends_with(&what)), "{refused}");
 
-    // The same when it comes from the leader: it is not asked for again and again.
+    // A snapshot from the leader fails in the same way, instead of being requested again.
     let (store, _) =
-        SnapshotStore::open(folder(&Device::default()).await, province(44), Executes::everything()).await.unwrap();
+        SnapshotStore::open(snapshot_dir(&Device::default()).await, province(44), Executes::everything()).await.unwrap();
     let vote = VoteRow { term: 1, node: 1, committed: true };
-    let place = ChunkPlace { vote, transfer: 1, offset: 0, file_bytes: file.len() as u64 };
-    let error = Receiver::new(Arc::new(store)).take(place, &file).await.map(|_| ()).unwrap_err();
+    let position = ChunkPlace { vote, transfer: 1, offset: 0, file_bytes: file.len() as u64 };
+    let error = Receiver::new(Arc::new(store)).take(position, &file).await.map(|_| ()).unwrap_err();
     assert!(error.to_string().ends_with(&what), "{error}");
 }

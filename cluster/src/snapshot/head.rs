@@ -1,5 +1,5 @@
-//! The encoding of a snapshot file's head. Its first field is the state version, so that a binary can reject a snapshot of a
-//! newer release before it decodes anything else.
+//! Header of a snapshot file. Its first field is the state version, so that a binary can reject a snapshot of a newer
+//! release before it decodes anything else.
 
 use std::io;
 
@@ -10,12 +10,12 @@ use crate::executes::Executes;
 use crate::sealed_file;
 use crate::stored::SnapshotHead;
 
-/// A snapshot by rules this replica does not execute.
+/// Error for a snapshot of a state version that this replica does not execute.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct OtherVersion(String);
 
-/// True when `error` tells of a whole snapshot that is not for this program.
+/// Returns `true` if `error` reports an unsupported state version rather than corruption.
 pub(crate) fn is_other_version(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|inner| inner.is::<OtherVersion>())
 }
@@ -24,10 +24,10 @@ pub(super) fn corrupt(what: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what.into())
 }
 
-/// The head at the front of `bytes`.
+/// Decodes the header at the start of `bytes`.
 ///
 /// # Errors
-/// When it is damaged, or of a version this replica does not execute; see [`is_other_version`].
+/// Fails if the header is corrupt or of an unsupported version; [`is_other_version`] distinguishes the two.
 pub(crate) fn unseal(bytes: &[u8], executes: Executes) -> io::Result<SnapshotHead> {
     let body = sealed_file::unseal_bytes(bytes).map_err(corrupt)?;
     let malformed = |error: codec::CodecError| corrupt(error.to_string());
@@ -47,7 +47,7 @@ pub(crate) fn unseal(bytes: &[u8], executes: Executes) -> io::Result<SnapshotHea
     Ok(head)
 }
 
-/// Reads a snapshot's head from raw bytes, for fuzzing: no input may panic.
+/// Returns `true` if `bytes` are a valid snapshot header. For fuzzing: no input may cause a panic.
 #[must_use]
 pub fn fuzz_head(bytes: &[u8]) -> bool {
     unseal(bytes, Executes::everything()).is_ok()

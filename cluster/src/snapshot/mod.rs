@@ -1,11 +1,11 @@
-//! Snapshots: the state at one log position, in a file that is checked whenever it is read.
+//! Snapshots: the state at one log index, in a file that is verified whenever it is loaded.
 //!
 //! ```text
-//! head, sealed, zeros up to 64 KiB │ chunk: length u32 │ crc32c u32 │ bytes │ chunk …
+//! checksummed header, zeros up to 64 KiB │ chunk: length u32 │ crc32c u32 │ bytes │ chunk …
 //! ```
 //!
-//! A snapshot is written beside, synced, renamed, and the folder synced; a newer one is never
-//! replaced by an older one. Building works on a clone of the state and never stops `apply`.
+//! A snapshot is written under a temporary name, synced and durably renamed. A newer snapshot is never replaced by an
+//! older one. Snapshots are built from a clone of the state and do not block `apply`.
 
 pub(crate) mod file;
 pub(crate) mod head;

@@ -1,4 +1,4 @@
-//! A snapshot on its way from the leader: chunks in order into a file beside.
+//! Receives a snapshot from the leader, chunk by chunk in order, into a temporary file.
 
 use std::io;
 use std::sync::Arc;
@@ -16,22 +16,22 @@ use crate::stored::VoteRow;
 /// Position of a chunk in its snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ChunkPlace {
-    /// The leader that sends.
+    /// Vote of the sending leader.
     pub(crate) vote: VoteRow,
-    /// Tells one sending from the next.
+    /// Id that distinguishes successive transfers.
     pub(crate) transfer: u64,
     pub(crate) offset: u64,
     pub(crate) file_bytes: u64,
 }
 
-/// Result of taking a chunk.
+/// Result of receiving a chunk.
 #[expect(clippy::large_enum_variant, reason = "one is made for each chunk of a megabyte and taken apart at once")]
 pub(crate) enum Taken {
-    /// More please.
+    /// More chunks are expected.
     Continue,
-    /// Begin again from the start.
+    /// The sender must restart from offset 0.
     Restart,
-    /// That was the last; every byte is checked.
+    /// The snapshot is complete and verified.
     Whole(SnapshotFile),
 }
 
@@ -43,7 +43,7 @@ struct Transfer {
     received: u64,
 }
 
-/// Takes chunks.
+/// Receiver of snapshot chunks.
 pub(crate) struct Receiver {
     store: Arc<SnapshotStore>,
     current: Mutex<Option<Transfer>>,
@@ -55,31 +55,31 @@ impl Receiver {
         Self { store, current: Mutex::new(None), received: AtomicU64::new(0) }
     }
 
-    /// Takes one chunk. Must run where blocking is allowed.
-    pub(crate) async fn take(&self, place: ChunkPlace, bytes: &[u8]) -> io::Result<Taken> {
+    /// Writes one chunk. Blocks.
+    pub(crate) async fn take(&self, position: ChunkPlace, bytes: &[u8]) -> io::Result<Taken> {
         let mut current = self.current.lock().await;
-        if place.offset == 0 {
+        if position.offset == 0 {
             if let Some(before) = current.take() {
                 self.store.disk.remove(&before.name).await?;
             }
-            // A name of its own: the file before may be being installed still.
+            // Use a unique name: the previous file may still be being installed.
             let name = format!("{RECEIVING}{}", self.received.fetch_add(1, Ordering::Relaxed));
             let file = BulkFile::of(self.store.disk.open(&name).await?);
-            *current = Some(Transfer { name, vote: place.vote, transfer: place.transfer, file, received: 0 });
+            *current = Some(Transfer { name, vote: position.vote, transfer: position.transfer, file, received: 0 });
         }
         let Some(transfer) = current.as_mut().filter(|transfer| {
-            transfer.vote == place.vote && transfer.transfer == place.transfer && transfer.received == place.offset
+            transfer.vote == position.vote && transfer.transfer == position.transfer && transfer.received == position.offset
         }) else {
             return Ok(Taken::Restart);
         };
-        transfer.file.write_at(place.offset, bytes).await?;
+        transfer.file.write_at(position.offset, bytes).await?;
         transfer.received += bytes.len() as u64;
-        if transfer.received < place.file_bytes {
+        if transfer.received < position.file_bytes {
             return Ok(Taken::Continue);
         }
         transfer.file.sync().await?;
         let name = current.take().expect("it is the current one").name;
-        // A file that arrived damaged is asked for again; it never gets near the state.
+        // A corrupt file is requested again and never loaded.
         let checked = async {
             let snapshot = file::open(&self.store.disk, &name, self.store.executes).await?;
             file::verify(&self.store.disk, &snapshot).await?;
@@ -87,7 +87,7 @@ impl Receiver {
         };
         match checked.await {
             Ok(snapshot) => Ok(Taken::Whole(snapshot)),
-            // Asking again would not make it another.
+            // A retry would get the same version.
             Err(error) if head::is_other_version(&error) => Err(error),
             Err(error) => {
                 tracing::warn!(%error, "a snapshot arrived damaged");

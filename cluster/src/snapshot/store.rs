@@ -1,7 +1,7 @@
-//! The snapshots of one replica: one that counts, perhaps one being written.
+//! Snapshot directory of a replica: the current snapshot, and possibly one being written.
 //!
-//! A large snapshot that is replaced stays as a spare, and the next is written over it. Removing it would free gigabytes at once, and a
-//! device that is told of free blocks (`discard`) holds up the syncs of the log for seconds.
+//! A large snapshot that is replaced is kept as a spare, which the next one overwrites. Removing it would free
+//! gigabytes at once, and the resulting `discard` requests would stall the log's syncs for seconds.
 
 use std::io;
 use std::sync::Arc;
@@ -17,32 +17,32 @@ use crate::executes::Executes;
 use crate::stored::{LogIdRow, SnapshotHead};
 
 const PREFIX: &str = "snapshot-";
-/// A snapshot that is being built from this replica's state.
+/// Name of a snapshot that is being built from the local state.
 const BUILDING: &str = "building";
-/// The file that the next snapshot is written over.
+/// Name of the file that the next snapshot overwrites.
 const SPARE: &str = "spare";
-/// Smaller snapshots are removed, in bytes.
+/// Minimum size of a snapshot that is kept as a spare, in bytes.
 const SPARE_BYTES_MIN: u64 = 8 << 20;
-/// A snapshot that is coming from the leader.
+/// Name prefix of a snapshot that is being received from the leader.
 pub(crate) const RECEIVING: &str = "receiving-";
 
-/// The folder of snapshots.
+/// The snapshot directory.
 pub(crate) struct SnapshotStore {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) executes: Executes,
     current: Mutex<Option<SnapshotFile>>,
     spare: Mutex<Option<SnapshotFile>>,
-    /// One file is written and published at a time.
+    /// Serializes writing and publishing.
     writing: tokio::sync::Mutex<()>,
 }
 
-/// Name of the snapshot with this last entry.
+/// Returns the file name of the snapshot whose last entry is `last`.
 pub(crate) fn name(last: Option<LogIdRow>) -> String {
     let last = last.unwrap_or(LogIdRow { term: 0, node: 0, index: 0 });
     format!("{PREFIX}{:016x}-{:016x}-{:016x}", last.index, last.term, last.node)
 }
 
-/// The last entry in the snapshot of this name; `None` when it is no snapshot's name.
+/// Parses the id of a snapshot's last entry from its file name. Returns `None` for other files.
 pub(crate) fn place_of(name: &str) -> Option<LogIdRow> {
     let mut numbers = name.strip_prefix(PREFIX)?.split('-').map(|hex| u64::from_str_radix(hex, 16).ok());
     let (index, term, node) = (numbers.next()??, numbers.next()??, numbers.next()??);
@@ -60,11 +60,11 @@ impl SnapshotStore {
         }
     }
 
-    /// Opens the folder, removes what was left unfinished, and loads the newest snapshot.
+    /// Opens the directory, removes temporary files and loads the newest snapshot.
     ///
     /// # Errors
-    /// [`StartError::Damaged`] when the newest snapshot can not be read: the log before it is gone.
-    /// [`StartError::Foreign`] when it is of another province, or of a version not executed here.
+    /// [`StartError::Damaged`] if the newest snapshot is unreadable, because the log before it may be purged.
+    /// [`StartError::Foreign`] if it is of another province or an unsupported state version.
     pub(crate) async fn open(
         disk: Arc<dyn Disk>,
         province: ProvinceId,
@@ -90,7 +90,7 @@ impl SnapshotStore {
             return Err(StartError::Foreign(format!("{newest} is of another province")));
         }
         let state = file::load(&disk, &snapshot).await.map_err(damaged)?;
-        // Older ones stay until here: they are what an operator would look at after damage.
+        // Older snapshots are removed only now, so that an operator still has them if the newest is corrupt.
         for older in names {
             disk.remove(&older).await.map_err(io)?;
         }
@@ -98,53 +98,53 @@ impl SnapshotStore {
         Ok((Self::new(disk, executes, Some(snapshot)), Some(state)))
     }
 
-    /// The snapshot that counts.
+    /// Returns the current snapshot.
     pub(crate) fn current(&self) -> Option<SnapshotFile> {
         self.current.lock().clone()
     }
 
-    /// Bytes of the next snapshot that need no more room on the disk.
+    /// Returns the size of the spare, in bytes, which the next snapshot can use without more disk space.
     pub(crate) fn spare_bytes(&self) -> u64 {
         self.spare.lock().as_ref().map_or(0, |spare| spare.head.content_bytes)
     }
 
-    /// Writes `state` as a snapshot and makes it the one that counts, unless a newer one is there.
+    /// Writes `state` as a snapshot and makes it current, unless a newer one exists.
     pub(crate) async fn build(&self, state: &State, head: SnapshotHead) -> io::Result<SnapshotFile> {
         let _writing = self.writing.lock().await;
-        // Whoever still has it open is sending it to a replica, or to the backup.
-        let is_unread = self.spare.lock().take().is_some_and(|spare| Arc::strong_count(&spare.file) == 1);
-        let built = file::write(&self.disk, if is_unread { SPARE } else { BUILDING }, state, head).await?;
+        // Another handle to the spare means that it is still being sent to a replica or to the backup.
+        let is_unused = self.spare.lock().take().is_some_and(|spare| Arc::strong_count(&spare.file) == 1);
+        let built = file::write(&self.disk, if is_unused { SPARE } else { BUILDING }, state, head).await?;
         self.publish(built).await
     }
 
-    /// Makes a received snapshot the one that counts, unless a newer one is there.
+    /// Makes a received snapshot current, unless a newer one exists.
     pub(crate) async fn accept(&self, received: SnapshotFile) -> io::Result<SnapshotFile> {
         let _writing = self.writing.lock().await;
-        // What was received is in this folder; what was made by another store is copied.
-        let beside = if Arc::ptr_eq(&received.disk, &self.disk) {
+        // A received snapshot is already in this directory; one from another store is copied.
+        let staged = if Arc::ptr_eq(&received.disk, &self.disk) {
             received
         } else {
             file::copy(&self.disk, RECEIVING, &received, self.executes).await?
         };
-        self.publish(beside).await
+        self.publish(staged).await
     }
 
-    async fn publish(&self, beside: SnapshotFile) -> io::Result<SnapshotFile> {
+    async fn publish(&self, staged: SnapshotFile) -> io::Result<SnapshotFile> {
         let before = self.current();
         if let Some(before) = &before {
-            if before.name == beside.name {
-                return Ok(beside);
+            if before.name == staged.name {
+                return Ok(staged);
             }
-            // Never replace newer by older: the log between them may be gone.
-            if before.head.last_log_id.map(|id| id.index) > beside.head.last_log_id.map(|id| id.index) {
-                self.disk.remove(&beside.name).await?;
+            // Never replace a newer snapshot with an older one: the log between them may be purged.
+            if before.head.last_log_id.map(|id| id.index) > staged.head.last_log_id.map(|id| id.index) {
+                self.disk.remove(&staged.name).await?;
                 return Ok(before.clone());
             }
         }
-        let target = name(beside.head.last_log_id);
-        self.disk.rename(&beside.name, &target).await?;
+        let target = name(staged.head.last_log_id);
+        self.disk.rename(&staged.name, &target).await?;
         self.disk.sync_dir().await?;
-        let published = SnapshotFile { name: target.clone(), ..beside };
+        let published = SnapshotFile { name: target.clone(), ..staged };
         *self.current.lock() = Some(published.clone());
         if let Some(before) = before
             && before.name != target

@@ -1,4 +1,4 @@
-//! Snapshot files: every bit is checked, and newer ones stay.
+//! Tests of snapshot files: checksums, crash safety and replacement.
 #![allow(clippy::unwrap_used)]
 
 use mpss_domain::command;
@@ -45,9 +45,9 @@ async fn open(device: &Device) -> Result<(SnapshotStore, Option<State>), StartEr
 }
 
 #[tokio::test]
-async fn a_state_comes_back_from_real_files_and_from_memory() {
-    let folder = tempfile::tempdir().unwrap();
-    let real: Arc<dyn Disk> = Arc::new(FileDisk::open(folder.path()).unwrap());
+async fn snapshot_round_trips_on_real_and_memory_disks() {
+    let dir = tempfile::tempdir().unwrap();
+    let real: Arc<dyn Disk> = Arc::new(FileDisk::open(dir.path()).unwrap());
     let memory = Device::default().open();
     for disk in [real, memory] {
         // Large enough for several chunks.
@@ -68,7 +68,7 @@ async fn a_state_comes_back_from_real_files_and_from_memory() {
 }
 
 #[tokio::test]
-async fn a_large_snapshot_is_synced_in_steps_wherever_it_is_written() {
+async fn large_snapshot_is_synced_incrementally() {
     let (source, target, backup) = (Device::default(), Device::default(), Device::default());
     let built = open(&source).await.unwrap().0.build(&state(5_000), head(5_000)).await.unwrap();
     file::copy(&backup.open(), "copy", &built, Executes::everything()).await.unwrap();
@@ -84,10 +84,10 @@ async fn a_large_snapshot_is_synced_in_steps_wherever_it_is_written() {
 }
 
 #[tokio::test]
-async fn a_snapshot_that_is_being_sent_is_not_written_over() {
-    // Real files: only they stay readable without a name.
-    let folder = tempfile::tempdir().unwrap();
-    let disk: Arc<dyn Disk> = Arc::new(FileDisk::open(folder.path()).unwrap());
+async fn snapshot_in_use_is_not_overwritten() {
+    // Only real files stay readable after they are unlinked.
+    let dir = tempfile::tempdir().unwrap();
+    let disk: Arc<dyn Disk> = Arc::new(FileDisk::open(dir.path()).unwrap());
     let (store, _) = SnapshotStore::open(disk.clone(), ProvinceId::NATIONAL, Executes::everything()).await.unwrap();
     let (being_sent, later) = (store.build(&state(4_500), head(1)).await.unwrap(), state(5_000));
     store.build(&later, head(2)).await.unwrap();
@@ -96,7 +96,7 @@ async fn a_snapshot_that_is_being_sent_is_not_written_over() {
 }
 
 #[tokio::test]
-async fn a_large_snapshot_is_written_over_the_one_before_the_last() {
+async fn large_snapshot_overwrites_spare() {
     let (device, large) = (Device::default(), state(5_000));
     let (store, _) = open(&device).await.unwrap();
     store.build(&large, head(2)).await.unwrap();
@@ -115,20 +115,20 @@ async fn a_large_snapshot_is_written_over_the_one_before_the_last() {
 }
 
 #[tokio::test]
-async fn no_flipped_bit_and_no_other_length_is_accepted() {
+async fn snapshot_with_flipped_bit_or_wrong_length_is_rejected() {
     let device = Device::default();
     let (store, _) = open(&device).await.unwrap();
     store.build(&state(3), head(3)).await.unwrap();
     let name = device.names("snapshots").remove(0);
     let length = device.edit("snapshots", &name, |bytes| bytes.len());
     let content = usize::try_from(file::HEAD_BYTES).unwrap();
-    // The head's zeros by samples, everything that says something byte by byte.
-    let places = (0..400).chain((400..content).step_by(509)).chain(content..length);
-    for place in places {
+    // Sample the header's padding, and cover all other bytes.
+    let offsets = (0..400).chain((400..content).step_by(509)).chain(content..length);
+    for offset in offsets {
         let copy = device.copy();
-        copy.edit("snapshots", &name, |bytes| bytes[place] ^= 1 << (place % 8));
+        copy.edit("snapshots", &name, |bytes| bytes[offset] ^= 1 << (offset % 8));
         let refused = open(&copy).await.map(|_| ()).expect_err("a bit is flipped");
-        assert!(matches!(&refused, StartError::Damaged { file, .. } if *file == name), "byte {place}: {refused}");
+        assert!(matches!(&refused, StartError::Damaged { file, .. } if *file == name), "byte {offset}: {refused}");
     }
     for length in [0, 100, content, length - 1, length + 1] {
         let copy = device.copy();
@@ -138,7 +138,7 @@ async fn no_flipped_bit_and_no_other_length_is_accepted() {
 }
 
 #[tokio::test]
-async fn a_crash_while_one_is_written_leaves_the_one_before() {
+async fn crash_during_build_keeps_previous_snapshot() {
     for crash in [Crash::Lost, Crash::Torn(70_000), Crash::Torn(300), Crash::Kept] {
         let device = Device::default();
         let (store, _) = open(&device).await.unwrap();
@@ -156,7 +156,7 @@ async fn a_crash_while_one_is_written_leaves_the_one_before() {
 }
 
 #[tokio::test]
-async fn a_newer_snapshot_is_never_replaced_by_an_older_one() {
+async fn older_snapshot_does_not_replace_newer() {
     let device = Device::default();
     let (store, _) = open(&device).await.unwrap();
     store.build(&state(9), head(9)).await.unwrap();
@@ -168,7 +168,7 @@ async fn a_newer_snapshot_is_never_replaced_by_an_older_one() {
 }
 
 #[tokio::test]
-async fn chunks_make_the_file_only_in_order_and_unharmed() {
+async fn receiver_accepts_only_ordered_intact_chunks() {
     let source = Device::default();
     let (from, _) = open(&source).await.unwrap();
     from.build(&state(200), head(200)).await.unwrap();
@@ -179,18 +179,18 @@ async fn chunks_make_the_file_only_in_order_and_unharmed() {
     let store = Arc::new(store);
     let receiver = Receiver::new(store.clone());
     let vote = VoteRow { term: 1, node: 1, committed: true };
-    let place =
+    let position =
         |transfer, offset: usize| ChunkPlace { vote, transfer, offset: offset as u64, file_bytes: bytes.len() as u64 };
     let half = bytes.len() / 2;
-    assert!(matches!(receiver.take(place(1, half), &bytes[half..]).await.unwrap(), Taken::Restart), "no start");
-    assert!(matches!(receiver.take(place(1, 0), &bytes[..half]).await.unwrap(), Taken::Continue));
-    assert!(matches!(receiver.take(place(2, half), &bytes[half..]).await.unwrap(), Taken::Restart), "another sending");
-    assert!(matches!(receiver.take(place(1, half + 1), &bytes[half + 1..]).await.unwrap(), Taken::Restart), "a hole");
-    let mut harmed = bytes[half..].to_vec();
-    harmed[1_000] ^= 1;
-    assert!(matches!(receiver.take(place(1, half), &harmed).await.unwrap(), Taken::Restart), "harmed on the way");
-    assert!(matches!(receiver.take(place(3, 0), &bytes[..half]).await.unwrap(), Taken::Continue));
-    let Taken::Whole(received) = receiver.take(place(3, half), &bytes[half..]).await.unwrap() else {
+    assert!(matches!(receiver.take(position(1, half), &bytes[half..]).await.unwrap(), Taken::Restart), "no start");
+    assert!(matches!(receiver.take(position(1, 0), &bytes[..half]).await.unwrap(), Taken::Continue));
+    assert!(matches!(receiver.take(position(2, half), &bytes[half..]).await.unwrap(), Taken::Restart), "another sending");
+    assert!(matches!(receiver.take(position(1, half + 1), &bytes[half + 1..]).await.unwrap(), Taken::Restart), "a hole");
+    let mut corrupted = bytes[half..].to_vec();
+    corrupted[1_000] ^= 1;
+    assert!(matches!(receiver.take(position(1, half), &corrupted).await.unwrap(), Taken::Restart), "harmed on the way");
+    assert!(matches!(receiver.take(position(3, 0), &bytes[..half]).await.unwrap(), Taken::Continue));
+    let Taken::Whole(received) = receiver.take(position(3, half), &bytes[half..]).await.unwrap() else {
         panic!("it is whole")
     };
     store.accept(received).await.unwrap();

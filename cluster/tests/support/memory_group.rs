@@ -1,4 +1,4 @@
-//! A group of replicas over a network and disks in memory, on virtual time.
+//! A group of replicas with an in-memory network and in-memory disks, on virtual time.
 #![allow(dead_code, unreachable_pub, missing_docs)]
 
 use std::collections::BTreeMap;
@@ -21,9 +21,9 @@ pub struct MemoryGroup {
     pub founders: BTreeMap<u64, Member>,
     pub nodes: BTreeMap<u64, Node>,
     pub tune: fn(&mut ReplicaOptions),
-    /// Replicas that execute no more than this; the others all that the program can.
+    /// Maximum state version by node id. Other replicas use the value from `tune`.
     pub state_version_max: BTreeMap<u64, StateVersion>,
-    /// Offsets of the clocks of some machines, in ms.
+    /// Clock offset by node id, in ms.
     pub ahead_ms: BTreeMap<u64, u64>,
     pub clock: VirtualClock,
     pub random: TestRandom,
@@ -42,7 +42,7 @@ impl MemoryGroup {
         Self::start_held(count, &[], tune).await
     }
 
-    /// Some of the replicas execute the first state version only.
+    /// Starts a group in which the replicas in `held` execute only the first state version.
     pub async fn start_held(count: u64, held: &[u64], tune: fn(&mut ReplicaOptions)) -> Self {
         let founders = (1..=count).map(|node| (node, member(&address(node)))).collect();
         let mut group = Self {
@@ -66,7 +66,7 @@ impl MemoryGroup {
         self.devices.keys().map(|node| address(*node)).collect()
     }
 
-    /// Starts a replica on its device; one that is no founder waits to be added.
+    /// Starts a replica on its device. One that is not an initial member waits to be added.
     pub async fn start_node(&mut self, node: u64) -> Result<(), StartError> {
         let device = self.devices.entry(node).or_default().clone();
         let started = self.start_on(node, &device, &address(node)).await?;
@@ -74,7 +74,7 @@ impl MemoryGroup {
         Ok(())
     }
 
-    /// The seams of one machine, and the spawner that ends its tasks.
+    /// Returns the environment of one machine, and the spawner that can abort its tasks.
     pub fn machine(&self, node: u64, device: &Device, address: &str) -> (Seams, Arc<TokioSpawner>) {
         let spawner = Arc::new(TokioSpawner::new());
         let seams = Seams {
@@ -87,7 +87,7 @@ impl MemoryGroup {
         (seams, spawner)
     }
 
-    /// Starts a replica on any device and at any address.
+    /// Starts a replica on the given device and address.
     pub async fn start_on(&self, node: u64, device: &Device, address: &str) -> Result<Node, StartError> {
         let (seams, spawner) = self.machine(node, device, address);
         let fatal = Arc::new(Mutex::new(None));
@@ -101,9 +101,9 @@ impl MemoryGroup {
         Ok(Node { replica, spawner, fatal })
     }
 
-    /// Ends a replica and does to its disk what a crash does.
+    /// Kills a replica and applies `crash` to its disk.
     pub fn crash(&mut self, node: u64, crash: Crash) {
-        // The disk first: from here on nothing the dying process does can reach it.
+        // Crash the disk first, so that the dying process cannot write to it.
         self.devices[&node].crash(crash);
         self.nodes.remove(&node).expect("runs").kill();
     }
@@ -120,7 +120,7 @@ impl MemoryGroup {
         leader_of(self.nodes.iter().map(|(node, running)| (*node, &running.replica))).await
     }
 
-    /// Waits for a leader among some of the replicas.
+    /// Waits until one of `nodes` is the leader.
     pub async fn leader_among(&self, nodes: &[u64]) -> u64 {
         leader_of(nodes.iter().map(|node| (*node, self.replica(*node)))).await
     }

@@ -1,4 +1,4 @@
-//! A network in memory: links can be cut, answers lost.
+//! In-memory network with fault injection: partitions, lost responses and corruption.
 #![allow(dead_code, unreachable_pub, missing_docs)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,91 +12,91 @@ use mpss_runtime::{BoxFuture, CallError, Handler, NodeName, Transport};
 use parking_lot::Mutex;
 
 #[derive(Default)]
-struct Wires {
+struct NetworkState {
     serving: BTreeMap<String, (u64, Arc<dyn Handler>)>,
     cut: BTreeSet<(String, String)>,
-    /// Answers on these links never arrive, although requests do.
+    /// Links on which requests arrive but responses are lost.
     deaf: BTreeSet<(String, String)>,
-    /// Appends on these links are answered as if the log did not fit.
+    /// Links on which every append gets a conflict response.
     lying: BTreeSet<(String, String)>,
-    /// Bytes that arrive as others in appends to an address.
+    /// Byte pattern and its replacement in appends, by destination address.
     damaged: BTreeMap<String, (Vec<u8>, Vec<u8>)>,
     next: u64,
 }
 
-/// The network.
+/// The in-memory network.
 #[derive(Clone, Default)]
 pub struct MemoryNetwork {
-    wires: Arc<Mutex<Wires>>,
+    state: Arc<Mutex<NetworkState>>,
 }
 
 impl MemoryNetwork {
     pub fn transport(&self, name: NodeName, address: &str) -> Arc<dyn Transport> {
-        Arc::new(MemoryTransport { wires: self.wires.clone(), name, address: address.to_owned() })
+        Arc::new(MemoryTransport { state: self.state.clone(), name, address: address.to_owned() })
     }
 
-    /// Cuts a replica off, or joins it again.
+    /// Partitions `address` from `others`, or heals the partition.
     pub fn set_cut(&self, address: &str, others: &[String], cut: bool) {
-        let mut wires = self.wires.lock();
+        let mut state = self.state.lock();
         for other in others.iter().filter(|other| *other != address) {
             for link in [(address.to_owned(), other.clone()), (other.clone(), address.to_owned())] {
                 if cut {
-                    wires.cut.insert(link);
+                    state.cut.insert(link);
                 } else {
-                    wires.cut.remove(&link);
+                    state.cut.remove(&link);
                 }
             }
         }
     }
 
-    /// Requests from `from` to `to` do not arrive; those the other way do.
+    /// Drops requests from `from` to `to`, but not in the other direction.
     pub fn cut_one_way(&self, from: &str, to: &str) {
-        self.wires.lock().cut.insert((from.to_owned(), to.to_owned()));
+        self.state.lock().cut.insert((from.to_owned(), to.to_owned()));
     }
 
-    /// Answers from `to` to `from` are lost, or arrive again.
+    /// Sets whether responses from `to` to `from` are lost.
     pub fn set_deaf(&self, from: &str, to: &str, deaf: bool) {
         let link = (from.to_owned(), to.to_owned());
-        let mut wires = self.wires.lock();
+        let mut state = self.state.lock();
         if deaf {
-            wires.deaf.insert(link);
+            state.deaf.insert(link);
         } else {
-            wires.deaf.remove(&link);
+            state.deaf.remove(&link);
         }
     }
 }
 
 impl MemoryNetwork {
-    /// `to` answers every append from `from` as if its log did not fit to what it has confirmed before.
+    /// Makes `to` respond to every append from `from` with a conflict, contradicting its earlier acknowledgements.
     pub fn set_lying(&self, from: &str, to: &str) {
-        self.wires.lock().lying.insert((from.to_owned(), to.to_owned()));
+        self.state.lock().lying.insert((from.to_owned(), to.to_owned()));
     }
 }
 
 impl MemoryNetwork {
-    /// Appends to `to` arrive with `these` bytes as `others`, as behind a machine with bad memory.
-    pub fn set_damaged(&self, to: &str, these: &[u8], others: &[u8]) {
-        assert_eq!(these.len(), others.len());
-        self.wires.lock().damaged.insert(to.to_owned(), (these.to_vec(), others.to_vec()));
+    /// Replaces `pattern` with `replacement` in appends to `to`, as faulty memory would.
+    pub fn set_damaged(&self, to: &str, pattern: &[u8], replacement: &[u8]) {
+        assert_eq!(pattern.len(), replacement.len());
+        self.state.lock().damaged.insert(to.to_owned(), (pattern.to_vec(), replacement.to_vec()));
     }
 }
 
-/// A request with some bytes replaced.
-fn with_others(request: &[u8], (these, others): &(Vec<u8>, Vec<u8>)) -> Bytes {
+/// Returns `request` with the first occurrence of `pattern` replaced.
+fn corrupt(request: &[u8], (pattern, replacement): &(Vec<u8>, Vec<u8>)) -> Bytes {
     let mut changed = request.to_vec();
-    if let Some(at) = request.windows(these.len()).position(|part| part == these) {
-        changed[at..at + others.len()].copy_from_slice(others);
+    if let Some(at) = request.windows(pattern.len()).position(|part| part == pattern) {
+        changed[at..at + replacement.len()].copy_from_slice(replacement);
     }
     Bytes::from(changed)
 }
 
-/// Kind of an append in a request's second byte; the answer *conflict* behind an answer's ten bytes.
+/// Wire constants: the kind byte of an append, the body of a conflict response, and the size of a response header.
 const APPEND: u8 = 1;
 const CONFLICT: u8 = 2;
-const ANSWER_HEADER_BYTES: usize = 10;
+const RESPONSE_HEADER_BYTES: usize = 10;
 
 struct MemoryTransport {
-    wires: Arc<Mutex<Wires>>,
+    state: Arc<Mutex<NetworkState>>,
     name: NodeName,
     address: String,
 }
@@ -111,14 +111,14 @@ impl Transport for MemoryTransport {
     ) -> BoxFuture<'static, Result<Bytes, CallError>> {
         let link = (self.address.clone(), address.to_owned());
         let (handler, deaf) = {
-            let wires = self.wires.lock();
-            let handler = wires.serving.get(address).map(|(_, handler)| handler.clone());
-            let handler = handler.filter(|_| !wires.cut.contains(&link));
-            (handler, wires.deaf.contains(&link))
+            let state = self.state.lock();
+            let handler = state.serving.get(address).map(|(_, handler)| handler.clone());
+            let handler = handler.filter(|_| !state.cut.contains(&link));
+            (handler, state.deaf.contains(&link))
         };
-        let damage = self.wires.lock().damaged.get(address).filter(|_| request.get(1) == Some(&APPEND)).cloned();
-        let request = damage.map_or_else(|| request.clone(), |damage| with_others(&request, &damage));
-        let lying = request.get(1) == Some(&APPEND) && self.wires.lock().lying.contains(&link);
+        let damage = self.state.lock().damaged.get(address).filter(|_| request.get(1) == Some(&APPEND)).cloned();
+        let request = damage.map_or_else(|| request.clone(), |damage| corrupt(&request, &damage));
+        let lying = request.get(1) == Some(&APPEND) && self.state.lock().lying.contains(&link);
         let address = address.to_owned();
         let Some(handler) = handler else {
             return Box::pin(std::future::ready(Err(CallError::Unreachable(address))));
@@ -126,17 +126,17 @@ impl Transport for MemoryTransport {
         let Some(work) = handler.handle(Some(self.name), request) else {
             return Box::pin(std::future::ready(Err(CallError::Unknown(address))));
         };
-        let answer = tokio::time::timeout(deadline, tokio::spawn(work));
-        let wires = self.wires.clone();
+        let response = tokio::time::timeout(deadline, tokio::spawn(work));
+        let state = self.state.clone();
         Box::pin(async move {
-            match answer.await {
-                // Cut meanwhile, the answer does not come through either.
-                Ok(Ok(answered)) if lying => {
-                    let mut answer = answered[..ANSWER_HEADER_BYTES].to_vec();
-                    answer.push(CONFLICT);
-                    Ok(Bytes::from(answer))
+            match response.await {
+                // The response is also lost if the link was cut in the meantime.
+                Ok(Ok(bytes)) if lying => {
+                    let mut response = bytes[..RESPONSE_HEADER_BYTES].to_vec();
+                    response.push(CONFLICT);
+                    Ok(Bytes::from(response))
                 }
-                Ok(Ok(answered)) if !deaf && !wires.lock().cut.contains(&link) => Ok(answered),
+                Ok(Ok(bytes)) if !deaf && !state.lock().cut.contains(&link) => Ok(bytes),
                 _ => Err(CallError::Unknown(address)),
             }
         })
@@ -144,18 +144,18 @@ impl Transport for MemoryTransport {
 
     fn serve(&self, handler: Arc<dyn Handler>) -> BoxFuture<'_, io::Result<ServeGuard>> {
         let id = {
-            let mut wires = self.wires.lock();
-            wires.next += 1;
-            let id = wires.next;
-            wires.serving.insert(self.address.clone(), (id, handler));
+            let mut state = self.state.lock();
+            state.next += 1;
+            let id = state.next;
+            state.serving.insert(self.address.clone(), (id, handler));
             id
         };
-        let (wires, address) = (self.wires.clone(), self.address.clone());
+        let (state, address) = (self.state.clone(), self.address.clone());
         Box::pin(std::future::ready(Ok(ServeGuard::new(move || {
-            let mut wires = wires.lock();
-            // A successor may serve the address already.
-            if wires.serving.get(&address).is_some_and(|(serving, _)| *serving == id) {
-                wires.serving.remove(&address);
+            let mut state = state.lock();
+            // A restarted replica may already serve the address.
+            if state.serving.get(&address).is_some_and(|(serving, _)| *serving == id) {
+                state.serving.remove(&address);
             }
         }))))
     }

@@ -18,14 +18,14 @@ use mpss_runtime::testing::{ReservedPort, SingleThreadSpawner, TestRandom, Virtu
 use mpss_runtime::{BoxFuture, Random, Seams};
 use parking_lot::Mutex;
 
-/// No test waits longer for anything.
+/// Timeout of every wait in these tests.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
 pub fn province() -> ProvinceId {
     ProvinceId::new(44).expect("Guangdong")
 }
 
-/// One replica and what has to be ended with it.
+/// A running replica with its tasks.
 pub struct Node {
     pub replica: Replica,
     pub spawner: Arc<TokioSpawner>,
@@ -33,13 +33,13 @@ pub struct Node {
 }
 
 impl Node {
-    /// Waits until the replica has ended itself, and gives its reason.
+    /// Waits until the replica has stopped itself, and returns the fatal error.
     pub async fn reason(&self) -> String {
         until(&self.replica, "its end", |status| status.role == Role::Stopped).await;
         self.fatal.lock().clone().expect("a reason")
     }
 
-    /// Ends it as SIGKILL would: nothing is finished, nothing is flushed.
+    /// Stops the replica as SIGKILL would, without finishing or flushing anything.
     pub fn kill(self) {
         self.spawner.abort_all();
     }
@@ -51,7 +51,7 @@ pub struct TcpGroup {
     pub founders: BTreeMap<u64, Member>,
     pub nodes: BTreeMap<u64, Node>,
     pub tune: fn(&mut ReplicaOptions),
-    /// Ends when what a node served last is served no more.
+    /// Futures that complete when each node's last listener has closed.
     closed: BTreeMap<u64, BoxFuture<'static, ()>>,
     clock: VirtualClock,
     random: TestRandom,
@@ -66,7 +66,7 @@ pub fn quick(options: &mut ReplicaOptions) {
 }
 
 impl TcpGroup {
-    /// Starts `count` founders.
+    /// Starts a group of `count` initial members.
     pub async fn start(count: u64) -> Self {
         Self::start_tuned(count, quick).await
     }
@@ -127,7 +127,7 @@ impl TcpGroup {
         Ok(())
     }
 
-    /// Starts a node again where it was.
+    /// Restarts a node with its previous address and directory.
     pub async fn restart(&mut self, node: u64) -> Result<(), mpss_cluster::StartError> {
         let address = self.founders[&node].raft_address.clone();
         let closed = self.closed.remove(&node).expect("it has run");
@@ -145,7 +145,7 @@ impl TcpGroup {
         &self.nodes[&node].replica
     }
 
-    /// Waits for a leader and returns its number.
+    /// Waits for a leader and returns its node id.
     pub async fn leader(&self) -> u64 {
         leader_of(self.nodes.iter().map(|(node, running)| (*node, &running.replica))).await
     }
@@ -160,7 +160,7 @@ impl TcpGroup {
     }
 }
 
-/// Waits until one of these replicas leads.
+/// Waits until one of `replicas` is the leader, and returns its node id.
 pub async fn leader_of(replicas: impl Iterator<Item = (u64, &Replica)>) -> u64 {
     let mut watched: Vec<_> = replicas.map(|(node, replica)| (node, replica.watch())).collect();
     within("a leader", async {
@@ -171,7 +171,7 @@ pub async fn leader_of(replicas: impl Iterator<Item = (u64, &Replica)>) -> u64 {
                 }
             }
             let changes = watched.iter_mut().map(|(_, status)| Box::pin(status.changed()));
-            // A replica that has ended is as good as one that has changed: the others are looked at.
+            // A closed channel counts as a change: check the other replicas again.
             let _ = futures::future::select_all(changes).await;
         }
     })
@@ -190,7 +190,7 @@ pub fn member(address: &str) -> Member {
     Member { raft_address: address.to_owned(), http_url: format!("http://{address}") }
 }
 
-/// The lock of a killed node goes with its last thread.
+/// Opens a data directory, waiting for the last thread of a killed node to release its lock.
 pub async fn open_disk(path: &Path) -> FileDisk {
     within("the folder's lock", async {
         loop {
@@ -204,18 +204,18 @@ pub async fn open_disk(path: &Path) -> FileDisk {
     .await
 }
 
-/// Waits as whoever would hold the lock next.
+/// Waits until the directory lock can be acquired.
 async fn unlocked(path: &Path) {
     let lock = std::fs::File::open(path.join(".lock")).expect("it is locked");
     tokio::task::spawn_blocking(move || lock.lock().expect("locked")).await.expect("waits");
 }
 
-/// Waits for `work`, but not for ever.
+/// Waits for `work`, and panics on timeout.
 pub async fn within<T>(what: &str, work: impl Future<Output = T>) -> T {
     tokio::time::timeout(PATIENCE, work).await.unwrap_or_else(|_| panic!("waited too long for {what}"))
 }
 
-/// Waits until a replica's status is as wanted.
+/// Waits until a replica's status satisfies `wanted`.
 pub async fn until(replica: &Replica, what: &str, wanted: impl Fn(&ReplicaStatus) -> bool) -> ReplicaStatus {
     let mut status = replica.watch();
     within(what, async move {
@@ -236,7 +236,7 @@ pub fn tick() -> Command {
     Command::internal(Verb::Tick)
 }
 
-/// A command that can be found again in the state.
+/// Returns a command that admits an SP, which can then be found in the state.
 pub fn admit(name: &str) -> Command {
     Command::internal(Verb::AdmitSp(command::AdmitSp {
         name: name.to_owned(),
@@ -244,7 +244,7 @@ pub fn admit(name: &str) -> Command {
     }))
 }
 
-/// A command that leaves a record in the journal.
+/// Returns a command that produces a journal record.
 pub fn open_account(number: u64) -> Command {
     let msisdn = Msisdn::new(18_900_000_000 + number).expect("a mobile number");
     Command::internal(Verb::OpenAccount(command::OpenAccount {
