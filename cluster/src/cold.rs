@@ -11,7 +11,7 @@ use mpss_runtime::Clock;
 use crate::codec;
 use crate::errors::{ProposeError, ReadError};
 use crate::history::History;
-use crate::pending_reply::Waiting;
+use crate::pending_reply::ReplyFuture;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
 
@@ -58,13 +58,13 @@ impl ColdReader {
         command: Command,
         queue: &Queue,
         deadline: Duration,
-    ) -> Result<Vec<Waiting>, ProposeError> {
+    ) -> Result<Vec<ReplyFuture>, ProposeError> {
         let proofs = self.read(state, deadline, move |state, journal| state.proofs_for(&command, journal)).await?;
         push(&proofs, queue, deadline)
     }
 }
 
-pub(crate) fn push(proofs: &[Proof], queue: &Queue, deadline: Duration) -> Result<Vec<Waiting>, ProposeError> {
+pub(crate) fn push(proofs: &[Proof], queue: &Queue, deadline: Duration) -> Result<Vec<ReplyFuture>, ProposeError> {
     let push = |proofs: &[Proof]| {
         let command = Command::internal(Verb::Recall(Recall { proofs: proofs.to_vec() }));
         queue.push(codec::encode_command(&command).into(), deadline, false)

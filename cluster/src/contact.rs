@@ -44,11 +44,11 @@ impl Contact {
 
 /// Timestamps of contact with the leader, in monotonic ms; zero means never.
 #[derive(Debug, Default)]
-pub(crate) struct LeaderHeard {
+pub(crate) struct LeaderContact {
     /// Time of the last message from the leader.
-    heard: AtomicU64,
+    received_at: AtomicU64,
     /// Time at which this replica became leader.
-    leads: AtomicU64,
+    leader_since: AtomicU64,
 }
 
 fn since(at: &AtomicU64, clock: &dyn Clock) -> Option<Duration> {
@@ -60,27 +60,27 @@ fn now_ms(clock: &dyn Clock) -> u64 {
     u64::try_from(clock.monotonic().as_millis()).unwrap_or(u64::MAX).max(1)
 }
 
-impl LeaderHeard {
+impl LeaderContact {
     pub(crate) fn now(&self, clock: &dyn Clock) {
-        self.heard.store(now_ms(clock), Ordering::Relaxed);
+        self.received_at.store(now_ms(clock), Ordering::Relaxed);
     }
 
     pub(crate) fn silent(&self, clock: &dyn Clock) -> Option<Duration> {
-        since(&self.heard, clock)
+        since(&self.received_at, clock)
     }
 
     /// Records whether this replica is the leader, keeping the earliest timestamp while it is.
-    fn leads(&self, leads: bool, clock: &dyn Clock) {
-        if !leads {
-            self.leads.store(0, Ordering::Relaxed);
-        } else if self.leads.load(Ordering::Relaxed) == 0 {
-            self.leads.store(now_ms(clock), Ordering::Relaxed);
+    fn set_leader(&self, is_leader: bool, clock: &dyn Clock) {
+        if !is_leader {
+            self.leader_since.store(0, Ordering::Relaxed);
+        } else if self.leader_since.load(Ordering::Relaxed) == 0 {
+            self.leader_since.store(now_ms(clock), Ordering::Relaxed);
         }
     }
 
     /// Returns the time since this replica became leader; zero if it was just elected.
     pub(crate) fn has_led(&self, clock: &dyn Clock) -> Duration {
-        since(&self.leads, clock).unwrap_or_default()
+        since(&self.leader_since, clock).unwrap_or_default()
     }
 }
 
@@ -105,30 +105,30 @@ pub(crate) struct StepAside {
     pub(crate) link: Arc<Link>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    pub(crate) leader_heard: Arc<LeaderHeard>,
+    pub(crate) leader_contact: Arc<LeaderContact>,
     pub(crate) election_max: Duration,
 }
 
 impl StepAside {
     pub(crate) async fn run(mut self) {
         let period = (self.election_max * 2).max(STEP_ASIDE_MIN);
-        let leads = |status: &ReplicaStatus| status.role == Role::Leader && status.voters.len() > 1;
+        let is_leader = |status: &ReplicaStatus| status.role == Role::Leader && status.voters.len() > 1;
         loop {
-            self.link.keeps_still.store(false, Ordering::Relaxed);
-            if self.status.wait_for(|status| leads(status) || status.role == Role::Stopped).await.is_err()
+            self.link.appends_paused.store(false, Ordering::Relaxed);
+            if self.status.wait_for(|status| is_leader(status) || status.role == Role::Stopped).await.is_err()
                 || self.status.borrow().role == Role::Stopped
             {
                 return;
             }
-            self.leader_heard.leads(true, self.clock.as_ref());
+            self.leader_contact.set_leader(true, self.clock.as_ref());
             self.clock.sleep(period).await;
-            self.leader_heard.leads(leads(&self.status.borrow()), self.clock.as_ref());
+            self.leader_contact.set_leader(is_leader(&self.status.borrow()), self.clock.as_ref());
             let lacks_quorum = quorum_silent(&self.raft).is_none_or(|silent| silent > period);
             #[cfg(feature = "mutants")]
             let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::DeafLeaderStays.is_planted();
-            if leads(&self.status.borrow()) && lacks_quorum {
+            if is_leader(&self.status.borrow()) && lacks_quorum {
                 tracing::warn!("no quorum is heard; this leader makes way for another");
-                self.link.keeps_still.store(true, Ordering::Relaxed);
+                self.link.appends_paused.store(true, Ordering::Relaxed);
                 self.clock.sleep(period).await;
             }
         }

@@ -58,12 +58,12 @@ pub(crate) struct DigestVote {
     pub(crate) link: Arc<Link>,
     pub(crate) raft: Raft,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    pub(crate) ask_deadline: Duration,
+    pub(crate) rpc_timeout: Duration,
 }
 
 impl DigestVote {
     /// Queries the other voters for their digest after entry `index` and compares them with `ours`.
-    pub(crate) async fn ask(&self, index: u64, ours: u128) -> DigestResult {
+    pub(crate) async fn collect(&self, index: u64, ours: u128) -> DigestResult {
         let (voters, others): (usize, Vec<(u64, Member)>) = {
             let status = self.status.borrow();
             let others = status.voters.iter().filter(|(node, _)| **node != status.node);
@@ -89,18 +89,18 @@ impl DigestVote {
 
     async fn query_voter(&self, node: u64, member: &Member, index: u64) -> Option<u128> {
         let request = DigestAsked { index };
-        self.link.ask::<_, DigestAnswer>(node, member, Kind::Digest, &request, self.ask_deadline).await.ok()?.digest
+        self.link.call::<_, DigestAnswer>(node, member, Kind::Digest, &request, self.rpc_timeout).await.ok()?.digest
     }
 
     /// Transfers leadership and stops this replica, which has diverged.
-    pub(crate) async fn give_up(&self, (index, ours): (u64, u128), (node, theirs): (u64, u128)) {
+    pub(crate) async fn step_down_and_stop(&self, (index, ours): (u64, u128), (node, theirs): (u64, u128)) {
         tracing::error!(index, node, "most of the group has computed something else; the lead is handed over");
         let _ = self.raft.trigger().transfer_leader(node).await;
         let mut status = self.status.clone();
         tokio::select! {
             biased;
             _ = status.wait_for(|status| status.role != Role::Leader) => {}
-            () = self.clock.sleep(self.ask_deadline) => {}
+            () = self.clock.sleep(self.rpc_timeout) => {}
         }
         self.link.fatal.report(format!(
             "diverged from most of the group at entry {index}: {theirs:032x} there, {ours:032x} here; replace this \

@@ -4,11 +4,11 @@ use mpss_domain::{StateVersion, VersionRange};
 
 /// The state versions that this replica executes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Executes {
+pub(crate) struct SupportedVersions {
     pub(crate) range: VersionRange,
 }
 
-impl Executes {
+impl SupportedVersions {
     /// Returns the versions that this binary supports, up to `max`.
     pub(crate) fn up_to(max: StateVersion) -> Self {
         let supported = VersionRange::THIS_PROGRAM;
@@ -22,7 +22,7 @@ impl Executes {
 
     /// Returns the error message, with the remedy, for a `version` that `what` requires and this replica does not
     /// execute.
-    pub(crate) fn objection(self, what: &str, version: StateVersion) -> String {
+    pub(crate) fn unsupported_message(self, what: &str, version: StateVersion) -> String {
         let (here, supported) = (self.range, VersionRange::THIS_PROGRAM);
         if supported.contains(version) {
             return format!(

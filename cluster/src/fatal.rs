@@ -7,30 +7,30 @@ use tokio::sync::watch;
 /// Reports a fatal error to the process at most once.
 #[derive(Clone)]
 pub(crate) struct Fatal {
-    told: watch::Sender<bool>,
+    reported: watch::Sender<bool>,
     callback: Arc<dyn Fn(String) + Send + Sync>,
 }
 
 impl Fatal {
     pub(crate) fn new(callback: Arc<dyn Fn(String) + Send + Sync>) -> Self {
-        Self { told: watch::Sender::new(false), callback }
+        Self { reported: watch::Sender::new(false), callback }
     }
 
     /// Reports `reason`, unless an error has already been reported.
     pub(crate) fn report(&self, reason: String) {
-        if !self.told.send_replace(true) {
+        if !self.reported.send_replace(true) {
             tracing::error!(%reason, "this replica must not go on");
             (self.callback)(reason);
         }
     }
 
-    pub(crate) fn is_told(&self) -> bool {
-        *self.told.borrow()
+    pub(crate) fn is_reported(&self) -> bool {
+        *self.reported.borrow()
     }
 
     /// Waits until a fatal error is reported.
-    pub(crate) async fn told(&self) {
+    pub(crate) async fn reported(&self) {
         // The sender is in `self`, so the channel cannot close.
-        let _ = self.told.subscribe().wait_for(|told| *told).await;
+        let _ = self.reported.subscribe().wait_for(|reported| *reported).await;
     }
 }

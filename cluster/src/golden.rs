@@ -258,8 +258,8 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
         ("paper hold answers", body(&[HoldAnswer::Held, HoldAnswer::DiskFull, HoldAnswer::Failed])),
         ("paper part", body(&PartAsked { id: [7; 32], offset: 300 })),
         ("paper part answers", body(&[PartAnswer::Part { paper_bytes: 9, bytes: vec![1, 255] }, PartAnswer::Missing])),
-        ("answer", wire::answer(22, Ok(&LogEndAnswer { last: None })).to_vec()),
-        ("refusal", wire::answer::<()>(22, Err(&WireRefusal::WrongTarget { node: 1, province: 44 })).to_vec()),
+        ("answer", wire::encode_response(22, Ok(&LogEndAnswer { last: None })).to_vec()),
+        ("refusal", wire::encode_response::<()>(22, Err(&WireRefusal::WrongTarget { node: 1, province: 44 })).to_vec()),
         (
             "refusals",
             body(&[

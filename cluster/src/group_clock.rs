@@ -110,14 +110,14 @@ impl Clock for GroupClock {
 }
 
 /// Task that polls the other voters' clocks.
-pub(crate) struct Comparer {
+pub(crate) struct ClockPoller {
     pub(crate) clock: Arc<GroupClock>,
     pub(crate) link: Arc<Link>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    pub(crate) ask_deadline: Duration,
+    pub(crate) rpc_timeout: Duration,
 }
 
-impl Comparer {
+impl ClockPoller {
     pub(crate) async fn run(mut self) {
         let mut was_wrong = false;
         loop {
@@ -164,7 +164,7 @@ impl Comparer {
     /// Returns the wall clock of `node` minus the local monotonic time, in milliseconds.
     async fn read_clock(&self, node: u64, member: &Member) -> Result<i64, LinkError> {
         let sent_at = self.clock.monotonic();
-        let response = self.link.ask::<_, ClockAnswer>(node, member, Kind::Clock, &(), self.ask_deadline).await?;
+        let response = self.link.call::<_, ClockAnswer>(node, member, Kind::Clock, &(), self.rpc_timeout).await?;
         let midpoint = (sent_at + self.clock.monotonic()) / 2;
         Ok(i64::try_from(response.wall_ms).unwrap_or(i64::MAX) - ms(midpoint))
     }

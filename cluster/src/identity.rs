@@ -39,11 +39,11 @@ pub(crate) async fn claim(
     if !log.list().await.map_err(io)?.is_empty() {
         return Err(StartError::Foreign("the folder holds a log but no identity".to_owned()));
     }
-    give(disk, random, options).await.map_err(io)
+    create(disk, random, options).await.map_err(io)
 }
 
 /// Writes a new identity to the data directory.
-pub(crate) async fn give(
+pub(crate) async fn create(
     disk: &Arc<dyn Disk>,
     random: &Arc<dyn Random>,
     options: &ReplicaOptions,

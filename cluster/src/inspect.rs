@@ -63,7 +63,7 @@ pub fn forged_proposal(province: ProvinceId, [from, to]: [u64; 2], stops: bool, 
 pub fn was_believed(request: &Bytes, response: &Bytes) -> bool {
     wire::take_envelope(&mut request.clone()).is_ok_and(|envelope| (envelope.group, envelope.from_disk) == (0, 1))
         && !matches!(
-            wire::take_answer::<()>(response),
+            wire::decode_response::<()>(response),
             Ok((_, Err(wire::Refusal::NotInGroup | wire::Refusal::WrongTarget { .. })))
         )
 }
@@ -133,16 +133,16 @@ pub enum Promise {
 #[must_use]
 pub fn promise(request: &Question, response: &[u8]) -> Promise {
     match request {
-        Question::Append { leader, end, .. } => match wire::take_answer::<AppendAnswer>(response) {
+        Question::Append { leader, end, .. } => match wire::decode_response::<AppendAnswer>(response) {
             Ok((_, Ok(AppendAnswer::Success))) => Promise::Holds(*end, *leader),
             Ok((_, Ok(AppendAnswer::Partial(end)))) => Promise::Holds(end.map(Place::from), *leader),
             _ => Promise::Nothing,
         },
-        Question::Vote(ballot) => match wire::take_answer::<VoteAnswer>(response) {
+        Question::Vote(ballot) => match wire::decode_response::<VoteAnswer>(response) {
             Ok((_, Ok(response))) if response.granted => Promise::Voted(*ballot),
             _ => Promise::Nothing,
         },
-        Question::Snapshot(leader) => match wire::take_answer::<ChunkAnswer>(response) {
+        Question::Snapshot(leader) => match wire::decode_response::<ChunkAnswer>(response) {
             Ok((_, Ok(ChunkAnswer::Installed(_)))) => Promise::Installed(*leader),
             _ => Promise::Nothing,
         },
@@ -204,7 +204,7 @@ impl DurableLog {
 /// Parses the id of a snapshot's last entry from its file name. Returns `None` for other files.
 #[must_use]
 pub fn snapshot_place(name: &str) -> Option<Place> {
-    store::place_of(name).map(Place::from)
+    store::parse_name(name).map(Place::from)
 }
 
 /// Returns the length of the prefix of `segment` that holds valid records, in bytes. Later bytes are never read.

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 use crate::apply_observer::{AppliedEntry, ApplyObserver};
 use crate::codec;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::fatal::Fatal;
 use crate::history::feeder::Feed;
 use crate::raft_runtime::NodeScope;
@@ -65,7 +65,7 @@ pub(crate) struct Machine {
     pub(crate) fatal: Fatal,
     province: ProvinceId,
     observer: Option<Arc<dyn ApplyObserver>>,
-    executes: Executes,
+    executes: SupportedVersions,
     last_applied: Option<RaftLogId>,
     membership: StoredMembership,
 }
@@ -79,7 +79,7 @@ pub(crate) struct Parts {
     pub(crate) fatal: Fatal,
     pub(crate) province: ProvinceId,
     pub(crate) observer: Option<Arc<dyn ApplyObserver>>,
-    pub(crate) executes: Executes,
+    pub(crate) executes: SupportedVersions,
 }
 
 impl Machine {
@@ -106,7 +106,7 @@ impl Machine {
             && to > self.executes.range.newest
         {
             // Stop before applying any of the entry: the new version has different rules.
-            let what = self.executes.objection(&format!("the log asks for {to} at entry {index}"), to);
+            let what = self.executes.unsupported_message(&format!("the log asks for {to} at entry {index}"), to);
             return Err(io::Error::other(self.refuse(what)));
         }
         let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.shared.state.write().apply(index, &batch)));

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use crate::codec;
 use crate::cold::ColdReader;
-use crate::digests::{DigestVote, DigestResult};
+use crate::digests::{DigestResult, DigestVote};
 use crate::log::store::LogStore;
 use crate::machine::{Raft, Shared};
 use crate::options::ReplicaOptions;
@@ -64,13 +64,13 @@ impl Timekeeper {
                 self.propose(Verb::SetColdPolicy(policy)).await;
             }
             if index >= compared + self.digest_interval_entries.max(1) {
-                match self.digests.ask(index, digest).await {
+                match self.digests.collect(index, digest).await {
                     DigestResult::Right => {
                         compared = index;
                         self.propose(Verb::CompareDigest(command::CompareDigest { index, digest })).await;
                     }
                     DigestResult::Wrong { theirs, node } => {
-                        return self.digests.give_up((index, digest), (node, theirs)).await;
+                        return self.digests.step_down_and_stop((index, digest), (node, theirs)).await;
                     }
                     DigestResult::Open => {}
                 }
@@ -141,7 +141,7 @@ impl Timekeeper {
 }
 
 /// Task that triggers snapshots by log size and time, and purges the log that they cover.
-pub(crate) struct Archivist {
+pub(crate) struct SnapshotScheduler {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) raft: Raft,
     pub(crate) shared: Arc<Shared>,
@@ -152,7 +152,7 @@ pub(crate) struct Archivist {
     pub(crate) options: ReplicaOptions,
 }
 
-impl Archivist {
+impl SnapshotScheduler {
     pub(crate) async fn run(self) {
         let mut taken_at = self.clock.monotonic();
         let mut not_before = taken_at;

@@ -7,7 +7,7 @@ use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{ProvinceId, StateVersion, VersionRange};
 
 use crate::errors::StartError;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::member::Member;
 
 /// Configuration of a replica.
@@ -54,8 +54,8 @@ impl ReplicaOptions {
     ///
     /// # Errors
     /// [`StartError::Foreign`] if there are none.
-    pub(crate) fn executes(&self) -> Result<Executes, StartError> {
-        let executes = Executes::up_to(self.state_version_max);
+    pub(crate) fn executes(&self) -> Result<SupportedVersions, StartError> {
+        let executes = SupportedVersions::up_to(self.state_version_max);
         if executes.range.newest < executes.range.oldest {
             let supported = VersionRange::THIS_PROGRAM;
             let what = format!("state_version_max is {}, and the program executes {supported}", self.state_version_max);

@@ -28,9 +28,9 @@ enum ReplyState {
 
 impl PendingReply {
     /// Creates a reply slot and the future that waits on it.
-    pub(crate) fn issue() -> (Arc<Self>, Waiting) {
+    pub(crate) fn issue() -> (Arc<Self>, ReplyFuture) {
         let pending_reply = Arc::new(Self { state: Mutex::new(ReplyState::Queued(None)) });
-        (pending_reply.clone(), Waiting { pending_reply })
+        (pending_reply.clone(), ReplyFuture { pending_reply })
     }
 
     /// Marks the command as submitted. Returns `false` if it is not queued: cancelled, finished or already submitted.
@@ -73,11 +73,11 @@ impl PendingReply {
 }
 
 /// Future of a command's outcome. Dropping it withdraws the command if that has not been submitted.
-pub(crate) struct Waiting {
+pub(crate) struct ReplyFuture {
     pending_reply: Arc<PendingReply>,
 }
 
-impl Future for Waiting {
+impl Future for ReplyFuture {
     type Output = Outcome;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Outcome> {
@@ -96,7 +96,7 @@ impl Future for Waiting {
     }
 }
 
-impl Drop for Waiting {
+impl Drop for ReplyFuture {
     fn drop(&mut self) {
         let mut state = self.pending_reply.state.lock();
         if matches!(*state, ReplyState::Queued(_)) {

@@ -25,7 +25,7 @@ use crate::group_clock::GroupClock;
 use crate::machine::Raft;
 use crate::network::link::{Link, LinkError};
 use crate::network::wire::{self, Kind, PROPOSE_COMMANDS_MAX, ProposeAnswer, ProposeRefusal};
-use crate::pending_reply::{PendingReply, Waiting};
+use crate::pending_reply::{PendingReply, ReplyFuture};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::types::Payload;
@@ -112,7 +112,7 @@ impl Queue {
         command: bytes::Bytes,
         deadline: Duration,
         forwarded: bool,
-    ) -> Result<Waiting, ProposeError> {
+    ) -> Result<ReplyFuture, ProposeError> {
         if command.len() > codec::COMMAND_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes: command.len(), max: codec::COMMAND_BYTES_MAX });
         }

@@ -14,38 +14,38 @@ use tokio::sync::{Semaphore, watch};
 use crate::Member;
 use crate::apply_observer::ApplyObserver;
 use crate::backup::BackupOptions;
-use crate::backup::keeper::Keeper;
+use crate::backup::keeper::BackupWriter;
 use crate::cold::ColdReader;
-use crate::contact::{LeaderHeard, StepAside};
+use crate::contact::{LeaderContact, StepAside};
 use crate::digests::DigestVote;
 use crate::errors::StartError;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::fatal::Fatal;
-use crate::group_clock::{Comparer, GroupClock};
+use crate::group_clock::{ClockPoller, GroupClock};
 use crate::history::feeder::{self, Feed};
 use crate::history::filler::Filler;
 use crate::history::{History, opening};
 use crate::log::store::LogStore;
 use crate::log::{doubt_mark, vote_file};
 use crate::machine::{Machine, Parts, Raft, Shared};
-use crate::maintenance::{Archivist, Timekeeper};
+use crate::maintenance::{SnapshotScheduler, Timekeeper};
 use crate::network::client::Clients;
 use crate::network::disks::{self, Disks};
 use crate::network::link::Link;
-use crate::network::service::{Door, Service};
+use crate::network::service::{RpcHandler, Service};
 use crate::options::ReplicaOptions;
 use crate::papers::Papers;
-use crate::papers::shelf::Shelf;
+use crate::papers::shelf::BlobDir;
 use crate::proposer::{Proposer, Queue};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::receiver::Receiver;
 use crate::snapshot::store::SnapshotStore;
-use crate::starts::{Introducer, Starts};
+use crate::starts::{IncarnationAnnouncer, Incarnations};
 use crate::stored::Identity;
 use crate::suspect_log::{Gate, Group, Resolver};
 use crate::types::RaftMembership;
-use crate::versions::{Heard, Raiser};
+use crate::versions::{PeerVersions, VersionRaiser};
 use crate::{backup, identity, settings, status};
 
 /// Timeout for the receiver to write one snapshot chunk.
@@ -60,7 +60,7 @@ const RESERVE_SEGMENTS: u64 = 4;
 pub(crate) struct ReplicaTasks {
     pub(crate) options: ReplicaOptions,
     pub(crate) clock: Arc<GroupClock>,
-    pub(crate) leader_heard: Arc<LeaderHeard>,
+    pub(crate) leader_contact: Arc<LeaderContact>,
     pub(crate) raft: Raft,
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
@@ -69,7 +69,7 @@ pub(crate) struct ReplicaTasks {
     pub(crate) papers: Papers,
     pub(crate) cold: ColdReader,
     pub(crate) link: Arc<Link>,
-    pub(crate) heard: Arc<Heard>,
+    pub(crate) peer_versions: Arc<PeerVersions>,
     log: LogStore,
     snapshots: Arc<SnapshotStore>,
     feed: Feed,
@@ -108,7 +108,7 @@ impl ReplicaTasks {
             .on_dedicated("replica open", async move { opening.open().await })
             .await
             .ok_or_else(|| StartError::Raft("the replica was ended while it started".to_owned()))??;
-        let Opened { disk, disks, disk_changes, starts, log, log_disk, snapshots, state, history, shelf } = opened;
+        let Opened { disk, disks, disk_changes, starts, log, log_disk, snapshots, state, history, blob_dir } = opened;
         let mut suspect_log = log.suspect_log.is_some();
         let log = log.start(&scope);
         let head = snapshots.current().map(|snapshot| snapshot.head);
@@ -140,7 +140,7 @@ impl ReplicaTasks {
             disks: disks.clone(),
             starts,
             fatal: fatal.clone(),
-            keeps_still: AtomicBool::new(false),
+            appends_paused: AtomicBool::new(false),
         });
         scope.spawn_service_dedicated("disks", disks.keep(seams.disk.clone(), disk_changes));
         let machine = Machine::new(Parts {
@@ -165,7 +165,7 @@ impl ReplicaTasks {
             |known| known.nodes().map(|(node, member)| (*node, member.clone())).collect(),
         );
         if !pristine {
-            link.starts.keep_waiting(members.keys().copied().filter(|node| *node != options.node));
+            link.starts.require_confirmation(members.keys().copied().filter(|node| *node != options.node));
         }
         let raft = Box::pin(Raft::build(options.node, config, clients, log.clone(), machine))
             .await
@@ -174,9 +174,9 @@ impl ReplicaTasks {
         let queue = Queue::new(options.queue_commands_max);
         let closing = Arc::new(AtomicBool::new(false));
         let status = status::follow(&raft, &log, &scope, &fatal, &queue, &closing, options.node);
-        let heard = Heard::new(options.node, executes);
-        let leader_heard = Arc::new(LeaderHeard::default());
-        let papers = Papers::new(shelf, link.clone(), scope.clone(), raft.clone(), status.clone());
+        let peer_versions = PeerVersions::new(options.node, executes);
+        let leader_contact = Arc::new(LeaderContact::default());
+        let papers = Papers::new(blob_dir, link.clone(), scope.clone(), raft.clone(), status.clone());
         let service = Arc::new(Service {
             papers: papers.clone(),
             raft: raft.clone(),
@@ -187,17 +187,17 @@ impl ReplicaTasks {
             queue: queue.clone(),
             history: history.clone(),
             log: log.clone(),
-            heard: heard.clone(),
+            peer_versions: peer_versions.clone(),
             clock: clock.clone(),
-            leader_heard: leader_heard.clone(),
+            leader_contact: leader_contact.clone(),
             scope: scope.clone(),
             status: status.clone(),
-            ask_deadline: options.election_max,
+            rpc_timeout: options.election_max,
             installing: AtomicU32::new(0),
         });
         let serving = seams
             .transport
-            .serve(Arc::new(Door(service)))
+            .serve(Arc::new(RpcHandler(service)))
             .await
             .map_err(|source| StartError::Io { what: "serving the other replicas".to_owned(), source })?;
         raft.run();
@@ -211,7 +211,7 @@ impl ReplicaTasks {
         let tasks = Arc::new(Self {
             cold: ColdReader { history: history.clone(), scope: scope.clone(), clock: clock.clone() },
             clock,
-            leader_heard,
+            leader_contact,
             raft,
             shared,
             queue,
@@ -219,7 +219,7 @@ impl ReplicaTasks {
             history,
             papers,
             link,
-            heard,
+            peer_versions,
             log,
             snapshots,
             feed,
@@ -250,14 +250,14 @@ impl ReplicaTasks {
             permits: Arc::new(Semaphore::new(self.options.entries_in_flight_max.max(1))),
         };
         self.scope.spawn_service("proposer", proposer.run());
-        let comparer = Comparer {
+        let clock_poller = ClockPoller {
             clock: self.clock.clone(),
             link: self.link.clone(),
             status: self.status.clone(),
-            ask_deadline: self.options.election_max,
+            rpc_timeout: self.options.election_max,
         };
-        self.scope.spawn_service("clocks", comparer.run());
-        let introducer = Introducer {
+        self.scope.spawn_service("clocks", clock_poller.run());
+        let announcer = IncarnationAnnouncer {
             link: self.link.clone(),
             clock: self.clock.clone(),
             log: self.log.clone(),
@@ -269,9 +269,9 @@ impl ReplicaTasks {
                 .current()
                 .and_then(|snapshot| snapshot.head.last_log_id)
                 .map_or(0, |last| last.index),
-            ask_deadline: self.options.election_max,
+            rpc_timeout: self.options.election_max,
         };
-        self.scope.spawn_service("starts", introducer.run());
+        self.scope.spawn_service("starts", announcer.run());
         let timekeeper = Timekeeper {
             clock: self.clock.clone(),
             shared: self.shared.clone(),
@@ -286,31 +286,31 @@ impl ReplicaTasks {
                 link: self.link.clone(),
                 raft: self.raft.clone(),
                 status: self.status.clone(),
-                ask_deadline: self.options.election_max,
+                rpc_timeout: self.options.election_max,
             },
         };
         self.scope.spawn_service("timekeeper", timekeeper.run());
-        let raiser = Raiser {
+        let version_raiser = VersionRaiser {
             clock: self.clock.clone(),
             link: self.link.clone(),
             shared: self.shared.clone(),
             queue: self.queue.clone(),
             status: self.status.clone(),
-            heard: self.heard.clone(),
-            ask_deadline: self.options.election_max,
+            peer_versions: self.peer_versions.clone(),
+            rpc_timeout: self.options.election_max,
             propose_deadline: self.options.propose_deadline,
         };
-        self.scope.spawn_service("versions", raiser.run());
+        self.scope.spawn_service("versions", version_raiser.run());
         let step_aside = StepAside {
             raft: self.raft.clone(),
             link: self.link.clone(),
             clock: self.clock.clone(),
             status: self.status.clone(),
-            leader_heard: self.leader_heard.clone(),
+            leader_contact: self.leader_contact.clone(),
             election_max: self.options.election_max,
         };
         self.scope.spawn_service("quorum", step_aside.run());
-        let archivist = Archivist {
+        let snapshot_scheduler = SnapshotScheduler {
             clock: self.clock.clone(),
             raft: self.raft.clone(),
             shared: self.shared.clone(),
@@ -320,7 +320,7 @@ impl ReplicaTasks {
             status: self.status.clone(),
             options: self.options.clone(),
         };
-        self.scope.spawn_service("archivist", archivist.run());
+        self.scope.spawn_service("archivist", snapshot_scheduler.run());
         let filler = Filler {
             history: self.history.clone(),
             link: self.link.clone(),
@@ -338,7 +338,7 @@ impl ReplicaTasks {
             );
             self.scope.spawn_service("history archive", archive);
         }
-        if gate.is_in_doubt() {
+        if gate.is_suspect() {
             let (raft, founders) = (self.raft.clone(), self.options.founders.clone());
             let group = move || {
                 let known = raft.metrics().borrow_watched().membership_config.membership().clone();
@@ -360,7 +360,7 @@ impl ReplicaTasks {
                 status: self.status.clone(),
                 applied: self.shared.applied.subscribe(),
                 group: Arc::new(group),
-                patience: self.options.election_max,
+                leader_timeout: self.options.election_max,
                 deadline: self.options.election_max,
             };
             self.scope.spawn_service("doubt", resolver.run());
@@ -370,9 +370,10 @@ impl ReplicaTasks {
     /// Spawns the tasks of [`crate::Replica::keep_backup`].
     pub(crate) fn keep_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
         let (reached, progress) = watch::channel(0);
-        let papers = backup::papers::keep(self.papers.clone(), options.disk.clone(), self.clock.clone(), progress.clone());
+        let papers =
+            backup::papers::keep(self.papers.clone(), options.disk.clone(), self.clock.clone(), progress.clone());
         self.scope.spawn_service_dedicated("backup papers", papers);
-        let keeper = Keeper {
+        let backup_writer = BackupWriter {
             options,
             identity: Identity { province: self.options.province, node: self.options.node, disk: self.link.disk },
             clock: self.clock.clone(),
@@ -382,7 +383,7 @@ impl ReplicaTasks {
             status: self.status.clone(),
             reached,
         };
-        self.scope.spawn_service_dedicated("backup", keeper.run());
+        self.scope.spawn_service_dedicated("backup", backup_writer.run());
         progress
     }
 
@@ -423,7 +424,7 @@ fn random_id(seams: &Seams) -> u64 {
 
 struct StorageOpener {
     options: ReplicaOptions,
-    executes: Executes,
+    executes: SupportedVersions,
     seams: Seams,
     fatal: Fatal,
 }
@@ -432,14 +433,14 @@ struct Opened {
     /// Disk id of the data directory.
     disk: u64,
     disks: Arc<Disks>,
-    starts: Arc<Starts>,
+    starts: Arc<Incarnations>,
     disk_changes: tokio::sync::mpsc::Receiver<()>,
     log: crate::log::store::Opened,
     log_disk: Arc<dyn mpss_runtime::Disk>,
     snapshots: Arc<SnapshotStore>,
     state: mpss_domain::State,
     history: History,
-    shelf: Shelf,
+    blob_dir: BlobDir,
 }
 
 impl StorageOpener {
@@ -448,7 +449,7 @@ impl StorageOpener {
         let disk = &seams.disk;
         let io = |source| StartError::Io { what: "opening the folders of the replica".to_owned(), source };
         let identity = identity::claim(disk, &seams.random, &options).await?;
-        let group_id = disks::founded_by(options.province, &options.founders);
+        let group_id = disks::derive_group_id(options.province, &options.founders);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;
         let snapshots_disk = disk.folder("snapshots").await.map_err(io)?;
         let (snapshots, state) = SnapshotStore::open(snapshots_disk, options.province, executes).await?;
@@ -461,10 +462,10 @@ impl StorageOpener {
             return Err(StartError::Damaged { file: vote_file::FILE.to_owned(), offset: 0, what });
         }
         let history = opening::open(&seams).await?;
-        let starts = Starts::open(&seams).await?;
-        let shelf = Shelf::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
+        let starts = Incarnations::open(&seams).await?;
+        let blob_dir = BlobDir::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
         Ok(Opened {
-            shelf,
+            blob_dir,
             disk: identity.disk,
             disks: Arc::new(disks),
             starts: Arc::new(starts),

@@ -44,7 +44,7 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// This replica's incarnations, and the newest known incarnation of every peer.
-pub(crate) struct Starts {
+pub(crate) struct Incarnations {
     disk: Arc<dyn Disk>,
     clock: Arc<dyn Clock>,
     /// This replica's incarnation ids, newest last; never empty.
@@ -74,7 +74,7 @@ fn check_announcement(known: Option<KnownStart>, request: &StartAsked, had: u64)
     }
 }
 
-impl Starts {
+impl Incarnations {
     /// Starts a new incarnation. Its id is durable before it is announced.
     pub(crate) async fn open(Seams { disk, random, clock, .. }: &Seams) -> Result<Self, StartError> {
         let KnownStarts { mut own, others } = sealed_file::read(disk, FILE).await?.unwrap_or_default();
@@ -106,12 +106,12 @@ impl Starts {
     }
 
     /// Blocks Raft messages with each of `nodes` until it has confirmed this incarnation.
-    pub(crate) fn keep_waiting(&self, nodes: impl Iterator<Item = u64>) {
+    pub(crate) fn require_confirmation(&self, nodes: impl Iterator<Item = u64>) {
         self.unconfirmed.send_modify(|unconfirmed| unconfirmed.extend(nodes.map(|node| (node, None))));
     }
 
     /// Returns `true` if this replica may exchange votes with `node` and follow it.
-    pub(crate) fn is_heard_by(&self, node: u64) -> bool {
+    pub(crate) fn is_confirmed_by(&self, node: u64) -> bool {
         let Some(blocked_since) = self.unconfirmed.borrow().get(&node).copied() else { return true };
         let now = self.clock.monotonic();
         match blocked_since {
@@ -129,9 +129,9 @@ impl Starts {
         false
     }
 
-    /// Like [`Self::is_heard_by`], but waits up to `deadline` for the confirmation.
-    pub(crate) async fn heard_by(&self, node: u64, deadline: Duration) -> bool {
-        if self.is_heard_by(node) {
+    /// Like [`Self::is_confirmed_by`], but waits up to `deadline` for the confirmation.
+    pub(crate) async fn wait_confirmed_by(&self, node: u64, deadline: Duration) -> bool {
+        if self.is_confirmed_by(node) {
             return true;
         }
         let mut unconfirmed = self.unconfirmed.subscribe();
@@ -157,7 +157,12 @@ impl Starts {
 
     /// Handles an announcement from `node`, which is known to have had entry `had`. An accepted new incarnation is
     /// durable on return.
-    pub(crate) async fn hear(&self, node: u64, request: &StartAsked, had: u64) -> io::Result<StartAnswer> {
+    pub(crate) async fn handle_announcement(
+        &self,
+        node: u64,
+        request: &StartAsked,
+        had: u64,
+    ) -> io::Result<StartAnswer> {
         let mut others = self.others.lock().await;
         let known = others.known.get(&node).copied();
         let response = check_announcement(known, request, had);
@@ -177,7 +182,7 @@ impl Starts {
 }
 
 /// Task that announces this incarnation to the peers, and periodically its applied index.
-pub(crate) struct Introducer {
+pub(crate) struct IncarnationAnnouncer {
     pub(crate) link: Arc<Link>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) log: LogStore,
@@ -187,10 +192,10 @@ pub(crate) struct Introducer {
     pub(crate) members: BTreeMap<u64, Member>,
     /// Index of the last entry in the snapshot loaded at startup.
     pub(crate) snapshot_end: u64,
-    pub(crate) ask_deadline: Duration,
+    pub(crate) rpc_timeout: Duration,
 }
 
-impl Introducer {
+impl IncarnationAnnouncer {
     pub(crate) async fn run(self) {
         // Last index reported to each peer.
         let mut reported: BTreeMap<u64, u64> = BTreeMap::new();
@@ -210,7 +215,9 @@ impl Introducer {
             members.retain(|node, _| reported.get(node).is_none_or(|upto| *upto < durable));
             let announcements = members.iter().map(|(node, member)| self.announce(*node, member, durable));
             let confirmed = join_all(announcements).await;
-            reported.extend(members.keys().zip(&confirmed).filter(|(_, confirmed)| **confirmed).map(|(node, _)| (*node, durable)));
+            reported.extend(
+                members.keys().zip(&confirmed).filter(|(_, confirmed)| **confirmed).map(|(node, _)| (*node, durable)),
+            );
             tokio::select! {
                 biased;
                 () = self.link.starts.peer_blocked.notified() => {}
@@ -235,7 +242,7 @@ impl Introducer {
         let (start, before) = self.link.starts.own.split_last().expect("this start is one");
         // A peer that has confirmed this incarnation may know of newer entries, and a suspect log may be shorter than
         // it was until the leader repairs it. The log end is not compared in either case.
-        let is_compared = self.link.starts.awaits_confirmation(node) && !self.gate.is_in_doubt();
+        let is_compared = self.link.starts.awaits_confirmation(node) && !self.gate.is_suspect();
         let end = self.log.last_log_id().map_or(0, |last| last.index).max(self.snapshot_end).max(applied);
         StartAsked { start: *start, before: before.to_vec(), log_end: is_compared.then_some(end), applied }
     }
@@ -243,7 +250,7 @@ impl Introducer {
     /// Sends the announcement to one peer. Returns `true` if the peer confirmed it.
     async fn announce(&self, node: u64, member: &Member, applied: u64) -> bool {
         let request = self.announcement(node, applied);
-        let why = match self.link.ask::<_, StartAnswer>(node, member, Kind::Start, &request, self.ask_deadline).await {
+        let why = match self.link.call::<_, StartAnswer>(node, member, Kind::Start, &request, self.rpc_timeout).await {
             Ok(StartAnswer::Known) => {
                 self.link.starts.mark_confirmed(node);
                 return true;
@@ -290,7 +297,11 @@ mod tests {
             (known(9, 80), &[1, 2], Some(70), 80, StartAnswer::Known),
             (known(7, 80), &[1; INCARNATIONS_MAX - 1], Some(80), 0, StartAnswer::Known),
         ] {
-            assert_eq!(check_announcement(known, &request(before, end), had), expected, "{known:?} {before:?} {end:?} {had}");
+            assert_eq!(
+                check_announcement(known, &request(before, end), had),
+                expected,
+                "{known:?} {before:?} {end:?} {had}"
+            );
         }
     }
 }

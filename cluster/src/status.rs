@@ -47,7 +47,7 @@ pub(crate) fn follow(
         loop {
             let failure = {
                 let seen = metrics.borrow_and_update();
-                sender.send_if_modified(|status| update(status, &seen, &log, &mut membership_at, fatal.is_told()));
+                sender.send_if_modified(|status| update(status, &seen, &log, &mut membership_at, fatal.is_reported()));
                 seen.running_state.as_ref().err().map(ToString::to_string)
             };
             if let Some(error) = &failure
@@ -55,7 +55,7 @@ pub(crate) fn follow(
             {
                 fatal.report(format!("replication stopped: {error}"));
             }
-            if failure.is_some() || fatal.is_told() {
+            if failure.is_some() || fatal.is_reported() {
                 queue.close();
                 sender.send_modify(|status| {
                     status.role = Role::Stopped;
@@ -67,7 +67,7 @@ pub(crate) fn follow(
             }
             tokio::select! {
                 biased;
-                () = fatal.told() => {}
+                () = fatal.reported() => {}
                 changed = metrics.changed() => if changed.is_err() {
                     // The core exited without reporting an error, so it panicked. A node that kept running would serve
                     // requests, and might consider itself the leader, without replicating anything.

@@ -68,13 +68,13 @@ impl Gate {
         })
     }
 
-    pub(crate) fn is_in_doubt(&self) -> bool {
+    pub(crate) fn is_suspect(&self) -> bool {
         self.suspect.load(Ordering::Acquire)
     }
 
     /// Returns `true` if messages from the leader of `vote` may be accepted.
     pub(crate) fn admits_leader(&self, vote: VoteRow) -> bool {
-        if !self.is_in_doubt() {
+        if !self.is_suspect() {
             return true;
         }
         let mut known = self.known.lock();
@@ -88,7 +88,7 @@ impl Gate {
 
     /// Returns `true` if this replica may vote for a candidate whose log ends at `last`.
     pub(crate) fn admits_candidate(&self, last: Option<LogIdRow>) -> bool {
-        !self.is_in_doubt() || self.known.lock().floor.is_some_and(|floor| last >= floor)
+        !self.is_suspect() || self.known.lock().floor.is_some_and(|floor| last >= floor)
     }
 }
 
@@ -121,7 +121,7 @@ pub(crate) struct Resolver {
 
 impl Resolver {
     pub(crate) async fn run(mut self) {
-        while self.gate.is_in_doubt() {
+        while self.gate.is_suspect() {
             let seen = self.gate.known.lock().seen;
             if let Some(vote) = seen
                 && self.confirm_with(vote).await
@@ -149,7 +149,8 @@ impl Resolver {
     /// that fails or the leader changes.
     async fn confirm_with(&mut self, vote: VoteRow) -> bool {
         let Some(member) = self.member(vote.node) else { return false };
-        let pending = self.link.ask::<_, DoubtAnswer>(vote.node, &member, Kind::Doubt, &DoubtAsked::Begin, self.deadline);
+        let pending =
+            self.link.call::<_, DoubtAnswer>(vote.node, &member, Kind::Doubt, &DoubtAsked::Begin, self.deadline);
         let Ok(DoubtAnswer::Leads { vote: leads, last }) = pending.await else { return false };
         // A leader with an older vote than this replica's may lack entries of the newer leader.
         let own_vote = self.log.vote();
@@ -203,7 +204,7 @@ impl Resolver {
             .iter()
             .filter(|(node, _)| **node != this)
             .map(|(node, member)| {
-                let pending = self.link.ask::<_, LogEndAnswer>(*node, member, Kind::LogEnd, &(), self.deadline);
+                let pending = self.link.call::<_, LogEndAnswer>(*node, member, Kind::LogEnd, &(), self.deadline);
                 let node = *node;
                 async move { (node, pending.await) }
             })
@@ -234,7 +235,7 @@ impl Resolver {
         tracing::info!(leader, "the log is confirmed; this replica votes again");
         if let Some(member) = self.member(leader).filter(|_| leader != self.link.node) {
             // Best effort: the leader no longer needs to allow a shorter log.
-            let ended = self.link.ask::<_, DoubtAnswer>(leader, &member, Kind::Doubt, &DoubtAsked::End, self.deadline);
+            let ended = self.link.call::<_, DoubtAnswer>(leader, &member, Kind::Doubt, &DoubtAsked::End, self.deadline);
             let _ = ended.await;
         }
     }

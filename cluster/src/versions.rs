@@ -20,7 +20,7 @@ use mpss_domain::{Command, State, StateVersion, Verb, VersionRange};
 use mpss_runtime::Clock;
 use tokio::sync::watch;
 
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::machine::Shared;
 use crate::network::link::{Link, LinkError};
 use crate::network::wire::{Kind, VersionsAnswer, VersionsAsked};
@@ -43,17 +43,17 @@ pub struct Versions {
 }
 
 /// Versions that other replicas last reported, for status output.
-pub(crate) struct Heard {
+pub(crate) struct PeerVersions {
     node: u64,
-    executes: Executes,
+    executes: SupportedVersions,
     others: watch::Sender<BTreeMap<u64, VersionRange>>,
     /// Held during a version round and during a membership change, so that neither uses data that the other is about to
     /// change.
     pub(crate) changing: tokio::sync::Mutex<()>,
 }
 
-impl Heard {
-    pub(crate) fn new(node: u64, executes: Executes) -> Arc<Self> {
+impl PeerVersions {
+    pub(crate) fn new(node: u64, executes: SupportedVersions) -> Arc<Self> {
         Arc::new(Self { node, executes, others: watch::Sender::default(), changing: tokio::sync::Mutex::new(()) })
     }
 
@@ -64,8 +64,8 @@ impl Heard {
         all
     }
 
-    fn replace(&self, heard: BTreeMap<u64, VersionRange>) {
-        self.others.send_replace(heard);
+    fn replace(&self, ranges: BTreeMap<u64, VersionRange>) {
+        self.others.send_replace(ranges);
     }
 
     /// Returns a receiver of the other replicas' version ranges.
@@ -84,7 +84,7 @@ impl Heard {
 ///
 /// # Errors
 /// [`LinkError`] if the request fails.
-pub(crate) async fn ask(
+pub(crate) async fn query(
     link: &Arc<Link>,
     node: u64,
     member: &Member,
@@ -92,22 +92,22 @@ pub(crate) async fn ask(
     deadline: Duration,
 ) -> Result<VersionRange, LinkError> {
     let request = VersionsAsked { known };
-    Ok(link.ask::<_, VersionsAnswer>(node, member, Kind::Versions, &request, deadline).await?.executes)
+    Ok(link.call::<_, VersionsAnswer>(node, member, Kind::Versions, &request, deadline).await?.executes)
 }
 
 /// Leader task that polls the replicas' version ranges and raises the active version.
-pub(crate) struct Raiser {
+pub(crate) struct VersionRaiser {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) link: Arc<Link>,
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    pub(crate) heard: Arc<Heard>,
-    pub(crate) ask_deadline: Duration,
+    pub(crate) peer_versions: Arc<PeerVersions>,
+    pub(crate) rpc_timeout: Duration,
     pub(crate) propose_deadline: Duration,
 }
 
-impl Raiser {
+impl VersionRaiser {
     pub(crate) async fn run(self) {
         // A new leader skips no round.
         let mut rounds_to_skip = 0;
@@ -127,24 +127,24 @@ impl Raiser {
             }
             self.round().await;
             let in_force = self.shared.state.read().version();
-            rounds_to_skip = if in_force < self.heard.executes.range.newest { 0 } else { SKIPPED_ROUNDS };
+            rounds_to_skip = if in_force < self.peer_versions.executes.range.newest { 0 } else { SKIPPED_ROUNDS };
         }
     }
 
     async fn round(&self) {
-        let _changing = self.heard.changing.lock().await;
+        let _changing = self.peer_versions.changing.lock().await;
         let others = self.status.borrow().others();
-        let known = self.heard.all();
+        let known = self.peer_versions.all();
         let requests = others.iter().map(|(node, member)| {
             let known = known.clone();
-            async move { (*node, ask(&self.link, *node, member, known, self.ask_deadline).await) }
+            async move { (*node, query(&self.link, *node, member, known, self.rpc_timeout).await) }
         });
         let responses = join_all(requests).await;
-        let heard: BTreeMap<u64, VersionRange> =
+        let ranges: BTreeMap<u64, VersionRange> =
             responses.into_iter().filter_map(|(node, response)| Some((node, response.ok()?))).collect();
-        let all_responded = heard.len() == others.len();
-        self.heard.replace(heard);
-        let agreed = self.heard.all().values().map(|range| range.newest).min();
+        let all_responded = ranges.len() == others.len();
+        self.peer_versions.replace(ranges);
+        let agreed = self.peer_versions.all().values().map(|range| range.newest).min();
         let in_force = self.shared.state.read().version();
         if let Some(to) = agreed.filter(|to| all_responded && *to > in_force) {
             tracing::info!(%in_force, %to, "every replica executes a newer state version; it is raised");
@@ -164,7 +164,7 @@ impl Raiser {
 
 /// Returns the reason why a replica that executes `offered` (`None` if unknown) cannot join a group at version
 /// `in_force`, if there is one.
-pub(crate) fn why_not(node: u64, offered: Option<VersionRange>, in_force: StateVersion) -> Option<String> {
+pub(crate) fn refusal_reason(node: u64, offered: Option<VersionRange>, in_force: StateVersion) -> Option<String> {
     match offered {
         Some(range) if range.contains(in_force) => None,
         Some(range) => Some(format!(
@@ -181,7 +181,7 @@ pub(crate) fn why_not(node: u64, offered: Option<VersionRange>, in_force: StateV
 }
 
 impl Versions {
-    pub(crate) fn of(state: &State, heard: &Heard) -> Self {
-        Self { in_force: state.version(), executed: heard.all() }
+    pub(crate) fn of(state: &State, peer_versions: &PeerVersions) -> Self {
+        Self { in_force: state.version(), executed: peer_versions.all() }
     }
 }

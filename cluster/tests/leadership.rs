@@ -112,7 +112,7 @@ async fn acknowledged_writes_survive_power_failure_of_all_replicas() {
             group.start_node(node).await.expect("starts again");
         }
         for node in [1, 2, 3] {
-            within("recovery", async { while group.replica(node).wait_recovered(support::PATIENCE).await.is_err() {} })
+            within("recovery", async { while group.replica(node).wait_recovered(support::TIMEOUT).await.is_err() {} })
                 .await;
             group.replica(node).read(|state| {
                 assert!(kept.iter().all(|sp| state.sp(*sp).is_some()), "round {round}, replica {node}");

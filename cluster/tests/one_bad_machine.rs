@@ -142,7 +142,7 @@ async fn impersonating_node_cannot_stop_replica() {
     envelope.extend([0_u64, 2, 7, 1, 7].into_iter().flat_map(u64::to_le_bytes));
     let send = async |province, number| {
         let transport = group.network.transport(NodeName { province, number }, "elsewhere");
-        transport.call(1, &address(1), envelope.clone().into(), support::PATIENCE).await
+        transport.call(1, &address(1), envelope.clone().into(), support::TIMEOUT).await
     };
     for (province, number) in [(44, 3), (51, 2)] {
         send(province, number).await.expect_err("an answer would tell the disk");

@@ -113,7 +113,8 @@ async fn group_recovers_when_all_replicas_have_torn_tails() {
     for node in [1, 2, 3] {
         within("everything", async {
             loop {
-                let query = group.replica(node).read_linearizable(|state| kept.iter().all(|sp| state.sp(*sp).is_some()));
+                let query =
+                    group.replica(node).read_linearizable(|state| kept.iter().all(|sp| state.sp(*sp).is_some()));
                 if let Ok(all) = query.await {
                     break assert!(all, "replica {node}");
                 }

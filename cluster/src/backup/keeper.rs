@@ -31,7 +31,7 @@ const HISTORY_BYTES: usize = 512 << 10;
 const HISTORY_FILE_BYTES: u64 = 64 << 20;
 
 /// Background task that writes the backup.
-pub(crate) struct Keeper {
+pub(crate) struct BackupWriter {
     pub(crate) options: BackupOptions,
     pub(crate) identity: Identity,
     pub(crate) clock: Arc<dyn Clock>,
@@ -50,7 +50,7 @@ struct OpenLog {
     snapshot_at: Duration,
 }
 
-impl Keeper {
+impl BackupWriter {
     /// Runs until the replica stops.
     pub(crate) async fn run(self) {
         let mut open = None;
@@ -142,7 +142,7 @@ impl Keeper {
 
     async fn newest_snapshot(&self) -> io::Result<Option<u64>> {
         let names = self.options.disk.list().await?;
-        Ok(names.iter().filter_map(|name| store::place_of(name)).map(|last| last.index).max())
+        Ok(names.iter().filter_map(|name| store::parse_name(name)).map(|last| last.index).max())
     }
 
     /// Copies a snapshot, and the journal up to it.
@@ -197,7 +197,7 @@ impl Keeper {
         let disk = &self.options.disk;
         let names = disk.list().await?;
         let mut snapshots: Vec<_> =
-            names.iter().filter_map(|name| Some((store::place_of(name)?.index, name))).collect();
+            names.iter().filter_map(|name| Some((store::parse_name(name)?.index, name))).collect();
         snapshots.sort_unstable();
         let surplus = snapshots.len().saturating_sub(self.options.snapshots_kept.max(1));
         let Some((oldest, _)) = snapshots.get(surplus).filter(|_| snapshots.len() >= self.options.snapshots_kept)

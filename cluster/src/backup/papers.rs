@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use super::BackupError;
 use crate::papers::PaperId;
-use crate::papers::shelf::{self, Shelf};
+use crate::papers::shelf::{self, BlobDir};
 use crate::papers::{PaperError, Papers};
 
 /// Backoff after an error.
@@ -22,7 +22,7 @@ pub(crate) async fn keep(papers: Papers, to: Arc<dyn Disk>, clock: Arc<dyn Clock
     if reached.changed().await.is_err() {
         return;
     }
-    let mut kept = papers.shelf().kept();
+    let mut kept = papers.store().kept();
     let mut is_behind = false;
     loop {
         match copy_new(&papers, &to).await {
@@ -44,11 +44,11 @@ pub(crate) async fn keep(papers: Papers, to: Arc<dyn Disk>, clock: Arc<dyn Clock
 
 /// Copies the blobs that the backup lacks. A failure of one blob does not stop the others.
 async fn copy_new(papers: &Papers, to: &Arc<dyn Disk>) -> Result<(), PaperError> {
-    let all = papers.shelf().list().await?;
+    let all = papers.store().list().await?;
     if all.is_empty() {
         return Ok(());
     }
-    let backup = Shelf::open(to, 0).await?;
+    let backup = BlobDir::open(to, 0).await?;
     let backed_up = backup.list().await?;
     let mut outcome = Ok(());
     for id in all.into_iter().filter(|id| backed_up.binary_search(id).is_err()) {
@@ -62,7 +62,7 @@ async fn copy_new(papers: &Papers, to: &Arc<dyn Disk>) -> Result<(), PaperError>
 /// Checks the hash of every blob in a backup or in the data directory of a stopped replica.
 pub(super) async fn verify(from: &Arc<dyn Disk>) -> Result<(), BackupError> {
     let io = || BackupError::io("reading the papers");
-    let source = Shelf::to_read(from).await.map_err(io())?;
+    let source = BlobDir::to_read(from).await.map_err(io())?;
     for id in source.list().await.map_err(io())? {
         let copy = source.copy_of(id).await.map_err(io())?.ok_or_else(|| damaged(id))?;
         if !copy.has_hash(id).await {
@@ -75,8 +75,8 @@ pub(super) async fn verify(from: &Arc<dyn Disk>) -> Result<(), BackupError> {
 /// Copies every blob to the data directory of a new replica and checks its hash.
 pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> Result<(), BackupError> {
     let io = || BackupError::io("copying the papers");
-    let source = Shelf::to_read(from).await.map_err(io())?;
-    let target = Shelf::open(to, 0).await.map_err(io())?;
+    let source = BlobDir::to_read(from).await.map_err(io())?;
+    let target = BlobDir::open(to, 0).await.map_err(io())?;
     for id in source.list().await.map_err(io())? {
         let copy = source.copy_of(id).await.map_err(io())?.ok_or_else(|| damaged(id))?;
         if !target.copy_in(id, &copy).await.map_err(std::io::Error::other).map_err(io())? {

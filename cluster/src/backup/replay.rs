@@ -7,7 +7,7 @@ use mpss_domain::{JournalRecord, State, StateVersion};
 use super::Reached;
 use super::source::{self, Source};
 use super::{BackupError, Point};
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::snapshot::file;
 use crate::stored::LogIdRow;
 
@@ -42,7 +42,8 @@ pub(super) async fn replay(
                 break;
             }
             if let Some(version) = batch.raises_to().filter(|version| *version > StateVersion::NEWEST) {
-                let what = Executes::everything().objection(&format!("the log asks for {version}"), version);
+                let what = SupportedVersions::everything()
+                    .unsupported_message(&format!("the log asks for {version}"), version);
                 return Err(BackupError::Unfit(what));
             }
             let applied = std::panic::catch_unwind(AssertUnwindSafe(|| state.apply(index, &batch)));
@@ -73,7 +74,8 @@ async fn load_base(source: &Source, to: Point) -> Result<ReplayResult, BackupErr
             continue;
         }
         let damaged = |error: std::io::Error| BackupError::Damaged { file: name.clone(), what: error.to_string() };
-        let snapshot = file::open(&source.snapshots_disk, name, Executes::everything()).await.map_err(damaged)?;
+        let snapshot =
+            file::open(&source.snapshots_disk, name, SupportedVersions::everything()).await.map_err(damaged)?;
         let state = file::load(&source.snapshots_disk, &snapshot).await.map_err(damaged)?;
         if !matches!(to, Point::Time(upto) if state.now() > upto) {
             return Ok(ReplayResult { state, last: *last });
@@ -81,9 +83,10 @@ async fn load_base(source: &Source, to: Point) -> Result<ReplayResult, BackupErr
     }
     let mut entries = source.entries(0).await?;
     match entries.next().await {
-        Ok(Some(_)) => {
-            Ok(ReplayResult { state: State::new(source.identity.province), last: LogIdRow { term: 0, node: 0, index: 0 } })
-        }
+        Ok(Some(_)) => Ok(ReplayResult {
+            state: State::new(source.identity.province),
+            last: LogIdRow { term: 0, node: 0, index: 0 },
+        }),
         Ok(None) => Err(BackupError::Unfit("there is nothing in the folder yet".to_owned())),
         Err(_) => {
             Err(BackupError::Unfit("the folder does not reach back that far: its oldest snapshot is newer".to_owned()))

@@ -87,8 +87,8 @@ pub(super) async fn restore(
     snapshots.rename(&written.name, &store::name(Some(last))).await.map_err(io())?;
     snapshots.sync_dir().await.map_err(io())?;
     votes.write(VoteRow { term: last.term, node: last.node, committed: false }).await.map_err(io())?;
-    disks::begin_again(&seams.disk, options, &position).await.map_err(io())?;
-    identity::give(&seams.disk, &seams.random, options).await.map_err(io())?;
+    disks::write_restored_group(&seams.disk, options, &position).await.map_err(io())?;
+    identity::create(&seams.disk, &seams.random, options).await.map_err(io())?;
     Ok(position)
 }
 

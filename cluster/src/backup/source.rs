@@ -47,7 +47,7 @@ impl Source {
         let snapshots_disk = if is_backup { disk.clone() } else { disk.folder("snapshots").await.map_err(io())? };
         let names = snapshots_disk.list().await.map_err(io())?;
         let mut snapshots: Vec<_> =
-            names.into_iter().filter_map(|name| store::place_of(&name).map(|last| (name, last))).collect();
+            names.into_iter().filter_map(|name| store::parse_name(&name).map(|last| (name, last))).collect();
         snapshots.sort_unstable_by_key(|(_, last)| std::cmp::Reverse(last.index));
         Ok(Self { disk: disk.clone(), is_backup, identity, snapshots_disk, snapshots })
     }

@@ -55,7 +55,8 @@ impl Filler {
         let others = self.status.borrow().others();
         for (node, member) in others {
             let request = HistoryAsked { after, upto };
-            let response = self.link.ask::<_, HistoryAnswer>(node, &member, Kind::HistoryPart, &request, TIMEOUT).await;
+            let response =
+                self.link.call::<_, HistoryAnswer>(node, &member, Kind::HistoryPart, &request, TIMEOUT).await;
             let Ok(response) = response else { continue };
             // Ignore a response outside the requested range.
             if response.after < after || response.upto > upto || response.after >= response.upto {

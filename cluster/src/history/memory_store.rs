@@ -8,7 +8,7 @@ use mpss_runtime::disk::StandIn;
 use parking_lot::RwLock;
 
 use super::row::{Row, RowKey};
-use super::store::{JournalStore, StoreError, StreamPlace, WriteBatch};
+use super::store::{JournalStore, StoreError, StreamSlot, WriteBatch};
 
 /// A journal store backed by ordered maps.
 #[derive(Clone, Default)]
@@ -62,11 +62,11 @@ impl JournalStore for MemoryStore {
         Ok(self.tables.read().days.get(&day).copied())
     }
 
-    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
+    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamSlot>, StoreError> {
         let tables = self.tables.read();
         let slots = tables.streams.range((stream, number)..=(stream, u64::MAX)).take(limit);
         Ok(slots
-            .map(|((stream, number), position)| StreamPlace { stream: *stream, number: *number, position: *position })
+            .map(|((stream, number), position)| StreamSlot { stream: *stream, number: *number, position: *position })
             .collect())
     }
 

@@ -68,9 +68,9 @@ pub enum HistoryError {
 
 impl HistoryError {
     /// Returns `true` if the error does not indicate corruption, for example a full disk or a locked store.
-    pub(crate) fn is_no_damage(&self) -> bool {
+    pub(crate) fn is_recoverable(&self) -> bool {
         let Self::Store(source) = self else { return false };
-        source.downcast_ref().is_some_and(StoreError::is_no_damage)
+        source.downcast_ref().is_some_and(StoreError::is_recoverable)
     }
 }
 
@@ -92,7 +92,7 @@ impl History {
     /// # Errors
     /// [`HistoryError::Missing`] if the record is not stored; [`HistoryError::Store`] if the store fails.
     pub fn get(&self, position: RecordPosition) -> Result<JournalRecord, HistoryError> {
-        self.noted(self.read(position))
+        self.track_corruption(self.read(position))
     }
 
     fn read(&self, position: RecordPosition) -> Result<JournalRecord, HistoryError> {
@@ -203,7 +203,7 @@ impl History {
     }
 
     /// Switches to an empty store. All entries so far become a gap, which other replicas fill.
-    pub(crate) fn begin_again(&self, store: Box<dyn JournalStore>) -> Result<(), StoreError> {
+    pub(crate) fn reset(&self, store: Box<dyn JournalStore>) -> Result<(), StoreError> {
         let mut progress = self.inner.progress.lock();
         let mut next = Progress::default();
         next.jump(progress.cursor);
@@ -215,7 +215,7 @@ impl History {
     }
 
     /// Marks the store as corrupt if `read` failed because of corruption, including an undecodable row.
-    fn noted<R>(&self, read: Result<R, HistoryError>) -> Result<R, HistoryError> {
+    fn track_corruption<R>(&self, read: Result<R, HistoryError>) -> Result<R, HistoryError> {
         if let Err(HistoryError::Store(source)) = &read
             && let Some(error) = source.downcast_ref::<StoreError>()
         {

@@ -26,9 +26,9 @@ pub(crate) async fn open(seams: &Seams) -> Result<History, StartError> {
     };
     match async { History::open(sled(&root, seams).await?) }.await {
         Ok(history) => Ok(history),
-        Err(error) if error.is_no_damage() => Err(failed(error)),
+        Err(error) if error.is_recoverable() => Err(failed(error)),
         Err(error) => {
-            put_aside(seams, &error)
+            move_aside(seams, &error)
                 .await
                 .map_err(|source| StartError::Io { what: "putting the history aside".to_owned(), source })?;
             async { History::open(sled(&root, seams).await?) }.await.map_err(failed)
@@ -45,9 +45,9 @@ pub(crate) async fn heal(history: History, seams: Seams, fatal: Fatal) {
         let error = HistoryError::from(super::store::StoreError::Damaged);
         let replacement = async {
             let root = root.as_ref().ok_or("it is kept in memory alone")?;
-            put_aside(&seams, &error).await.map_err(|error| error.to_string())?;
+            move_aside(&seams, &error).await.map_err(|error| error.to_string())?;
             let store = sled(root, &seams).await.map_err(|error| error.to_string())?;
-            history.begin_again(store).map_err(|error| error.to_string())
+            history.reset(store).map_err(|error| error.to_string())
         };
         if let Err(error) = replacement.await {
             fatal.report(format!("the history is damaged and cannot be begun again: {error}"));
@@ -60,7 +60,7 @@ async fn sled(root: &Path, seams: &Seams) -> Result<Box<dyn JournalStore>, Histo
     Ok(Box::new(SledStore::open(&root.join(DIR), seams.clock.as_ref()).await?))
 }
 
-async fn put_aside(seams: &Seams, error: &HistoryError) -> std::io::Result<()> {
+async fn move_aside(seams: &Seams, error: &HistoryError) -> std::io::Result<()> {
     let mut bytes = [0; 8];
     seams.random.fill(&mut bytes);
     let aside = format!("{DIR}.damaged-{:016x}", u64::from_le_bytes(bytes));

@@ -26,7 +26,7 @@ impl History {
             let progress = self.inner.progress.lock();
             progress.first_gap_from(from.index()).map_or(progress.cursor, |(after, _)| after)
         };
-        let mut records = self.noted(self.range(from, limit + 1))?;
+        let mut records = self.track_corruption(self.range(from, limit + 1))?;
         records.retain(|record| record.position.index() <= stored);
         let next = match records.get(limit) {
             Some(record) => record.position,
@@ -58,6 +58,6 @@ impl History {
     fn first_stored_from(&self, index: u64) -> Result<Option<JournalRecord>, HistoryError> {
         let rows = self.inner.store.rows_from(RowKey::first_of(index), 1)?;
         let Some(row) = rows.first() else { return Ok(None) };
-        Ok(self.noted(row.records().map_err(HistoryError::from))?.into_iter().next())
+        Ok(self.track_corruption(row.records().map_err(HistoryError::from))?.into_iter().next())
     }
 }

@@ -8,7 +8,7 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use super::row::{Row, RowKey};
-use super::store::{JournalStore, StoreError, StreamPlace, WriteBatch};
+use super::store::{JournalStore, StoreError, StreamSlot, WriteBatch};
 
 /// Wrapper around the current store.
 pub(crate) struct RenewableStore {
@@ -41,7 +41,7 @@ impl RenewableStore {
 
     /// Marks the store as corrupt if `error` indicates corruption.
     pub(crate) fn note(&self, error: &StoreError) {
-        if !error.is_no_damage() {
+        if !error.is_recoverable() {
             self.damaged.send_replace(true);
         }
     }
@@ -69,7 +69,7 @@ impl JournalStore for RenewableStore {
         self.with_store(|store| store.day(day))
     }
 
-    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
+    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamSlot>, StoreError> {
         self.with_store(|store| store.stream_from(stream, number, limit))
     }
 

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use mpss_domain::{JournalRecord, RecordPosition};
 use serde::{Deserialize, Serialize};
 
-use super::store::{StoreError, StreamPlace};
+use super::store::{StoreError, StreamSlot};
 use crate::codec;
 
 /// Maximum size of a row that holds more than one record, in bytes.
@@ -154,7 +154,7 @@ pub(crate) struct Encoded {
     pub(crate) index: u64,
     pub(crate) rows: Vec<Row>,
     pub(crate) days: Vec<(u32, u64)>,
-    pub(crate) streams: Vec<StreamPlace>,
+    pub(crate) streams: Vec<StreamSlot>,
 }
 
 impl Encoded {
@@ -167,10 +167,10 @@ impl Encoded {
 }
 
 /// Appends the positions of those `records` that belong to a stream.
-pub(crate) fn note_streams(records: &[JournalRecord], streams: &mut Vec<StreamPlace>) {
+pub(crate) fn note_streams(records: &[JournalRecord], streams: &mut Vec<StreamSlot>) {
     for record in records {
         if let Some((stream, number)) = record.body.stream() {
-            streams.push(StreamPlace { stream, number, position: record.position.number() });
+            streams.push(StreamSlot { stream, number, position: record.position.number() });
         }
     }
 }

@@ -9,7 +9,7 @@ use mpss_runtime::Clock;
 
 use super::row::{Row, RowKey};
 use super::row_files::{FILE_BYTES, RowFiles};
-use super::store::{JournalStore, StoreError, StreamPlace, WriteBatch};
+use super::store::{JournalStore, StoreError, StreamSlot, WriteBatch};
 
 const ROW: u8 = b'r';
 const DAY: u8 = b'd';
@@ -59,7 +59,11 @@ impl SledStore {
             // The feeder decides when to flush.
             .flush_every_ms(None)
             .open()?;
-        Ok(Self { tree, tree_file: File::open(path.join(LOCK_FILE))?, files: RowFiles::new(path.join(FILES), FILE_BYTES) })
+        Ok(Self {
+            tree,
+            tree_file: File::open(path.join(LOCK_FILE))?,
+            files: RowFiles::new(path.join(FILES), FILE_BYTES),
+        })
     }
 
     fn row(&self, (key, stored): (sled::IVec, sled::IVec)) -> Result<Row, StoreError> {
@@ -145,7 +149,7 @@ impl JournalStore for SledStore {
         self.tree.get(day_key(day))?.map(|value| number(&value)).transpose()
     }
 
-    fn stream_from(&self, stream: u64, number_from: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
+    fn stream_from(&self, stream: u64, number_from: u64, limit: usize) -> Result<Vec<StreamSlot>, StoreError> {
         // The run that contains `number_from` starts no earlier than this.
         let first_run = number_from.saturating_sub(RUN_MAX as u64 - 1);
         let runs = stream_key(stream, first_run)..=stream_key(stream, u64::MAX);
@@ -161,7 +165,7 @@ impl JournalStore for SledStore {
                 if slots.len() == limit {
                     return Ok(slots);
                 }
-                slots.push(StreamPlace { stream, number: at, position: number(position)? });
+                slots.push(StreamSlot { stream, number: at, position: number(position)? });
                 next = at + 1;
             }
         }

@@ -14,13 +14,13 @@ pub(crate) struct WriteBatch {
     /// Business days with a position in each. The store keeps the smallest position ever written for a day.
     pub(crate) days: Vec<(u32, u64)>,
     /// Positions of the records that belong to a stream.
-    pub(crate) streams: Vec<StreamPlace>,
+    pub(crate) streams: Vec<StreamSlot>,
     pub(crate) progress: Vec<u8>,
 }
 
 /// Position of a numbered record in a stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct StreamPlace {
+pub(crate) struct StreamSlot {
     pub(crate) stream: u64,
     pub(crate) number: u64,
     /// Journal position, as returned by [`mpss_domain::RecordPosition::number`].
@@ -59,7 +59,7 @@ pub(crate) enum StoreError {
 impl StoreError {
     /// Returns `true` if the error does not indicate corruption: the disk is full, too many files are open, the store
     /// is locked, or archiving failed.
-    pub(crate) fn is_no_damage(&self) -> bool {
+    pub(crate) fn is_recoverable(&self) -> bool {
         match self {
             Self::Sled(sled::Error::Io(error)) | Self::File(error) => {
                 let lacks_handles = matches!(error.raw_os_error(), Some(ENFILE | EMFILE));
@@ -88,7 +88,7 @@ pub(crate) trait JournalStore: Send + Sync + 'static {
 
     /// Returns up to `limit` positions of a stream's records from `number` on, in ascending order and possibly with
     /// gaps.
-    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError>;
+    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamSlot>, StoreError>;
 
     /// Compresses the oldest row file that was closed before the row at `key` was written. Returns `false` if there is
     /// none.

@@ -51,7 +51,7 @@ impl History {
         let from = from.max(1);
         // Read the progress first: records stored while the stream is read may or may not be visible.
         let before = self.inner.progress.lock().clone();
-        let records = self.noted(self.consecutive(stream, from, limit))?;
+        let records = self.track_corruption(self.consecutive(stream, from, limit))?;
         if records.len() == limit {
             return Ok(StreamPart { records, stop: StreamStop::Limit });
         }

@@ -16,7 +16,7 @@ use mpss_runtime::{BoxFuture, Clock};
 
 use super::memory_store::MemoryStore;
 use super::sled_store::SledStore;
-use super::store::StreamPlace;
+use super::store::StreamSlot;
 use super::streams::StreamStop;
 use super::*;
 
@@ -85,7 +85,7 @@ fn stream_index_handles_overlapping_runs() {
     on_both(|make| {
         let store = make();
         let write = |run: std::ops::RangeInclusive<u64>| {
-            let streams = run.map(|number| StreamPlace { stream: 7, number, position: number * 10 }).collect();
+            let streams = run.map(|number| StreamSlot { stream: 7, number, position: number * 10 }).collect();
             store.write(WriteBatch { streams, ..WriteBatch::default() }).unwrap();
         };
         // A long run, parts of it again as another replica split them, and a run after a gap.
@@ -215,7 +215,8 @@ fn numbers(history: &History, sp: u64, after: u64, limit: usize) -> Vec<u64> {
 fn stream_is_readable_from_any_number_and_isolated() {
     on_both(|make| {
         let history = History::open(make()).unwrap();
-        let entries = [sp_events(1, 7, 1, 2), sp_events(2, 8, 1, 3), entry(3, 2), sp_events(4, 7, 3, 200), sp_events(5, 9, 1, 1)];
+        let entries =
+            [sp_events(1, 7, 1, 2), sp_events(2, 8, 1, 3), entry(3, 2), sp_events(4, 7, 3, 200), sp_events(5, 9, 1, 1)];
         history.record(&entries).unwrap();
         assert_eq!(numbers(&history, 7, 0, 1_000), (1..=202).collect::<Vec<_>>());
         assert_eq!(numbers(&history, 7, 0, 3), [1, 2, 3]);
@@ -309,7 +310,7 @@ fn locked_store_is_awaited_and_not_treated_as_corrupt() {
     let clock = InstantClock::default();
     let refused = opened(&clock).unwrap_err();
     assert!(matches!(refused, StoreError::Held), "{refused:?}");
-    assert!(HistoryError::from(refused).is_no_damage());
+    assert!(HistoryError::from(refused).is_recoverable());
     assert!(clock.monotonic() >= Duration::from_secs(1), "it was waited for");
     drop(held);
     let until = Duration::from_millis(500);
@@ -321,9 +322,9 @@ fn locked_store_is_awaited_and_not_treated_as_corrupt() {
 #[test]
 fn full_disk_is_not_treated_as_corruption() {
     let sled_failed = |kind: std::io::ErrorKind| HistoryError::from(StoreError::Sled(sled::Error::Io(kind.into())));
-    assert!(sled_failed(std::io::ErrorKind::StorageFull).is_no_damage());
-    assert!(!sled_failed(std::io::ErrorKind::InvalidData).is_no_damage());
-    assert!(!HistoryError::from(StoreError::Key(3)).is_no_damage());
+    assert!(sled_failed(std::io::ErrorKind::StorageFull).is_recoverable());
+    assert!(!sled_failed(std::io::ErrorKind::InvalidData).is_recoverable());
+    assert!(!HistoryError::from(StoreError::Key(3)).is_recoverable());
 }
 
 /// A store that panics on demand, as sled does on some corruption.
@@ -349,7 +350,7 @@ impl JournalStore for PanickingStore {
     fn day(&self, day: u32) -> Result<Option<u64>, StoreError> {
         self.checked().day(day)
     }
-    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamPlace>, StoreError> {
+    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamSlot>, StoreError> {
         self.checked().stream_from(stream, number, limit)
     }
     fn progress(&self) -> Result<Option<Vec<u8>>, StoreError> {
@@ -374,7 +375,7 @@ fn corrupt_store_is_replaced_and_refilled() {
     broken.store(true, Ordering::Relaxed);
     assert!(matches!(history.get(newest), Err(HistoryError::Store(_))) && *damaged.borrow());
 
-    history.begin_again(Box::new(MemoryStore::default())).unwrap();
+    history.reset(Box::new(MemoryStore::default())).unwrap();
     assert!(!*damaged.borrow());
     assert_eq!((history.cursor(), history.gaps()), (9, vec![(0, 9)]));
     assert!(matches!(history.get(newest), Err(HistoryError::Missing(_))));

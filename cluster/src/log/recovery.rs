@@ -31,7 +31,7 @@ pub(crate) struct SegmentRow {
 
 /// The log as recovered from disk.
 #[derive(Debug)]
-pub(crate) struct Recovered {
+pub(crate) struct RecoveredLog {
     pub(crate) memory: LogMemory,
     /// The segments, oldest first.
     pub(crate) segments: Vec<SegmentRow>,
@@ -96,7 +96,7 @@ fn damaged(epoch: u64, offset: usize, what: impl Into<String>) -> StartError {
 ///
 /// # Errors
 /// [`StartError::Damaged`] if a record that was synced is missing or corrupt.
-pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<Recovered, StartError> {
+pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<RecoveredLog, StartError> {
     let names = disk.list().await.map_err(reading)?;
     let spares = names.iter().filter_map(|name| segment::spare_number(name)).collect();
     let mut epochs: Vec<u64> = names.iter().filter_map(|name| segment::segment_epoch(name)).collect();
@@ -137,7 +137,7 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<Recovered, StartErro
             return replay.finish(&bytes, epoch, &found, segments, spares);
         }
     }
-    Ok(Recovered { memory: replay.memory, segments, offset: None, next_sequence: 1, torn: None, spares })
+    Ok(RecoveredLog { memory: replay.memory, segments, offset: None, next_sequence: 1, torn: None, spares })
 }
 
 fn reading(source: io::Error) -> StartError {
@@ -215,7 +215,7 @@ impl Replay {
         end: &Scan,
         segments: Vec<SegmentRow>,
         spares: Vec<u64>,
-    ) -> Result<Recovered, StartError> {
+    ) -> Result<RecoveredLog, StartError> {
         let next_sequence = self.next_sequence.expect("a segment has a start record");
         let later = later_records(bytes, epoch, end.offset, next_sequence);
         let durable = later.iter().map(|found| found.header.durable).fold(self.durable, u64::max);
@@ -241,7 +241,7 @@ impl Replay {
             last_log_id: self.memory.last_log_id().map(Into::into),
         });
         let offset = torn.is_none().then_some(end.offset as u64);
-        Ok(Recovered { memory: self.memory, segments, offset, next_sequence, torn, spares })
+        Ok(RecoveredLog { memory: self.memory, segments, offset, next_sequence, torn, spares })
     }
 }
 

@@ -16,7 +16,7 @@ use super::recovery;
 use super::segment;
 use super::store::LogStore;
 use crate::errors::StartError;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::fatal::Fatal;
 use crate::history::History;
 use crate::history::feeder;
@@ -307,7 +307,10 @@ async fn full_disk_stops_log_and_keeps_acknowledged_entries() {
     device.set_capacity(None);
     let mut again = open(&device).await.unwrap();
     let left = indexes(&mut again.store).await;
-    assert!(left.len() >= acknowledged && left == expected(1, 0..left.len() as u64), "everything that was told is there");
+    assert!(
+        left.len() >= acknowledged && left == expected(1, 0..left.len() as u64),
+        "everything that was told is there"
+    );
 }
 
 #[tokio::test]
@@ -479,7 +482,7 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
         let fatal = Fatal::new(Arc::new(|_| {}));
         let opened = LogStore::open(root.folder("log").await.unwrap(), SEGMENT_BYTES, fatal.clone()).await.unwrap();
         let log = opened.start(&scope);
-        let executes = Executes::everything();
+        let executes = SupportedVersions::everything();
         let snapshots_disk = root.folder("snapshots").await.unwrap();
         let (snapshots, _) = SnapshotStore::open(snapshots_disk, province, executes).await.unwrap();
         let history = History::open(Box::new(MemoryStore::default())).unwrap();

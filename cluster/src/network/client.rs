@@ -80,7 +80,7 @@ impl Client {
         option: &RPCOption,
     ) -> BoxFuture<'static, Result<AppendEntriesResponse<Types>, RPCError<Types>>> {
         let deadline = if rpc.entries.is_empty() { option.soft_ttl() } else { self.append_deadline };
-        if self.link.keeps_still.load(Ordering::Relaxed) {
+        if self.link.appends_paused.load(Ordering::Relaxed) {
             let error =
                 self.error(LinkError::Unreachable("no quorum is heard".into()), RPCTypes::AppendEntries, deadline);
             return Box::pin(std::future::ready(Err(error)));
@@ -117,13 +117,13 @@ impl Client {
             transfer: rpc.leadership_transfer,
         };
         let deadline = option.soft_ttl();
-        if !self.link.starts.heard_by(self.target, deadline).await {
+        if !self.link.starts.wait_confirmed_by(self.target, deadline).await {
             let error = LinkError::Unreachable("it has not heard of this start yet".into());
             return Err(self.error(error, RPCTypes::Vote, deadline));
         }
         let response: VoteAnswer = self
             .link
-            .ask(self.target, &self.member, kind, &request, deadline)
+            .call(self.target, &self.member, kind, &request, deadline)
             .await
             .map_err(|error| self.error(error, RPCTypes::Vote, deadline))?;
         Ok(VoteResponse {
@@ -259,7 +259,7 @@ impl RaftNetworkV2<Types> for Client {
         let deadline = option.soft_ttl();
         let response: TransferAnswer = self
             .link
-            .ask(self.target, &self.member, Kind::TransferLeader, &request, deadline)
+            .call(self.target, &self.member, Kind::TransferLeader, &request, deadline)
             .await
             .map_err(|error| self.error(error, RPCTypes::TransferLeader, deadline))?;
         Ok(match response {

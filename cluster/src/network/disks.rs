@@ -33,7 +33,7 @@ pub(crate) struct Disks {
 
 /// Derives the group id from the initial members, or returns 0 if there are none. The id exposes a stray replica of an
 /// earlier group at the same address.
-pub(crate) fn founded_by(province: ProvinceId, founders: &BTreeMap<u64, Member>) -> u64 {
+pub(crate) fn derive_group_id(province: ProvinceId, founders: &BTreeMap<u64, Member>) -> u64 {
     if founders.is_empty() {
         return 0;
     }
@@ -43,7 +43,11 @@ pub(crate) fn founded_by(province: ProvinceId, founders: &BTreeMap<u64, Member>)
 
 /// Writes the id of a restored group to a new data directory. It differs from the original group's id and is the same
 /// for all members restored to the same point.
-pub(crate) async fn begin_again(disk: &Arc<dyn Disk>, options: &ReplicaOptions, restored: &Reached) -> io::Result<()> {
+pub(crate) async fn write_restored_group(
+    disk: &Arc<dyn Disk>,
+    options: &ReplicaOptions,
+    restored: &Reached,
+) -> io::Result<()> {
     let bytes = codec::encode(&(options.province, &options.founders, restored.entry, restored.digest));
     let known = KnownDisks { group: xxhash_rust::xxh3::xxh3_64(&bytes).max(1), disks: BTreeMap::new() };
     sealed_file::write(disk, FILE, &known).await
@@ -89,7 +93,7 @@ impl Disks {
     }
 
     /// Records the disk id of `node` on first contact. Returns `false` if `disk` is 0 or differs from the recorded id.
-    pub(crate) fn meet(&self, node: u64, disk: u64) -> bool {
+    pub(crate) fn check_or_record(&self, node: u64, disk: u64) -> bool {
         let known = self.known.read().get(&node).copied();
         match known {
             Some(known) => known == disk,

@@ -15,7 +15,7 @@ use super::wire::{self, Envelope, Kind, Refusal};
 use crate::Member;
 use crate::codec;
 use crate::fatal::Fatal;
-use crate::starts::Starts;
+use crate::starts::Incarnations;
 
 /// This replica's side of its connections to other replicas.
 pub(crate) struct Link {
@@ -24,10 +24,10 @@ pub(crate) struct Link {
     pub(crate) node: u64,
     pub(crate) disk: u64,
     pub(crate) disks: Arc<Disks>,
-    pub(crate) starts: Arc<Starts>,
+    pub(crate) starts: Arc<Incarnations>,
     pub(crate) fatal: Fatal,
     /// `true` while this replica, as a leader without a quorum, sends no appends so that another can be elected.
-    pub(crate) keeps_still: AtomicBool,
+    pub(crate) appends_paused: AtomicBool,
 }
 
 /// An error from an RPC.
@@ -78,7 +78,7 @@ impl Link {
     }
 
     /// Sends a request of `kind` with `body` to replica `to` and returns a future of its response.
-    pub(crate) fn ask<Q: Serialize, T: DeserializeOwned + 'static>(
+    pub(crate) fn call<Q: Serialize, T: DeserializeOwned + 'static>(
         self: &Arc<Self>,
         to: u64,
         member: &Member,
@@ -94,7 +94,7 @@ impl Link {
     }
 
     fn check_response<T: DeserializeOwned>(&self, to: u64, bytes: &[u8]) -> Result<T, LinkError> {
-        let (disk, result) = wire::take_answer::<T>(bytes)
+        let (disk, result) = wire::decode_response::<T>(bytes)
             // The request may have been executed, but this build cannot decode the response.
             .map_err(|error| LinkError::Unknown(format!("replica {to} answered {error}")))?;
         match result {
@@ -112,7 +112,7 @@ impl Link {
                 Err(LinkError::Refused(refusal))
             }
             Err(refusal) => Err(LinkError::Refused(refusal)),
-            Ok(value) if self.disks.meet(to, disk) => Ok(value),
+            Ok(value) if self.disks.check_or_record(to, disk) => Ok(value),
             // The request was executed, but by a replica with a different disk id.
             Ok(_) => Err(LinkError::Unknown(format!("replica {to} answered from another disk"))),
         }

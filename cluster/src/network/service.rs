@@ -22,7 +22,7 @@ use super::wire::{
     StartAnswer, StartAsked, StartHereAnswer, TransferAnswer, TransferAsked, VersionsAsked, VoteAnswer, VoteAsked,
 };
 use crate::codec::{self, CodecError};
-use crate::contact::{LeaderHeard, quorum_silent};
+use crate::contact::{LeaderContact, quorum_silent};
 use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
 use crate::history::History;
@@ -34,10 +34,10 @@ use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::ReplicaStatus;
 use crate::snapshot::file::SnapshotFile;
-use crate::snapshot::receiver::{ChunkPlace, Receiver, Taken};
+use crate::snapshot::receiver::{ChunkPosition, ChunkResult, Receiver};
 use crate::suspect_log::Gate;
 use crate::types::{RaftLogId, RaftVote};
-use crate::versions::Heard;
+use crate::versions::PeerVersions;
 
 /// Target size of the journal rows in one response, in bytes.
 const HISTORY_BYTES_MAX: usize = 1 << 20;
@@ -56,13 +56,13 @@ pub(crate) struct Service {
     pub(crate) history: History,
     pub(crate) papers: Papers,
     pub(crate) log: LogStore,
-    pub(crate) heard: Arc<Heard>,
+    pub(crate) peer_versions: Arc<PeerVersions>,
     pub(crate) clock: Arc<GroupClock>,
-    pub(crate) leader_heard: Arc<LeaderHeard>,
+    pub(crate) leader_contact: Arc<LeaderContact>,
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     /// Timeout of requests to other replicas.
-    pub(crate) ask_deadline: Duration,
+    pub(crate) rpc_timeout: Duration,
     /// Number of snapshots being installed; at most one unless a leader resends.
     pub(crate) installing: AtomicU32,
 }
@@ -84,11 +84,11 @@ impl Drop for Installing<'_> {
 }
 
 /// Entry point for requests from other replicas.
-pub(crate) struct Door(pub(crate) Arc<Service>);
+pub(crate) struct RpcHandler(pub(crate) Arc<Service>);
 
 type ResponseFuture = BoxFuture<'static, Bytes>;
 
-impl Handler for Door {
+impl Handler for RpcHandler {
     fn handle(&self, from: Option<NodeName>, mut request: Bytes) -> Option<ResponseFuture> {
         let service = &self.0;
         let envelope = match wire::take_envelope(&mut request) {
@@ -120,11 +120,11 @@ fn malformed(error: &CodecError) -> Refusal {
 
 impl Service {
     fn refuse(&self, refusal: &Refusal) -> ResponseFuture {
-        Box::pin(std::future::ready(wire::answer::<()>(self.link.disk, Err(refusal))))
+        Box::pin(std::future::ready(wire::encode_response::<()>(self.link.disk, Err(refusal))))
     }
 
     fn reply<T: Serialize>(&self, result: &Result<T, Refusal>) -> Bytes {
-        wire::answer(self.link.disk, result.as_ref())
+        wire::encode_response(self.link.disk, result.as_ref())
     }
 
     /// Checks that the request is addressed to this replica and comes from a known one.
@@ -157,7 +157,7 @@ impl Service {
                 return Err(Refusal::NotInGroup);
             }
             // Do not record its disk id: that would lock out a replica that is later given this node id.
-            if link.disks.of(envelope.from) == 0 && !link.fatal.is_told() {
+            if link.disks.of(envelope.from) == 0 && !link.fatal.is_reported() {
                 return Ok(());
             }
         }
@@ -171,10 +171,10 @@ impl Service {
             ));
             return Err(Refusal::OtherDisk { node: link.node });
         }
-        if !link.disks.meet(envelope.from, envelope.from_disk) {
+        if !link.disks.check_or_record(envelope.from, envelope.from_disk) {
             return Err(Refusal::UnknownDisk { node: envelope.from });
         }
-        if link.fatal.is_told() {
+        if link.fatal.is_reported() {
             return Err(Refusal::Stopped);
         }
         Ok(())
@@ -194,17 +194,17 @@ impl Service {
         let status = self.status.borrow().clone();
         let silent = match status.leader.filter(|leader| status.member(*leader).is_some()) {
             Some(leader) if leader == status.node => quorum_silent(&self.raft),
-            Some(_) => self.leader_heard.silent(self.clock.as_ref()),
+            Some(_) => self.leader_contact.silent(self.clock.as_ref()),
             None => None,
         };
-        silent.is_some_and(|silent| silent <= self.ask_deadline)
+        silent.is_some_and(|silent| silent <= self.rpc_timeout)
     }
 
     /// Starts handling a request. Steps that must keep the order of arrival are complete when this returns.
     fn begin(self: &Arc<Self>, envelope: &Envelope, body: Bytes) -> Result<ResponseFuture, CodecError> {
         let this = self.clone();
         let from = envelope.from;
-        if matches!(envelope.kind, Kind::Append | Kind::SnapshotChunk) && !self.link.starts.is_heard_by(from) {
+        if matches!(envelope.kind, Kind::Append | Kind::SnapshotChunk) && !self.link.starts.is_confirmed_by(from) {
             return Ok(self.refuse(&Refusal::InDoubt));
         }
         Ok(match envelope.kind {
@@ -213,7 +213,7 @@ impl Service {
                 if !self.gate.admits_leader(head.vote) {
                     return Ok(self.refuse(&Refusal::InDoubt));
                 }
-                self.leader_heard.now(self.clock.as_ref());
+                self.leader_contact.now(self.clock.as_ref());
                 if !entries.is_empty() && self.installing.load(Ordering::SeqCst) > 0 {
                     return Ok(self.refuse(&Refusal::Installing));
                 }
@@ -275,7 +275,7 @@ impl Service {
                 Box::pin(async move { this.reply(&Ok(this.suspect_log(from, query).await)) })
             }
             Kind::Versions => {
-                let response = self.heard.handle_request(codec::decode_body::<VersionsAsked>(&body)?);
+                let response = self.peer_versions.handle_request(codec::decode_body::<VersionsAsked>(&body)?);
                 Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
             Kind::Digest => {
@@ -329,22 +329,24 @@ impl Service {
         if let Some(member) = member
             && !starts.knows(from, query.start).await
         {
-            let here = self.link.ask::<_, StartHereAnswer>(from, &member, Kind::StartHere, &(), self.ask_deadline);
+            let here = self.link.call::<_, StartHereAnswer>(from, &member, Kind::StartHere, &(), self.rpc_timeout);
             match here.await {
                 Ok(here) if here.start == query.start => {}
                 Ok(_) => return Ok(StartAnswer::Elsewhere),
                 Err(_) => return Ok(StartAnswer::OutOfReach),
             }
         }
-        let heard = self.scope.on_dedicated("starts", async move { starts.hear(from, &query, had).await }).await;
-        heard.ok_or(Refusal::Stopped)?.map_err(|error| {
+        let result =
+            self.scope.on_dedicated("starts", async move { starts.handle_announcement(from, &query, had).await }).await;
+        result.ok_or(Refusal::Stopped)?.map_err(|error| {
             self.link.fatal.report(format!("noting the start of replica {from} failed: {error}"));
             Refusal::Stopped
         })
     }
 
     async fn vote(&self, from: u64, query: VoteAsked, pre: bool) -> Result<VoteAnswer, Refusal> {
-        if !self.link.starts.heard_by(from, self.ask_deadline).await || !self.gate.admits_candidate(query.last) {
+        if !self.link.starts.wait_confirmed_by(from, self.rpc_timeout).await || !self.gate.admits_candidate(query.last)
+        {
             return Err(Refusal::InDoubt);
         }
         let rpc = VoteRequest {
@@ -366,8 +368,12 @@ impl Service {
         if let Some(higher) = self.log.vote().filter(|own| *own > vote) {
             return Ok(ChunkAnswer::HigherVote((&higher).into()));
         }
-        let place =
-            ChunkPlace { vote: head.vote, transfer: head.transfer, offset: head.offset, file_bytes: head.file_bytes };
+        let place = ChunkPosition {
+            vote: head.vote,
+            transfer: head.transfer,
+            offset: head.offset,
+            file_bytes: head.file_bytes,
+        };
         let receiver = self.receiver.clone();
         let taken =
             self.scope.on_dedicated("snapshot receive", async move { receiver.take(place, &bytes).await }).await;
@@ -376,9 +382,9 @@ impl Service {
             Refusal::Stopped
         })?;
         match taken {
-            Taken::Continue => Ok(ChunkAnswer::Continue),
-            Taken::Restart => Ok(ChunkAnswer::Restart),
-            Taken::Whole(snapshot) => {
+            ChunkResult::Continue => Ok(ChunkAnswer::Continue),
+            ChunkResult::Restart => Ok(ChunkAnswer::Restart),
+            ChunkResult::Complete(snapshot) => {
                 // If the vote has changed since this chunk arrived, nothing was installed for its sender.
                 match self.install(vote, snapshot).await? {
                     higher if higher > vote => Ok(ChunkAnswer::HigherVote((&higher).into())),
@@ -410,7 +416,7 @@ impl Service {
     }
 
     async fn transfer(&self, from: u64, query: TransferAsked) -> Result<TransferAnswer, Refusal> {
-        if !self.link.starts.heard_by(from, self.ask_deadline).await || self.gate.is_in_doubt() {
+        if !self.link.starts.wait_confirmed_by(from, self.rpc_timeout).await || self.gate.is_suspect() {
             return Err(Refusal::InDoubt);
         }
         let rpc = TransferLeaderRequest::new(query.from.into(), query.to, query.last.map(Into::into));

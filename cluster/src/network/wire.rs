@@ -18,7 +18,7 @@ use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{Payload, RaftEntry, RaftPayload};
 
 pub(crate) const REQUEST_HEADER_BYTES: usize = 43;
-pub(crate) const ANSWER_HEADER_BYTES: usize = 10;
+pub(crate) const RESPONSE_HEADER_BYTES: usize = 10;
 /// Maximum number of entries in one append.
 pub(crate) const APPEND_ENTRIES_MAX: usize = 4_096;
 /// Maximum number of commands in one message.
@@ -377,7 +377,7 @@ pub(crate) fn take_envelope(bytes: &mut Bytes) -> Result<Envelope, CodecError> {
 }
 
 /// Encodes a response from the replica with disk id `disk`.
-pub(crate) fn answer<T: Serialize>(disk: u64, result: Result<&T, &Refusal>) -> Bytes {
+pub(crate) fn encode_response<T: Serialize>(disk: u64, result: Result<&T, &Refusal>) -> Bytes {
     let mut bytes = Vec::with_capacity(64);
     bytes.push(FORMAT_VERSION);
     bytes.push(u8::from(result.is_err()));
@@ -390,15 +390,15 @@ pub(crate) fn answer<T: Serialize>(disk: u64, result: Result<&T, &Refusal>) -> B
 }
 
 /// Decodes a response and its sender's disk id.
-pub(crate) fn take_answer<T: DeserializeOwned>(bytes: &[u8]) -> Result<(u64, Result<T, Refusal>), CodecError> {
-    if bytes.len() < ANSWER_HEADER_BYTES {
+pub(crate) fn decode_response<T: DeserializeOwned>(bytes: &[u8]) -> Result<(u64, Result<T, Refusal>), CodecError> {
+    if bytes.len() < RESPONSE_HEADER_BYTES {
         return Err(CodecError::Malformed("cut off".to_owned()));
     }
     if bytes[0] != FORMAT_VERSION {
         return Err(CodecError::Version { found: bytes[0] });
     }
     let disk = u64::from_le_bytes(bytes[2..10].try_into().expect("eight bytes"));
-    let body = &bytes[ANSWER_HEADER_BYTES..];
+    let body = &bytes[RESPONSE_HEADER_BYTES..];
     let result = match bytes[1] {
         0 => Ok(codec::decode_body(body)?),
         1 => Err(codec::decode_body(body)?),
@@ -566,17 +566,17 @@ pub fn fuzz_request(bytes: &[u8]) -> bool {
 /// Returns `true` if `bytes` are a well-formed response. For fuzzing: no input may cause a panic.
 #[must_use]
 pub fn fuzz_answer(bytes: &[u8]) -> bool {
-    take_answer::<AppendAnswer>(bytes).is_ok()
-        | take_answer::<VoteAnswer>(bytes).is_ok()
-        | take_answer::<ProposeAnswer>(bytes).is_ok()
-        | take_answer::<HistoryAnswer>(bytes).is_ok()
-        | take_answer::<DoubtAnswer>(bytes).is_ok()
-        | take_answer::<VersionsAnswer>(bytes).is_ok()
-        | take_answer::<ClockAnswer>(bytes).is_ok()
-        | take_answer::<DigestAnswer>(bytes).is_ok()
-        | take_answer::<StartAnswer>(bytes).is_ok()
-        | take_answer::<HoldAnswer>(bytes).is_ok()
-        | take_answer::<PartAnswer>(bytes).is_ok()
+    decode_response::<AppendAnswer>(bytes).is_ok()
+        | decode_response::<VoteAnswer>(bytes).is_ok()
+        | decode_response::<ProposeAnswer>(bytes).is_ok()
+        | decode_response::<HistoryAnswer>(bytes).is_ok()
+        | decode_response::<DoubtAnswer>(bytes).is_ok()
+        | decode_response::<VersionsAnswer>(bytes).is_ok()
+        | decode_response::<ClockAnswer>(bytes).is_ok()
+        | decode_response::<DigestAnswer>(bytes).is_ok()
+        | decode_response::<StartAnswer>(bytes).is_ok()
+        | decode_response::<HoldAnswer>(bytes).is_ok()
+        | decode_response::<PartAnswer>(bytes).is_ok()
 }
 
 #[cfg(test)]

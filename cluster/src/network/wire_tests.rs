@@ -68,10 +68,10 @@ fn chunk_with_bad_checksum_or_offset_is_rejected() {
 
 #[test]
 fn response_round_trips_disk_id_and_refusal() {
-    let bytes = answer(9, Ok(&ReadIndexAnswer::Index(4)));
-    assert_eq!(take_answer(&bytes), Ok((9, Ok(ReadIndexAnswer::Index(4)))));
-    let bytes = answer::<()>(9, Err(&Refusal::InDoubt));
-    assert_eq!(take_answer::<ReadIndexAnswer>(&bytes), Ok((9, Err(Refusal::InDoubt))));
+    let bytes = encode_response(9, Ok(&ReadIndexAnswer::Index(4)));
+    assert_eq!(decode_response(&bytes), Ok((9, Ok(ReadIndexAnswer::Index(4)))));
+    let bytes = encode_response::<()>(9, Err(&Refusal::InDoubt));
+    assert_eq!(decode_response::<ReadIndexAnswer>(&bytes), Ok((9, Err(Refusal::InDoubt))));
 }
 
 proptest! {

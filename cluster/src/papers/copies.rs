@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 
 use super::PaperId;
 use super::messages::{HoldAnswer, HoldAsked, PartAnswer, PartAsked};
-use super::shelf::{self, Unfinished};
+use super::shelf::{self, TempFile};
 use super::{Check, PAPER_BYTES_MAX, PaperError, Papers};
 use crate::Member;
 use crate::network::wire::Kind;
@@ -38,13 +38,15 @@ impl Papers {
         let others = self.others();
         let (held, mut holding) = mpsc::channel(others.len().max(1));
         for (node, member) in others {
-            let request = self.link.ask::<_, HoldAnswer>(node, &member, Kind::PaperHold, &HoldAsked { id }, deadline);
+            let request = self.link.call::<_, HoldAnswer>(node, &member, Kind::PaperHold, &HoldAsked { id }, deadline);
             let held = held.clone();
             self.scope.spawn("paper copy", async move {
                 match request.await {
                     // The receiver is dropped once there is a majority.
                     Ok(HoldAnswer::Held) => drop(held.try_send(node)),
-                    response => tracing::warn!(node, paper = shelf::name(id), ?response, "a replica has not taken a paper"),
+                    response => {
+                        tracing::warn!(node, paper = shelf::name(id), ?response, "a replica has not taken a paper")
+                    }
                 }
             });
         }
@@ -80,9 +82,9 @@ impl Papers {
         let mut others = Vec::from_iter(self.others());
         others.sort_by_key(|(node, _)| Some(*node) != holder);
         for (node, member) in others {
-            let mut file = self.shelf.begin().await?;
+            let mut file = self.store.begin().await?;
             let written = self.fetch_from(node, &member, id, &mut file).await;
-            if self.shelf.conclude(file, written, id).await? {
+            if self.store.conclude(file, written, id).await? {
                 return Ok(());
             }
         }
@@ -91,20 +93,20 @@ impl Papers {
 
     /// Appends as much of the blob as replica `node` sends; the caller checks completeness by the hash. Returns only
     /// local errors.
-    async fn fetch_from(&self, node: u64, member: &Member, id: PaperId, to: &mut Unfinished) -> Result<(), PaperError> {
+    async fn fetch_from(&self, node: u64, member: &Member, id: PaperId, to: &mut TempFile) -> Result<(), PaperError> {
         loop {
             if self.status.borrow().role == Role::Stopped {
                 return Err(PaperError::Stopped);
             }
             let request = PartAsked { id, offset: to.bytes };
-            let response = self.link.ask(node, member, Kind::PaperPart, &request, TIMEOUT).await;
+            let response = self.link.call(node, member, Kind::PaperPart, &request, TIMEOUT).await;
             let Ok(PartAnswer::Part { paper_bytes, bytes }) = response else { return Ok(()) };
             let end = to.bytes + bytes.len() as u64;
             if bytes.is_empty() || end > paper_bytes || paper_bytes > PAPER_BYTES_MAX {
                 return Ok(());
             }
-            self.shelf.check_room(paper_bytes - to.bytes).await?;
-            self.shelf.append(to, &bytes).await?;
+            self.store.check_free_space(paper_bytes - to.bytes).await?;
+            self.store.append(to, &bytes).await?;
             if end == paper_bytes {
                 return Ok(());
             }
@@ -125,9 +127,9 @@ impl Papers {
 
     /// Handles another replica's request for a part of a blob.
     pub(crate) async fn part(&self, request: PartAsked) -> PartAnswer {
-        let shelf = self.shelf.clone();
+        let store = self.store.clone();
         let read = self.on_disk(async move {
-            let copy = shelf.copy_of(request.id).await?.ok_or(PaperError::Missing)?;
+            let copy = store.copy_of(request.id).await?.ok_or(PaperError::Missing)?;
             Ok(PartAnswer::Part { paper_bytes: copy.bytes(), bytes: copy.part(request.offset).await? })
         });
         read.await.unwrap_or(PartAnswer::Missing)

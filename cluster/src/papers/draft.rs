@@ -3,7 +3,7 @@
 use std::io;
 
 use super::reader::{PART_BYTES, PaperReader};
-use super::shelf::Unfinished;
+use super::shelf::TempFile;
 use super::{PAPER_BYTES_MAX, PaperError, PaperId, Papers};
 
 /// Size of the write buffer, in bytes.
@@ -13,7 +13,7 @@ const BUFFER_BYTES: usize = 4 * PART_BYTES;
 #[derive(Debug)]
 pub struct Draft {
     /// `None` after a failed or cancelled write, so that an incomplete file can never be finished.
-    file: Option<Unfinished>,
+    file: Option<TempFile>,
     buffer: Vec<u8>,
     bytes_max: u64,
     removal: RemovalGuard,
@@ -22,7 +22,7 @@ pub struct Draft {
 /// A complete, readable blob that is not stored yet. Dropping it discards the data.
 #[derive(Debug)]
 pub struct Finished {
-    file: Unfinished,
+    file: TempFile,
     removal: RemovalGuard,
 }
 
@@ -36,8 +36,8 @@ struct RemovalGuard {
 impl Drop for RemovalGuard {
     fn drop(&mut self) {
         if let Some(name) = self.name.take() {
-            let shelf = self.papers.shelf.clone();
-            self.papers.scope.spawn_dedicated("papers", async move { shelf.discard(&name).await });
+            let store = self.papers.store.clone();
+            self.papers.scope.spawn_dedicated("papers", async move { store.discard(&name).await });
         }
     }
 }
@@ -45,7 +45,7 @@ impl Drop for RemovalGuard {
 impl Draft {
     /// Creates the temporary file. Blocks.
     pub(super) async fn begin(papers: Papers, bytes_max: u64) -> Result<Self, PaperError> {
-        let file = papers.shelf.begin().await?;
+        let file = papers.store.begin().await?;
         let removal = RemovalGuard { papers, name: Some(file.name.clone()) };
         Ok(Self { file: Some(file), buffer: Vec::new(), bytes_max: bytes_max.min(PAPER_BYTES_MAX), removal })
     }
@@ -53,7 +53,7 @@ impl Draft {
     /// Copies all of `from` into the blob and finishes it. Blocks.
     pub(super) async fn fill_from(mut self, from: &PaperReader) -> Result<Finished, PaperError> {
         let mut file = self.file_for(from.bytes())?;
-        self.removal.papers.shelf.append_all(&mut file, from).await?;
+        self.removal.papers.store.append_all(&mut file, from).await?;
         Ok(Finished { file, removal: self.removal })
     }
 
@@ -83,7 +83,7 @@ impl Draft {
     }
 
     /// Takes the file, after checking that it may grow by `more` bytes.
-    fn file_for(&mut self, more: u64) -> Result<Unfinished, PaperError> {
+    fn file_for(&mut self, more: u64) -> Result<TempFile, PaperError> {
         let file = self.file.take().ok_or_else(|| io::Error::other("an earlier write did not succeed"))?;
         if (file.bytes + self.buffer.len() as u64).saturating_add(more) > self.bytes_max {
             return Err(PaperError::TooLarge { bytes_max: self.bytes_max });
@@ -91,10 +91,10 @@ impl Draft {
         Ok(file)
     }
 
-    async fn flush(&mut self, mut file: Unfinished) -> Result<Unfinished, PaperError> {
+    async fn flush(&mut self, mut file: TempFile) -> Result<TempFile, PaperError> {
         let papers = &self.removal.papers;
-        let (shelf, bytes) = (papers.shelf.clone(), std::mem::take(&mut self.buffer));
-        papers.on_disk(async move { shelf.append(&mut file, &bytes).await.map(|()| file) }).await
+        let (store, bytes) = (papers.store.clone(), std::mem::take(&mut self.buffer));
+        papers.on_disk(async move { store.append(&mut file, &bytes).await.map(|()| file) }).await
     }
 }
 
@@ -129,10 +129,10 @@ impl Finished {
     async fn commit(mut self) -> Result<PaperId, PaperError> {
         let (id, papers) = (self.id(), self.removal.papers.clone());
         // Do not replace a valid copy: it may have readers.
-        match papers.shelf.copy_of(id).await? {
-            Some(copy) if copy.has_hash(id).await => papers.shelf.sync().await?,
+        match papers.store.copy_of(id).await? {
+            Some(copy) if copy.has_hash(id).await => papers.store.sync().await?,
             _ => {
-                papers.shelf.keep(&self.file).await?;
+                papers.store.keep(&self.file).await?;
                 self.removal.name = None;
             }
         }
@@ -141,7 +141,7 @@ impl Finished {
     }
 }
 
-impl std::fmt::Debug for Unfinished {
+impl std::fmt::Debug for TempFile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Unfinished").field("name", &self.name).field("bytes", &self.bytes).finish_non_exhaustive()
     }

@@ -34,7 +34,7 @@ use crate::machine::Raft;
 use crate::network::link::Link;
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::ReplicaStatus;
-use shelf::Shelf;
+use shelf::BlobDir;
 
 /// Maximum size of a blob, in bytes.
 pub const PAPER_BYTES_MAX: u64 = 1 << 30;
@@ -42,7 +42,7 @@ pub const PAPER_BYTES_MAX: u64 = 1 << 30;
 /// The blob store of one replica. Cheap to clone. No method blocks the calling thread.
 #[derive(Clone)]
 pub struct Papers {
-    shelf: Arc<Shelf>,
+    store: Arc<BlobDir>,
     link: Arc<Link>,
     scope: Arc<NodeScope>,
     raft: Raft,
@@ -61,13 +61,13 @@ impl std::fmt::Debug for Papers {
 
 impl Papers {
     pub(crate) fn new(
-        shelf: Shelf,
+        store: BlobDir,
         link: Arc<Link>,
         scope: Arc<NodeScope>,
         raft: Raft,
         status: watch::Receiver<ReplicaStatus>,
     ) -> Self {
-        Self { shelf: Arc::new(shelf), link, scope, raft, status, verified: Arc::default(), locks: Arc::default() }
+        Self { store: Arc::new(store), link, scope, raft, status, verified: Arc::default(), locks: Arc::default() }
     }
 
     /// Starts a blob of at most `bytes_max` bytes, capped at [`PAPER_BYTES_MAX`].
@@ -120,8 +120,8 @@ impl Papers {
         self.obtain(id, Check::Once, None).await.map(drop)
     }
 
-    pub(crate) fn shelf(&self) -> &Shelf {
-        &self.shelf
+    pub(crate) fn store(&self) -> &BlobDir {
+        &self.store
     }
 
     /// Returns a valid, durable copy. If there is none locally, fetches it, trying replica `holder` first.
@@ -131,13 +131,13 @@ impl Papers {
             let blob_lock = papers.blob_lock(id);
             let _guard = blob_lock.lock().await;
             let is_known = papers.verified.lock().contains(&id);
-            if let Some(copy) = papers.shelf.copy_of(id).await? {
+            if let Some(copy) = papers.store.copy_of(id).await? {
                 if is_known && check == Check::Once {
                     return Ok(copy);
                 }
                 if copy.has_hash(id).await {
                     // A crash between the rename and the directory sync may have left the name not durable.
-                    papers.shelf.sync().await?;
+                    papers.store.sync().await?;
                     papers.verified.lock().insert(id);
                     return Ok(copy);
                 }
@@ -146,7 +146,7 @@ impl Papers {
             papers.verified.lock().remove(&id);
             papers.fetch(id, holder).await?;
             papers.verified.lock().insert(id);
-            papers.shelf.copy_of(id).await?.ok_or(PaperError::Missing)
+            papers.store.copy_of(id).await?.ok_or(PaperError::Missing)
         })
         .await
     }

@@ -28,7 +28,7 @@ pub(crate) fn name(id: PaperId) -> String {
 }
 
 /// A blob directory.
-pub(crate) struct Shelf {
+pub(crate) struct BlobDir {
     disk: Arc<dyn Disk>,
     /// Disk space that blobs must leave free, in bytes.
     reserve_bytes: u64,
@@ -37,14 +37,14 @@ pub(crate) struct Shelf {
 }
 
 /// A temporary file that is being written.
-pub(super) struct Unfinished {
+pub(super) struct TempFile {
     pub(super) name: String,
     file: Arc<dyn DiskFile>,
     hash: Sha256,
     pub(super) bytes: u64,
 }
 
-impl Unfinished {
+impl TempFile {
     /// Returns the hash of the bytes written so far.
     pub(super) fn id(&self) -> PaperId {
         self.hash.clone().finalize().into()
@@ -55,7 +55,7 @@ impl Unfinished {
     }
 }
 
-impl Shelf {
+impl BlobDir {
     /// Opens the blob directory below `parent` for reading. Another process may be writing to it.
     pub(crate) async fn to_read(parent: &Arc<dyn Disk>) -> io::Result<Self> {
         let disk = parent.folder(DIR).await?;
@@ -64,11 +64,11 @@ impl Shelf {
 
     /// Opens the blob directory below `parent` as its only writer, and removes leftover temporary files.
     pub(crate) async fn open(parent: &Arc<dyn Disk>, reserve_bytes: u64) -> io::Result<Self> {
-        let shelf = Self { reserve_bytes, ..Self::to_read(parent).await? };
-        for name in shelf.disk.list().await?.iter().filter(|name| name.starts_with(UNFINISHED)) {
-            shelf.discard(name).await;
+        let store = Self { reserve_bytes, ..Self::to_read(parent).await? };
+        for name in store.disk.list().await?.iter().filter(|name| name.starts_with(UNFINISHED)) {
+            store.discard(name).await;
         }
-        Ok(shelf)
+        Ok(store)
     }
 
     /// Returns the ids of all blobs, sorted and unverified.
@@ -91,29 +91,29 @@ impl Shelf {
         }
     }
 
-    pub(super) async fn begin(&self) -> io::Result<Unfinished> {
+    pub(super) async fn begin(&self) -> io::Result<TempFile> {
         let name = format!("{UNFINISHED}{}", self.next_unfinished.fetch_add(1, Ordering::Relaxed));
         let file = BulkFile::of(self.disk.create(&name, MODE).await?);
-        Ok(Unfinished { name, file, hash: Sha256::new(), bytes: 0 })
+        Ok(TempFile { name, file, hash: Sha256::new(), bytes: 0 })
     }
 
     /// Fails if writing `bytes` would use the reserved space: a full disk under the log stops the replica.
-    pub(super) async fn check_room(&self, bytes: u64) -> Result<(), PaperError> {
+    pub(super) async fn check_free_space(&self, bytes: u64) -> Result<(), PaperError> {
         let has_space = self.disk.free_bytes().await? >= bytes.saturating_add(self.reserve_bytes);
         if has_space { Ok(()) } else { Err(PaperError::DiskFull) }
     }
 
     /// Appends `bytes`. The file is unusable after an error.
-    pub(super) async fn append(&self, to: &mut Unfinished, bytes: &[u8]) -> Result<(), PaperError> {
-        self.check_room(bytes.len() as u64).await?;
+    pub(super) async fn append(&self, to: &mut TempFile, bytes: &[u8]) -> Result<(), PaperError> {
+        self.check_free_space(bytes.len() as u64).await?;
         to.file.write_at(to.bytes, bytes).await?;
         to.hash.update(bytes);
         to.bytes += bytes.len() as u64;
         Ok(())
     }
 
-    pub(super) async fn append_all(&self, to: &mut Unfinished, from: &PaperReader) -> Result<(), PaperError> {
-        self.check_room(from.bytes()).await?;
+    pub(super) async fn append_all(&self, to: &mut TempFile, from: &PaperReader) -> Result<(), PaperError> {
+        self.check_free_space(from.bytes()).await?;
         for offset in (0..from.bytes()).step_by(PART_BYTES) {
             self.append(to, &from.part(offset).await?).await?;
         }
@@ -121,7 +121,7 @@ impl Shelf {
     }
 
     /// Syncs the file and durably renames it to its hash, replacing any file of that name.
-    pub(super) async fn keep(&self, whole: &Unfinished) -> io::Result<()> {
+    pub(super) async fn keep(&self, whole: &TempFile) -> io::Result<()> {
         whole.file.sync().await?;
         self.disk.rename(&whole.name, &name(whole.id())).await?;
         self.sync().await?;
@@ -133,7 +133,7 @@ impl Shelf {
     /// it was stored.
     pub(super) async fn conclude(
         &self,
-        file: Unfinished,
+        file: TempFile,
         written: Result<(), PaperError>,
         id: PaperId,
     ) -> Result<bool, PaperError> {

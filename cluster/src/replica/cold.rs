@@ -103,14 +103,14 @@ impl Replica {
     /// Refuses to remove a voter whose journal is more complete than that of at least half of the new `voters`.
     /// Snapshots contain no cold rows, so a new replica keeps copying them long after it has caught up with the log. An
     /// unresponsive voter can always be removed.
-    pub(crate) async fn check_journal_stays(&self, voters: &BTreeSet<u64>) -> Result<(), MembershipError> {
+    pub(crate) async fn check_journal_retained(&self, voters: &BTreeSet<u64>) -> Result<(), MembershipError> {
         let (inner, status) = (&self.inner, self.watch().borrow().clone());
         if status.role != Role::Leader || self.read(State::cold_until).is_none() {
             return Ok(());
         }
         let mut missing = BTreeMap::from([(status.node, inner.history.missing_entries())]);
         for (node, member) in status.others() {
-            let pending = inner.link.ask(node, &member, Kind::HistoryGaps, &(), inner.options.election_max);
+            let pending = inner.link.call(node, &member, Kind::HistoryGaps, &(), inner.options.election_max);
             missing.extend(pending.await.map(|entries: u64| (node, entries)));
         }
         let leaving = missing.iter().filter(|(node, _)| status.voters.contains_key(node) && !voters.contains(node));
@@ -128,7 +128,7 @@ impl Replica {
 
     /// Waits until this replica has the rows that `reply` refers to. A replayed reply carries the original index, so
     /// reading at that index would not wait for the entry that recalled the rows.
-    pub(crate) async fn with_its_rows(&self, reply: Reply) -> Result<Reply, ProposeError> {
+    pub(crate) async fn wait_for_reply_rows(&self, reply: Reply) -> Result<Reply, ProposeError> {
         if reply.replayed && self.read(|state| state.names_old_rows(&reply.outcome)) {
             self.read_linearizable(|_| ()).await.map_err(|_| ProposeError::Unknown)?;
         }

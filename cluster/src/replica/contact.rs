@@ -27,12 +27,12 @@ impl Replica {
             (status.role, status.leader.is_some(), status.voters.len() == 1)
         };
         if role != Role::Leader {
-            let silent = inner.leader_heard.silent(inner.clock.as_ref());
+            let silent = inner.leader_contact.silent(inner.clock.as_ref());
             let is_led = role != Role::Stopped && has_leader && silent.is_some_and(|silent| silent <= patience);
             return Contact { is_led, replicas: BTreeMap::new(), patience, clock_ahead_ms };
         }
         // A newly elected leader has not received any acknowledgement yet.
-        let has_led = inner.leader_heard.has_led(inner.clock.as_ref());
+        let has_led = inner.leader_contact.has_led(inner.clock.as_ref());
         let quorum = quorum_silent(&inner.raft).unwrap_or(has_led);
         let metrics = inner.raft.metrics();
         let seen = metrics.borrow_watched();

@@ -10,7 +10,7 @@ use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 
-use super::{RETRY_PAUSE, Replica};
+use super::{RETRY_BACKOFF, Replica};
 use crate::errors::MembershipError;
 use crate::member::Member;
 use crate::network::link::LinkError;
@@ -42,7 +42,7 @@ impl Replica {
         Box::pin(async move {
             let inner = &self.inner;
             // Held until the learner is added, so that the state version is not raised without its consent.
-            let _changing = inner.heard.changing.lock().await;
+            let _changing = inner.peer_versions.changing.lock().await;
             self.check_versions_of(node, &member).await?;
             self.complete_interrupted_change().await?;
             let added = self.change(inner.raft.add_learner(node, member, false)).await?;
@@ -87,17 +87,17 @@ impl Replica {
         let deadline = inner.clock.monotonic() + CATCH_UP_TIMEOUT;
         let offered = loop {
             let left = deadline.saturating_sub(inner.clock.monotonic());
-            match versions::ask(&inner.link, node, member, inner.heard.all(), left).await {
+            match versions::query(&inner.link, node, member, inner.peer_versions.all(), left).await {
                 Ok(range) => break Some(range),
                 Err(LinkError::Refused(_)) => break None,
                 // The replica may still be starting. The first version needs no confirmation.
-                Err(_) if active > StateVersion::FIRST && inner.clock.monotonic() + RETRY_PAUSE < deadline => {
-                    inner.clock.sleep(RETRY_PAUSE).await;
+                Err(_) if active > StateVersion::FIRST && inner.clock.monotonic() + RETRY_BACKOFF < deadline => {
+                    inner.clock.sleep(RETRY_BACKOFF).await;
                 }
                 Err(_) => break None,
             }
         };
-        versions::why_not(node, offered, active).map_or(Ok(()), |why| Err(MembershipError::Refused(why)))
+        versions::refusal_reason(node, offered, active).map_or(Ok(()), |why| Err(MembershipError::Refused(why)))
     }
 
     /// Replaces the set of voters. Each must already be a voter or a learner. Leader only.
@@ -109,8 +109,8 @@ impl Replica {
     pub fn change_voters(&self, voters: Vec<u64>) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let voters: BTreeSet<u64> = voters.into_iter().collect();
-            let _changing = self.inner.heard.changing.lock().await;
-            self.check_journal_stays(&voters).await?;
+            let _changing = self.inner.peer_versions.changing.lock().await;
+            self.check_journal_retained(&voters).await?;
             self.change(self.inner.raft.change_membership(voters, false)).await.map(|_| ())
         })
     }
@@ -122,7 +122,7 @@ impl Replica {
     /// [`MembershipError::Unknown`] on timeout.
     pub fn remove_learner(&self, node: u64) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
-            let _changing = self.inner.heard.changing.lock().await;
+            let _changing = self.inner.peer_versions.changing.lock().await;
             self.complete_interrupted_change().await?;
             {
                 let status = self.inner.status.borrow();

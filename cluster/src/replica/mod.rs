@@ -29,7 +29,7 @@ mod contact;
 mod membership;
 
 /// Backoff before a read or a wait is retried.
-const RETRY_PAUSE: Duration = Duration::from_millis(10);
+const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 /// Timeout of [`Replica::snapshot_now`].
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -93,11 +93,11 @@ impl Replica {
                 let reply = self.inner.queue.push(codec::encode_command(&command).into(), deadline, false)?.await?;
                 // A caller that submits its own proofs gets their outcome without a retry.
                 if reply.outcome != Outcome::NotInMemory || matches!(command.verb, Verb::Recall(_)) {
-                    return self.with_its_rows(reply).await;
+                    return self.wait_for_reply_rows(reply).await;
                 }
                 self.reached(reply.index).await?;
             }
-            self.with_its_rows(self.propose_recalling(command, deadline).await?).await
+            self.wait_for_reply_rows(self.propose_recalling(command, deadline).await?).await
         })
     }
 
@@ -146,7 +146,7 @@ impl Replica {
                 if self.inner.clock.monotonic() >= deadline {
                     return Err(ReadError::Unavailable);
                 }
-                self.inner.clock.sleep(RETRY_PAUSE).await;
+                self.inner.clock.sleep(RETRY_BACKOFF).await;
             }
         })
     }
@@ -181,7 +181,7 @@ impl Replica {
                 }
             }
             (_, Some((node, member))) if node != inner.options.node => {
-                let pending = inner.link.ask::<_, ReadIndexAnswer>(node, &member, Kind::ReadIndex, &(), left);
+                let pending = inner.link.call::<_, ReadIndexAnswer>(node, &member, Kind::ReadIndex, &(), left);
                 match pending.await {
                     Ok(ReadIndexAnswer::Index(index)) => Ok(Some(index)),
                     Ok(ReadIndexAnswer::NotLeader) | Err(_) => Ok(None),
@@ -226,7 +226,7 @@ impl Replica {
                 match self.read_index(end).await? {
                     Some(index) => return self.wait_applied(index, end).await,
                     None if self.inner.clock.monotonic() >= end => return Err(ReadError::Unavailable),
-                    None => self.inner.clock.sleep(RETRY_PAUSE).await,
+                    None => self.inner.clock.sleep(RETRY_BACKOFF).await,
                 }
             }
         })
@@ -281,14 +281,14 @@ impl Replica {
     /// Returns the locally active state version and the known version range of each replica.
     #[must_use]
     pub fn versions(&self) -> Versions {
-        self.read(|state| Versions::of(state, &self.inner.heard))
+        self.read(|state| Versions::of(state, &self.inner.peer_versions))
     }
 
     /// Returns a receiver that is notified when other replicas report their state versions. [`Replica::versions`]
     /// returns the full picture.
     #[must_use]
     pub fn versions_heard(&self) -> watch::Receiver<BTreeMap<u64, VersionRange>> {
-        self.inner.heard.watch()
+        self.inner.peer_versions.watch()
     }
 
     /// Takes a snapshot and waits for it to complete.
@@ -318,7 +318,7 @@ impl Replica {
                     changed = status.changed() => if changed.is_err() {
                         return Err(ReadError::Stopped);
                     },
-                    () = inner.clock.sleep(RETRY_PAUSE * 10) => if inner.clock.monotonic() >= deadline {
+                    () = inner.clock.sleep(RETRY_BACKOFF * 10) => if inner.clock.monotonic() >= deadline {
                         return Err(ReadError::Unavailable);
                     },
                 }

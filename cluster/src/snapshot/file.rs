@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::head::{self, corrupt};
 use crate::bulk_file::BulkFile;
 use crate::codec;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::stored::SnapshotHead;
 
 /// Size of the header area before the first chunk, in bytes.
@@ -156,7 +156,7 @@ impl Write for ChunkWriter {
 }
 
 /// Reads the header of the file `name`, and checks its state version and the file length.
-pub(crate) async fn open(disk: &Arc<dyn Disk>, name: &str, executes: Executes) -> io::Result<SnapshotFile> {
+pub(crate) async fn open(disk: &Arc<dyn Disk>, name: &str, executes: SupportedVersions) -> io::Result<SnapshotFile> {
     let file = disk.open(name).await?;
     let length = file.len().await?;
     if length < HEAD_BYTES {
@@ -176,7 +176,7 @@ pub(crate) async fn copy(
     disk: &Arc<dyn Disk>,
     name: &str,
     from: &SnapshotFile,
-    executes: Executes,
+    executes: SupportedVersions,
 ) -> io::Result<SnapshotFile> {
     let file = BulkFile::of(disk.open(name).await?);
     file.set_len(0).await?;

@@ -19,10 +19,10 @@ use mpss_runtime::Disk;
 use mpss_runtime::memory::Device;
 
 use super::file::HEAD_BYTES;
-use super::receiver::{ChunkPlace, Receiver};
+use super::receiver::{ChunkPosition, Receiver};
 use super::store::SnapshotStore;
 use crate::errors::StartError;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::stored::{LogIdRow, MembershipRow, SnapshotHead, StoredMembershipRow, VoteRow};
 use crate::{codec, sealed_file};
 
@@ -231,7 +231,8 @@ async fn snapshot_dir(device: &Device) -> Arc<dyn Disk> {
 /// Writes `state` as a snapshot and returns the file's name and bytes.
 async fn written(state: &State) -> (String, Vec<u8>) {
     let device = Device::default();
-    let (store, _) = SnapshotStore::open(snapshot_dir(&device).await, province(44), Executes::everything()).await.unwrap();
+    let (store, _) =
+        SnapshotStore::open(snapshot_dir(&device).await, province(44), SupportedVersions::everything()).await.unwrap();
     store.build(state, head()).await.unwrap();
     let name = device.names("snapshots").remove(0);
     let bytes = device.edit("snapshots", &name, |bytes| bytes.clone());
@@ -241,7 +242,7 @@ async fn written(state: &State) -> (String, Vec<u8>) {
 #[tokio::test]
 async fn golden_snapshot_loads() {
     let device = golden_device().await;
-    let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), Executes::everything()).await;
+    let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), SupportedVersions::everything()).await;
     let (store, state) = opened.unwrap();
     let state = state.expect("there is one");
     assert_eq!(state.version(), StateVersion::FIRST);
@@ -280,11 +281,11 @@ async fn snapshot_keeps_version_and_older_binary_rejects_it() {
         let device = device_with(&bytes).await;
         SnapshotStore::open(snapshot_dir(&device).await, province(44), executes).await.map(|(_, state)| state.unwrap())
     };
-    let same = read(Executes::everything()).await.unwrap();
+    let same = read(SupportedVersions::everything()).await.unwrap();
     assert_eq!((same.version(), same.digest()), (StateVersion::NEWEST, state.digest()));
     assert_eq!(same.content_digest(), state.content_digest());
 
-    let refused = read(Executes::up_to(StateVersion::FIRST)).await.map(|_| ()).unwrap_err();
+    let refused = read(SupportedVersions::up_to(StateVersion::FIRST)).await.map(|_| ()).unwrap_err();
     let what =
         format!("{name} cannot be used: this replica executes state versions 1 to 1; the snapshot is of version");
     assert!(matches!(&refused, StartError::Foreign(message) if message.starts_with(&what)), "{refused}");
@@ -300,16 +301,18 @@ async fn snapshot_of_newer_version_is_not_treated_as_corrupt() {
     let mut file = sealed_file::seal_bytes(&body);
     file.resize(usize::try_from(HEAD_BYTES).unwrap() + 100, 7);
     let device = device_with(&file).await;
-    let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), Executes::everything()).await;
+    let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), SupportedVersions::everything()).await;
     let refused = opened.map(|_| ()).unwrap_err();
     let what = format!("the snapshot is of version {next}: install the newer program");
     assert!(matches!(&refused, StartError::Foreign(message) if message.ends_with(&what)), "{refused}");
 
     // A snapshot from the leader fails in the same way, instead of being requested again.
     let (store, _) =
-        SnapshotStore::open(snapshot_dir(&Device::default()).await, province(44), Executes::everything()).await.unwrap();
+        SnapshotStore::open(snapshot_dir(&Device::default()).await, province(44), SupportedVersions::everything())
+            .await
+            .unwrap();
     let vote = VoteRow { term: 1, node: 1, committed: true };
-    let position = ChunkPlace { vote, transfer: 1, offset: 0, file_bytes: file.len() as u64 };
+    let position = ChunkPosition { vote, transfer: 1, offset: 0, file_bytes: file.len() as u64 };
     let error = Receiver::new(Arc::new(store)).take(position, &file).await.map(|_| ()).unwrap_err();
     assert!(error.to_string().ends_with(&what), "{error}");
 }

@@ -6,7 +6,7 @@ use std::io;
 use mpss_domain::StateVersion;
 
 use crate::codec;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::sealed_file;
 use crate::stored::SnapshotHead;
 
@@ -28,13 +28,14 @@ pub(super) fn corrupt(what: impl Into<String>) -> io::Error {
 ///
 /// # Errors
 /// Fails if the header is corrupt or of an unsupported version; [`is_other_version`] distinguishes the two.
-pub(crate) fn unseal(bytes: &[u8], executes: Executes) -> io::Result<SnapshotHead> {
+pub(crate) fn unseal(bytes: &[u8], executes: SupportedVersions) -> io::Result<SnapshotHead> {
     let body = sealed_file::unseal_bytes(bytes).map_err(corrupt)?;
     let malformed = |error: codec::CodecError| corrupt(error.to_string());
     let ((format, version), _) = codec::decode_part::<(u8, StateVersion)>(body).map_err(malformed)?;
     if format == codec::FORMAT_VERSION && !executes.range.contains(version) {
-        let objection = executes.objection(&format!("the snapshot is of version {version}"), version);
-        return Err(io::Error::new(io::ErrorKind::InvalidData, OtherVersion(objection)));
+        let unsupported_message =
+            executes.unsupported_message(&format!("the snapshot is of version {version}"), version);
+        return Err(io::Error::new(io::ErrorKind::InvalidData, OtherVersion(unsupported_message)));
     }
     let head: SnapshotHead = codec::decode(body).map_err(malformed)?;
     if head.membership.to_raft().is_none() {
@@ -50,5 +51,5 @@ pub(crate) fn unseal(bytes: &[u8], executes: Executes) -> io::Result<SnapshotHea
 /// Returns `true` if `bytes` are a valid snapshot header. For fuzzing: no input may cause a panic.
 #[must_use]
 pub fn fuzz_head(bytes: &[u8]) -> bool {
-    unseal(bytes, Executes::everything()).is_ok()
+    unseal(bytes, SupportedVersions::everything()).is_ok()
 }

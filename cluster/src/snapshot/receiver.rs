@@ -15,7 +15,7 @@ use crate::stored::VoteRow;
 
 /// Position of a chunk in its snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ChunkPlace {
+pub(crate) struct ChunkPosition {
     /// Vote of the sending leader.
     pub(crate) vote: VoteRow,
     /// Id that distinguishes successive transfers.
@@ -26,13 +26,13 @@ pub(crate) struct ChunkPlace {
 
 /// Result of receiving a chunk.
 #[expect(clippy::large_enum_variant, reason = "one is made for each chunk of a megabyte and taken apart at once")]
-pub(crate) enum Taken {
+pub(crate) enum ChunkResult {
     /// More chunks are expected.
     Continue,
     /// The sender must restart from offset 0.
     Restart,
     /// The snapshot is complete and verified.
-    Whole(SnapshotFile),
+    Complete(SnapshotFile),
 }
 
 struct Transfer {
@@ -56,7 +56,7 @@ impl Receiver {
     }
 
     /// Writes one chunk. Blocks.
-    pub(crate) async fn take(&self, position: ChunkPlace, bytes: &[u8]) -> io::Result<Taken> {
+    pub(crate) async fn take(&self, position: ChunkPosition, bytes: &[u8]) -> io::Result<ChunkResult> {
         let mut current = self.current.lock().await;
         if position.offset == 0 {
             if let Some(before) = current.take() {
@@ -68,14 +68,16 @@ impl Receiver {
             *current = Some(Transfer { name, vote: position.vote, transfer: position.transfer, file, received: 0 });
         }
         let Some(transfer) = current.as_mut().filter(|transfer| {
-            transfer.vote == position.vote && transfer.transfer == position.transfer && transfer.received == position.offset
+            transfer.vote == position.vote
+                && transfer.transfer == position.transfer
+                && transfer.received == position.offset
         }) else {
-            return Ok(Taken::Restart);
+            return Ok(ChunkResult::Restart);
         };
         transfer.file.write_at(position.offset, bytes).await?;
         transfer.received += bytes.len() as u64;
         if transfer.received < position.file_bytes {
-            return Ok(Taken::Continue);
+            return Ok(ChunkResult::Continue);
         }
         transfer.file.sync().await?;
         let name = current.take().expect("it is the current one").name;
@@ -86,13 +88,13 @@ impl Receiver {
             Ok::<_, io::Error>(snapshot)
         };
         match checked.await {
-            Ok(snapshot) => Ok(Taken::Whole(snapshot)),
+            Ok(snapshot) => Ok(ChunkResult::Complete(snapshot)),
             // A retry would get the same version.
             Err(error) if head::is_other_version(&error) => Err(error),
             Err(error) => {
                 tracing::warn!(%error, "a snapshot arrived damaged");
                 self.store.disk.remove(&name).await?;
-                Ok(Taken::Restart)
+                Ok(ChunkResult::Restart)
             }
         }
     }

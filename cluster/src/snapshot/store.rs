@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use super::file::{self, SnapshotFile};
 use super::head;
 use crate::errors::StartError;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::stored::{LogIdRow, SnapshotHead};
 
 const PREFIX: &str = "snapshot-";
@@ -29,7 +29,7 @@ pub(crate) const RECEIVING: &str = "receiving-";
 /// The snapshot directory.
 pub(crate) struct SnapshotStore {
     pub(crate) disk: Arc<dyn Disk>,
-    pub(crate) executes: Executes,
+    pub(crate) executes: SupportedVersions,
     current: Mutex<Option<SnapshotFile>>,
     spare: Mutex<Option<SnapshotFile>>,
     /// Serializes writing and publishing.
@@ -43,14 +43,14 @@ pub(crate) fn name(last: Option<LogIdRow>) -> String {
 }
 
 /// Parses the id of a snapshot's last entry from its file name. Returns `None` for other files.
-pub(crate) fn place_of(name: &str) -> Option<LogIdRow> {
+pub(crate) fn parse_name(name: &str) -> Option<LogIdRow> {
     let mut numbers = name.strip_prefix(PREFIX)?.split('-').map(|hex| u64::from_str_radix(hex, 16).ok());
     let (index, term, node) = (numbers.next()??, numbers.next()??, numbers.next()??);
     numbers.next().is_none().then_some(LogIdRow { term, node, index })
 }
 
 impl SnapshotStore {
-    fn new(disk: Arc<dyn Disk>, executes: Executes, current: Option<SnapshotFile>) -> Self {
+    fn new(disk: Arc<dyn Disk>, executes: SupportedVersions, current: Option<SnapshotFile>) -> Self {
         Self {
             disk,
             executes,
@@ -68,7 +68,7 @@ impl SnapshotStore {
     pub(crate) async fn open(
         disk: Arc<dyn Disk>,
         province: ProvinceId,
-        executes: Executes,
+        executes: SupportedVersions,
     ) -> Result<(Self, Option<State>), StartError> {
         let io = |source| StartError::Io { what: "opening the snapshots".to_owned(), source };
         let mut names = disk.list().await.map_err(io)?;

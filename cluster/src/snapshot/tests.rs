@@ -10,11 +10,11 @@ use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::FileDisk;
 
 use super::file;
-use super::receiver::{ChunkPlace, Receiver, Taken};
+use super::receiver::{ChunkPosition, ChunkResult, Receiver};
 use super::store::SnapshotStore;
 use crate::bulk_file::SYNC_BYTES;
 use crate::errors::StartError;
-use crate::executes::Executes;
+use crate::executes::SupportedVersions;
 use crate::stored::{LogIdRow, SnapshotHead, StoredMembershipRow, VoteRow};
 use crate::types::StoredMembership;
 
@@ -40,8 +40,12 @@ fn head(index: u64) -> SnapshotHead {
 }
 
 async fn open(device: &Device) -> Result<(SnapshotStore, Option<State>), StartError> {
-    SnapshotStore::open(device.open().folder("snapshots").await.unwrap(), ProvinceId::NATIONAL, Executes::everything())
-        .await
+    SnapshotStore::open(
+        device.open().folder("snapshots").await.unwrap(),
+        ProvinceId::NATIONAL,
+        SupportedVersions::everything(),
+    )
+    .await
 }
 
 #[tokio::test]
@@ -53,13 +57,14 @@ async fn snapshot_round_trips_on_real_and_memory_disks() {
         // Large enough for several chunks.
         let state = state(400);
         let (store, none) =
-            SnapshotStore::open(disk.clone(), ProvinceId::NATIONAL, Executes::everything()).await.unwrap();
+            SnapshotStore::open(disk.clone(), ProvinceId::NATIONAL, SupportedVersions::everything()).await.unwrap();
         assert!(none.is_none());
         let built = store.build(&state, head(400)).await.unwrap();
         assert!(built.head.content_bytes > 800_000);
         file::verify(&disk, &built).await.unwrap();
         drop(store);
-        let (store, loaded) = SnapshotStore::open(disk, ProvinceId::NATIONAL, Executes::everything()).await.unwrap();
+        let (store, loaded) =
+            SnapshotStore::open(disk, ProvinceId::NATIONAL, SupportedVersions::everything()).await.unwrap();
         let loaded = loaded.expect("there is one");
         assert_eq!(loaded.digest(), state.digest());
         assert_eq!(loaded.content_digest(), state.content_digest());
@@ -71,12 +76,12 @@ async fn snapshot_round_trips_on_real_and_memory_disks() {
 async fn large_snapshot_is_synced_incrementally() {
     let (source, target, backup) = (Device::default(), Device::default(), Device::default());
     let built = open(&source).await.unwrap().0.build(&state(5_000), head(5_000)).await.unwrap();
-    file::copy(&backup.open(), "copy", &built, Executes::everything()).await.unwrap();
+    file::copy(&backup.open(), "copy", &built, SupportedVersions::everything()).await.unwrap();
     let bytes = source.edit("snapshots", &built.name, |bytes| bytes.clone());
     let receiver = Receiver::new(Arc::new(open(&target).await.unwrap().0));
     let (vote, file_bytes) = (VoteRow { term: 1, node: 1, committed: true }, bytes.len() as u64);
     for (offset, chunk) in (0..).step_by(1 << 20).zip(bytes.chunks(1 << 20)) {
-        receiver.take(ChunkPlace { vote, transfer: 1, offset, file_bytes }, chunk).await.unwrap();
+        receiver.take(ChunkPosition { vote, transfer: 1, offset, file_bytes }, chunk).await.unwrap();
         assert!(target.unsynced_bytes() < SYNC_BYTES, "at {offset}");
     }
     assert_eq!(file_bytes / SYNC_BYTES, 4);
@@ -88,7 +93,8 @@ async fn snapshot_in_use_is_not_overwritten() {
     // Only real files stay readable after they are unlinked.
     let dir = tempfile::tempdir().unwrap();
     let disk: Arc<dyn Disk> = Arc::new(FileDisk::open(dir.path()).unwrap());
-    let (store, _) = SnapshotStore::open(disk.clone(), ProvinceId::NATIONAL, Executes::everything()).await.unwrap();
+    let (store, _) =
+        SnapshotStore::open(disk.clone(), ProvinceId::NATIONAL, SupportedVersions::everything()).await.unwrap();
     let (being_sent, later) = (store.build(&state(4_500), head(1)).await.unwrap(), state(5_000));
     store.build(&later, head(2)).await.unwrap();
     store.build(&later, head(3)).await.unwrap();
@@ -179,18 +185,34 @@ async fn receiver_accepts_only_ordered_intact_chunks() {
     let store = Arc::new(store);
     let receiver = Receiver::new(store.clone());
     let vote = VoteRow { term: 1, node: 1, committed: true };
-    let position =
-        |transfer, offset: usize| ChunkPlace { vote, transfer, offset: offset as u64, file_bytes: bytes.len() as u64 };
+    let position = |transfer, offset: usize| ChunkPosition {
+        vote,
+        transfer,
+        offset: offset as u64,
+        file_bytes: bytes.len() as u64,
+    };
     let half = bytes.len() / 2;
-    assert!(matches!(receiver.take(position(1, half), &bytes[half..]).await.unwrap(), Taken::Restart), "no start");
-    assert!(matches!(receiver.take(position(1, 0), &bytes[..half]).await.unwrap(), Taken::Continue));
-    assert!(matches!(receiver.take(position(2, half), &bytes[half..]).await.unwrap(), Taken::Restart), "another sending");
-    assert!(matches!(receiver.take(position(1, half + 1), &bytes[half + 1..]).await.unwrap(), Taken::Restart), "a hole");
+    assert!(
+        matches!(receiver.take(position(1, half), &bytes[half..]).await.unwrap(), ChunkResult::Restart),
+        "no start"
+    );
+    assert!(matches!(receiver.take(position(1, 0), &bytes[..half]).await.unwrap(), ChunkResult::Continue));
+    assert!(
+        matches!(receiver.take(position(2, half), &bytes[half..]).await.unwrap(), ChunkResult::Restart),
+        "another sending"
+    );
+    assert!(
+        matches!(receiver.take(position(1, half + 1), &bytes[half + 1..]).await.unwrap(), ChunkResult::Restart),
+        "a hole"
+    );
     let mut corrupted = bytes[half..].to_vec();
     corrupted[1_000] ^= 1;
-    assert!(matches!(receiver.take(position(1, half), &corrupted).await.unwrap(), Taken::Restart), "harmed on the way");
-    assert!(matches!(receiver.take(position(3, 0), &bytes[..half]).await.unwrap(), Taken::Continue));
-    let Taken::Whole(received) = receiver.take(position(3, half), &bytes[half..]).await.unwrap() else {
+    assert!(
+        matches!(receiver.take(position(1, half), &corrupted).await.unwrap(), ChunkResult::Restart),
+        "harmed on the way"
+    );
+    assert!(matches!(receiver.take(position(3, 0), &bytes[..half]).await.unwrap(), ChunkResult::Continue));
+    let ChunkResult::Complete(received) = receiver.take(position(3, half), &bytes[half..]).await.unwrap() else {
         panic!("it is whole")
     };
     store.accept(received).await.unwrap();

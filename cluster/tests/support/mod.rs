@@ -19,7 +19,7 @@ use mpss_runtime::{BoxFuture, Random, Seams};
 use parking_lot::Mutex;
 
 /// Timeout of every wait in these tests.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub fn province() -> ProvinceId {
     ProvinceId::new(44).expect("Guangdong")
@@ -212,7 +212,7 @@ async fn unlocked(path: &Path) {
 
 /// Waits for `work`, and panics on timeout.
 pub async fn within<T>(what: &str, work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, work).await.unwrap_or_else(|_| panic!("waited too long for {what}"))
+    tokio::time::timeout(TIMEOUT, work).await.unwrap_or_else(|_| panic!("waited too long for {what}"))
 }
 
 /// Waits until a replica's status satisfies `wanted`.

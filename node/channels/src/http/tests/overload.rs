@@ -84,7 +84,7 @@ async fn waits_are_a_wish_that_never_outlives_its_bound() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn stopped_replica_returns_stopped() {
+async fn a_stopped_replica_says_so() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
