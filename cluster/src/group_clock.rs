@@ -226,7 +226,7 @@ mod tests {
     #[test]
     fn local_clock_within_tolerance_is_used() {
         assert_eq!(group_time(NOON + 900, &[NOON, NOON - 50]), NOON + 900);
-        assert_eq!(group_time(NOON, &[]), NOON, "nobody else");
+        assert_eq!(group_time(NOON, &[]), NOON, "no other clocks");
     }
 
     #[test]

@@ -266,7 +266,7 @@ mod tests {
         assert!(!gate.admits_leader(vote));
         gate.known.lock().notified = Some(vote);
         assert!(gate.admits_leader(vote));
-        assert!(!gate.admits_leader(VoteRow { term: 4, ..vote }), "each leader is told by itself");
+        assert!(!gate.admits_leader(VoteRow { term: 4, ..vote }), "each leader must be notified");
     }
 
     #[test]

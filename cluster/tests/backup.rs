@@ -74,7 +74,7 @@ async fn lost_group_is_restored_from_follower_backup() {
     let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     let leader = group.leader().await;
     let after = propose(group.replica(leader), admit("afterwards")).await.index;
-    assert!(after > last + (1 << 31), "entry {after} may have been given out before");
+    assert!(after > last + (1 << 31), "index {after} may have been used before");
     for node in 1..=3 {
         until(group.replica(node), "the new entry", |status| status.applied >= after).await;
         let now = group.replica(node).read(sps);
@@ -113,7 +113,7 @@ async fn backup_replays_to_any_point_since_oldest_snapshot() {
         let by_time = check(&backup, Point::Time(*at)).await.expect("it is in the backup");
         assert!(by_time.entry >= *index && by_time.at == *at, "{by_time:?}, not {at} and entry {index}");
     }
-    let error = check(&backup, Point::Entry(states[3].0)).await.expect_err("it was let go");
+    let error = check(&backup, Point::Entry(states[3].0)).await.expect_err("it was pruned");
     assert!(matches!(error, BackupError::Unfit(_)), "{error}");
 }
 
@@ -157,7 +157,7 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     group.replica(keeper).snapshot_now().await.expect("taken");
     advance(&group).await;
     advance(&group).await;
-    check(&backup, Point::Newest).await.expect("it is whole");
+    check(&backup, Point::Newest).await.expect("it is complete");
     let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     let first = |state: &State| state.payment(payment).and_then(|row| row.reversal);
     assert_eq!(group.replica(group.leader().await).read_about(&[payment.into()], first).await, Ok(Some(reversal)));
@@ -196,7 +196,7 @@ async fn backup_tolerates_torn_tail_but_reports_earlier_corruption() {
     within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
     // The leader keeps appending its own entries, so corrupt a copy of the backup.
     let backup = backup.copy();
-    let last = check(&backup, Point::Newest).await.expect("it is whole").entry;
+    let last = check(&backup, Point::Newest).await.expect("it is complete").entry;
     let disk = backup.open();
     let names = disk.list().await.expect("a folder");
     let log = names.iter().rfind(|name| name.starts_with("log-")).expect("a log");
@@ -230,9 +230,9 @@ async fn blobs_are_backed_up_restored_and_verified() {
     for id in &ids {
         group.replica(1).papers().open(*id).await.expect("it is restored");
     }
-    check(&backup, Point::Newest).await.expect("it is whole");
+    check(&backup, Point::Newest).await.expect("it is complete");
     let name = hex::encode(ids[0]);
     backup.edit("papers", &name, |bytes| bytes[0] ^= 1);
-    let error = check(&backup, Point::Newest).await.expect_err("a paper is damaged");
+    let error = check(&backup, Point::Newest).await.expect_err("a blob is corrupt");
     assert!(matches!(&error, BackupError::Damaged { file, .. } if file.ends_with(&name)), "{error}");
 }

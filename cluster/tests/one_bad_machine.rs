@@ -27,7 +27,7 @@ async fn diverged_leader_stops_and_group_continues() {
     let mut count = 0;
     while group.nodes[&wrong].fatal.lock().is_none() {
         count += 1;
-        assert!(count < 1_000, "nobody noticed in {count} entries");
+        assert!(count < 1_000, "divergence undetected after {count} entries");
         propose(group.replica(others[0]), admit(&format!("sp {count}"))).await;
     }
     let reason = group.nodes[&wrong].fatal.lock().clone().expect("just seen");
@@ -145,7 +145,7 @@ async fn impersonating_node_cannot_stop_replica() {
         transport.call(1, &address(1), envelope.clone().into(), support::TIMEOUT).await
     };
     for (province, number) in [(44, 3), (51, 2)] {
-        send(province, number).await.expect_err("an answer would tell the disk");
+        send(province, number).await.expect_err("a response would reveal the disk id");
     }
     assert_eq!(*group.nodes[&1].fatal.lock(), None);
     send(44, 2).await.expect("replica 2 itself is believed");

@@ -123,7 +123,7 @@ async fn stopped_replica_returns_stopped() {
     propose(group.replica(1), admit("before")).await;
     group.replica(1).shutdown().await;
     assert_eq!(group.replica(1).propose(admit("after")).await, Err(ProposeError::Stopped));
-    until(group.replica(1), "its end", |status| status.role == Role::Stopped).await;
+    until(group.replica(1), "the replica to stop", |status| status.role == Role::Stopped).await;
     assert_eq!(group.replica(1).read_linearizable(|_| ()).await, Err(ReadError::Stopped));
 }
 
@@ -152,7 +152,7 @@ async fn digest_mismatch_stops_replica() {
     let _ = group.replica(leader).propose(wrong_digest).await;
     // A stopped replica sends nothing more, so the last of the three may never learn that the entry is committed.
     let ends = [1, 2, 3].map(|node| {
-        let end = until(group.replica(node), "its end", |status| status.role == Role::Stopped);
+        let end = until(group.replica(node), "the replica to stop", |status| status.role == Role::Stopped);
         Box::pin(async move { (end.await, node).1 })
     });
     let (first, _, others) = select_all(ends).await;

@@ -22,7 +22,7 @@ async fn until_journal_complete(replica: &Replica, index: u64) {
             if replica.history().cursor() >= index && replica.history().gaps().is_empty() {
                 return;
             }
-            changed.changed().await.expect("the history goes on");
+            changed.changed().await.expect("the journal store is open");
         }
     })
     .await;
@@ -192,9 +192,9 @@ async fn snapshot_is_deferred_while_disk_is_full() {
     for number in 0..120 {
         propose(group.replica(1), open_account(number)).await;
     }
-    assert_eq!(group.replica(1).watch().borrow().snapshot, 0, "there is too little room for one");
+    assert_eq!(group.replica(1).watch().borrow().snapshot, 0, "there is too little space for one");
     group.devices[&1].set_capacity(None);
-    until(group.replica(1), "a snapshot when there is room", |status| status.snapshot > 0).await;
+    until(group.replica(1), "a snapshot once there is space", |status| status.snapshot > 0).await;
     assert_eq!(*group.nodes[&1].fatal.lock(), None);
     assert!(group.addresses().contains(&address(1)));
 }

@@ -12,7 +12,7 @@ fn is_suspect(group: &MemoryGroup, node: u64) -> bool {
 
 async fn until_recovered(group: &MemoryGroup, node: u64) {
     let mut names = group.devices[&node].names_changed();
-    within("the doubt to be over", async {
+    within("the suspect log to be confirmed", async {
         while is_suspect(group, node) {
             names.changed().await.expect("the device is there");
         }
@@ -49,10 +49,10 @@ async fn suspect_follower_is_repaired_by_leader() {
     group.replica(follower).read_at(last, |_| ()).await.expect("it has acknowledged everything");
     group.crash(follower, Crash::Lost);
     damage_last_batch(&group, follower);
-    group.start_node(follower).await.expect("starts in doubt");
+    group.start_node(follower).await.expect("starts as suspect");
     assert!(is_suspect(&group, follower));
     until_recovered(&group, follower).await;
-    group.replica(follower).read_at(last, |_| ()).await.expect("whole again");
+    group.replica(follower).read_at(last, |_| ()).await.expect("the log is complete again");
     // The leader was notified that the log may have shrunk, and did not fail.
     assert_eq!(*group.nodes[&leader].fatal.lock(), None);
     propose(group.replica(leader), admit("after")).await;
@@ -72,7 +72,7 @@ async fn suspect_replica_does_not_elect_candidate_missing_acknowledged_entry() {
     group.crash(acknowledged, Crash::Lost);
     damage_last_batch(&group, acknowledged);
     // The replica that lost the entry and the one that never had it form a majority, but must not elect a leader.
-    group.start_node(acknowledged).await.expect("starts in doubt");
+    group.start_node(acknowledged).await.expect("starts as suspect");
     group.start_node(behind).await.expect("starts");
     let both = [acknowledged, behind];
     // No leader may emerge within several election timeouts.
@@ -107,7 +107,7 @@ async fn group_recovers_when_all_replicas_have_torn_tails() {
         tear(&group, node);
     }
     for node in [1, 2, 3] {
-        group.start_node(node).await.expect("starts in doubt");
+        group.start_node(node).await.expect("starts as suspect");
     }
     assert!([1, 2, 3].into_iter().all(|node| is_suspect(&group, node)));
     for node in [1, 2, 3] {
@@ -149,7 +149,7 @@ async fn single_replica_with_torn_tail_continues() {
     group.crash(1, Crash::Lost);
     tear(&group, 1);
     group.start_node(1).await.expect("starts");
-    assert!(!is_suspect(&group, 1), "there is nobody to ask");
+    assert!(!is_suspect(&group, 1), "a single replica is never suspect");
     group.leader().await;
     within("the entry", async {
         while !matches!(group.replica(1).read_linearizable(|state| state.sp(sp).is_some()).await, Ok(true)) {}

@@ -48,8 +48,8 @@ async fn until_known(replica: &Replica, what: &str, wanted: impl Fn(&Versions) -
             }
             // The active version changes only when an entry is applied.
             tokio::select! {
-                changed = status.changed() => changed.expect("the replica tells its status"),
-                changed = reports.changed() => changed.expect("the replica tells what it hears"),
+                changed = status.changed() => changed.expect("the status channel is open"),
+                changed = reports.changed() => changed.expect("the versions channel is open"),
             }
         }
     })
@@ -58,7 +58,7 @@ async fn until_known(replica: &Replica, what: &str, wanted: impl Fn(&Versions) -
 
 async fn until_active(group: &MemoryGroup, nodes: &[u64], version: StateVersion) {
     for node in nodes {
-        until_known(group.replica(*node), "the version in force", |known| known.in_force == version).await;
+        until_known(group.replica(*node), "the active version", |known| known.in_force == version).await;
     }
 }
 
@@ -115,7 +115,7 @@ async fn command_of_inactive_version_never_enters_log() {
     let before = propose(group.replica(leader), admit("before")).await.index;
     for node in ALL {
         let newer = Command::internal(Verb::NoOp);
-        let reply = group.replica(node).propose(newer).await.expect("an answer");
+        let reply = group.replica(node).propose(newer).await.expect("a reply");
         assert_eq!(reply.outcome, Outcome::Refused(Refusal::NotYet), "replica {node}");
     }
     let after = propose(group.replica(leader), admit("after")).await.index;
@@ -190,7 +190,7 @@ async fn rolling_upgrade_with_rollback_under_load_loses_nothing() {
                             };
                             tokio::select! {
                                 () = status_change => {}
-                                changed = back.changed() => changed.expect("callers go on"),
+                                changed = back.changed() => changed.expect("callers are running"),
                             }
                         }
                     }
@@ -201,7 +201,7 @@ async fn rolling_upgrade_with_rollback_under_load_loses_nothing() {
     let more = async |count: usize| {
         let mut acknowledged = acknowledged.subscribe();
         let wanted = acknowledged.borrow().len() + count;
-        within("load", acknowledged.wait_for(|all| all.len() >= wanted)).await.expect("callers go on");
+        within("load", acknowledged.wait_for(|all| all.len() >= wanted)).await.expect("callers are running");
     };
     // Upgrade two replicas, downgrade one of them, then upgrade all three.
     for (node, max) in [(1, NEWEST), (2, NEWEST), (1, FIRST), (1, NEWEST), (3, NEWEST)] {
@@ -289,8 +289,8 @@ async fn old_binary_stops_before_version_raise_entry() {
     propose(group.replica(leader), admit("before")).await;
     // Simulate a replica that reported support for the version and was then downgraded.
     let index = propose(group.replica(leader), raise(NEWEST.0)).await.index;
-    until(group.replica(3), "its end", |status| status.role == Role::Stopped).await;
-    let reason = group.nodes[&3].fatal.lock().clone().expect("told");
+    until(group.replica(3), "the replica to stop", |status| status.role == Role::Stopped).await;
+    let reason = group.nodes[&3].fatal.lock().clone().expect("a fatal error");
     assert_eq!(
         reason,
         format!(
@@ -308,7 +308,7 @@ async fn old_binary_stops_before_version_raise_entry() {
         Err(StartError::Raft(what)) => assert!(what.contains(&reason), "{what}"),
         Err(other) => panic!("{other}"),
         Ok(()) => {
-            until(group.replica(3), "its end", |status| status.role == Role::Stopped).await;
+            until(group.replica(3), "the replica to stop", |status| status.role == Role::Stopped).await;
             group.crash(3, Crash::Kept);
         }
     }
@@ -327,8 +327,8 @@ async fn unknown_version_in_log_stops_replica_with_upgrade_hint() {
     let later = NEWEST.0 + 1;
     let replica = group.replica(1).clone();
     let proposal = tokio::spawn(async move { replica.propose(raise(later)).await });
-    until(group.replica(1), "its end", |status| status.role == Role::Stopped).await;
-    let reason = group.nodes[&1].fatal.lock().clone().expect("told");
+    until(group.replica(1), "the replica to stop", |status| status.role == Role::Stopped).await;
+    let reason = group.nodes[&1].fatal.lock().clone().expect("a fatal error");
     let entry = group.replica(1).read(State::index) + 1;
     assert!(entry > before);
     assert_eq!(

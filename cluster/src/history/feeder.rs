@@ -127,7 +127,7 @@ impl Feeder {
                     let _ = closed.send(());
                     return;
                 }
-                Err(error) if !error.is_recoverable() => {
+                Err(error) if !error.leaves_data_intact() => {
                     // Wait until the store is replaced. The lost records become a gap that other replicas fill.
                     let _ = self.history.damaged().wait_for(|damaged| !damaged).await;
                 }

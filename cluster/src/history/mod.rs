@@ -68,9 +68,9 @@ pub enum HistoryError {
 
 impl HistoryError {
     /// Returns `true` if the error does not indicate corruption, for example a full disk or a locked store.
-    pub(crate) fn is_recoverable(&self) -> bool {
+    pub(crate) fn leaves_data_intact(&self) -> bool {
         let Self::Store(source) = self else { return false };
-        source.downcast_ref().is_some_and(StoreError::is_recoverable)
+        source.downcast_ref().is_some_and(StoreError::leaves_data_intact)
     }
 }
 

@@ -26,7 +26,7 @@ pub(crate) async fn open(seams: &Seams) -> Result<History, StartError> {
     };
     match async { History::open(sled(&root, seams).await?) }.await {
         Ok(history) => Ok(history),
-        Err(error) if error.is_recoverable() => Err(failed(error)),
+        Err(error) if error.leaves_data_intact() => Err(failed(error)),
         Err(error) => {
             move_aside(seams, &error)
                 .await

@@ -41,7 +41,7 @@ impl RenewableStore {
 
     /// Marks the store as corrupt if `error` indicates corruption.
     pub(crate) fn note(&self, error: &StoreError) {
-        if !error.is_recoverable() {
+        if !error.leaves_data_intact() {
             self.damaged.send_replace(true);
         }
     }

@@ -59,7 +59,7 @@ pub(crate) enum StoreError {
 impl StoreError {
     /// Returns `true` if the error does not indicate corruption: the disk is full, too many files are open, the store
     /// is locked, or archiving failed.
-    pub(crate) fn is_recoverable(&self) -> bool {
+    pub(crate) fn leaves_data_intact(&self) -> bool {
         match self {
             Self::Sled(sled::Error::Io(error)) | Self::File(error) => {
                 let lacks_handles = matches!(error.raw_os_error(), Some(ENFILE | EMFILE));

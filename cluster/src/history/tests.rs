@@ -191,7 +191,7 @@ fn gap_is_reported_and_filled_in_parts() {
         assert_eq!(history.range(RecordPosition::from_number(0), usize::MAX).unwrap(), all);
         let day = LogTime(5 * DAY_MS).business_day();
         assert_eq!(history.first_of_day(day).unwrap(), complete.first_of_day(day).unwrap());
-        assert!(history.part(91, 200, 600).unwrap().2.is_empty(), "what is not here is not told");
+        assert!(history.part(91, 200, 600).unwrap().2.is_empty(), "missing entries are not returned");
     });
 }
 
@@ -268,7 +268,7 @@ fn sled_rows_and_progress_survive_restart() {
     assert_eq!(again.get(RecordPosition::new(2, 1)).unwrap().position, RecordPosition::new(2, 1));
     assert_eq!(numbers(&again, 7, 0, 9), [1, 2]);
     again.record(&[entry(1, 2), entry(4, 2), entry(6, 2)]).unwrap();
-    assert_eq!((again.cursor(), again.gaps()), (6, vec![(2, 3), (4, 5)]), "what is here is passed over");
+    assert_eq!((again.cursor(), again.gaps()), (6, vec![(2, 3), (4, 5)]), "stored entries are skipped");
 }
 
 /// A clock whose sleeps return immediately and advance its time.
@@ -310,7 +310,7 @@ fn locked_store_is_awaited_and_not_treated_as_corrupt() {
     let clock = InstantClock::default();
     let refused = opened(&clock).unwrap_err();
     assert!(matches!(refused, StoreError::Held), "{refused:?}");
-    assert!(HistoryError::from(refused).is_recoverable());
+    assert!(HistoryError::from(refused).leaves_data_intact());
     assert!(clock.monotonic() >= Duration::from_secs(1), "it was waited for");
     drop(held);
     let until = Duration::from_millis(500);
@@ -322,9 +322,9 @@ fn locked_store_is_awaited_and_not_treated_as_corrupt() {
 #[test]
 fn full_disk_is_not_treated_as_corruption() {
     let sled_failed = |kind: std::io::ErrorKind| HistoryError::from(StoreError::Sled(sled::Error::Io(kind.into())));
-    assert!(sled_failed(std::io::ErrorKind::StorageFull).is_recoverable());
-    assert!(!sled_failed(std::io::ErrorKind::InvalidData).is_recoverable());
-    assert!(!HistoryError::from(StoreError::Key(3)).is_recoverable());
+    assert!(sled_failed(std::io::ErrorKind::StorageFull).leaves_data_intact());
+    assert!(!sled_failed(std::io::ErrorKind::InvalidData).leaves_data_intact());
+    assert!(!HistoryError::from(StoreError::Key(3)).leaves_data_intact());
 }
 
 /// A store that panics on demand, as sled does on some corruption.
@@ -332,7 +332,7 @@ struct PanickingStore(MemoryStore, std::sync::Arc<std::sync::atomic::AtomicBool>
 
 impl PanickingStore {
     fn checked(&self) -> &MemoryStore {
-        assert!(!self.1.load(Ordering::Relaxed), "a page with a turned bit");
+        assert!(!self.1.load(Ordering::Relaxed), "a page with a flipped bit");
         &self.0
     }
 }

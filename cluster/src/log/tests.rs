@@ -182,7 +182,7 @@ async fn flipped_bit_in_log_is_always_detected() {
                 }
                 Err(other) => panic!("byte {offset} of {name}: {other}"),
                 Ok((true, left)) => {
-                    assert_eq!(name, names.last().unwrap(), "only the last batch may be doubted");
+                    assert_eq!(name, names.last().unwrap(), "only the last batch can make the log suspect");
                     assert!(left.len() >= 25 && original[..left.len()] == left, "byte {offset}");
                     suspect += 1;
                 }
@@ -255,7 +255,7 @@ async fn torn_last_batch_marks_log_suspect_and_appends_continue() {
         again.store.close().await;
         device.crash(Crash::Lost);
         let mut third = open(&device).await.unwrap();
-        assert_eq!(third.suspect_log, again.suspect_log, "{kept}: doubt stays until a leader has confirmed the log");
+        assert_eq!(third.suspect_log, again.suspect_log, "{kept}: the log stays suspect until a leader confirms it");
         let mut all = expected(1, 0..next);
         all.push((2, next));
         assert_eq!(indexes(&mut third.store).await, all);
@@ -309,7 +309,7 @@ async fn full_disk_stops_log_and_keeps_acknowledged_entries() {
     let left = indexes(&mut again.store).await;
     assert!(
         left.len() >= acknowledged && left == expected(1, 0..left.len() as u64),
-        "everything that was told is there"
+        "all acknowledged entries are recovered"
     );
 }
 

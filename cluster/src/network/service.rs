@@ -101,7 +101,7 @@ impl Handler for RpcHandler {
         let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaBelieved.is_planted());
         if let Some(authenticated) = from.filter(|authenticated| *authenticated != claimed) {
             metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "other_replica").increment(1);
-            tracing::warn!(%authenticated, %claimed, "a node speaks as another: its connection is ended");
+            tracing::warn!(proved = %authenticated, %claimed, "a node speaks as another: its connection is ended");
             return None;
         }
         let begun = service

@@ -45,7 +45,7 @@ impl Papers {
                     // The receiver is dropped once there is a majority.
                     Ok(HoldAnswer::Held) => drop(held.try_send(node)),
                     response => {
-                        tracing::warn!(node, paper = shelf::name(id), ?response, "a replica has not taken a paper")
+                        tracing::warn!(node, paper = shelf::name(id), answer = ?response, "a replica has not taken a paper")
                     }
                 }
             });

@@ -110,7 +110,7 @@ async fn large_snapshot_overwrites_spare() {
 
     device.set_capacity(Some(device.used() + (1 << 20)));
     let smaller = state(4_500);
-    store.build(&smaller, head(4)).await.expect("it needs no more room");
+    store.build(&smaller, head(4)).await.expect("it needs no more space");
     assert_eq!(device.names("snapshots"), [super::store::name(head(4).last_log_id).as_str(), "spare"]);
 
     device.fail_sync_after(1);
@@ -209,11 +209,11 @@ async fn receiver_accepts_only_ordered_intact_chunks() {
     corrupted[1_000] ^= 1;
     assert!(
         matches!(receiver.take(position(1, half), &corrupted).await.unwrap(), ChunkResult::Restart),
-        "harmed on the way"
+        "corrupted in transit"
     );
     assert!(matches!(receiver.take(position(3, 0), &bytes[..half]).await.unwrap(), ChunkResult::Continue));
     let ChunkResult::Complete(received) = receiver.take(position(3, half), &bytes[half..]).await.unwrap() else {
-        panic!("it is whole")
+        panic!("it is complete")
     };
     store.accept(received).await.unwrap();
     assert_eq!(target.names("snapshots"), [name]);

@@ -35,7 +35,7 @@ pub struct Node {
 impl Node {
     /// Waits until the replica has stopped itself, and returns the fatal error.
     pub async fn reason(&self) -> String {
-        until(&self.replica, "its end", |status| status.role == Role::Stopped).await;
+        until(&self.replica, "the replica to stop", |status| status.role == Role::Stopped).await;
         self.fatal.lock().clone().expect("a reason")
     }
 
@@ -81,7 +81,7 @@ impl TcpGroup {
             founders.insert(node, member(&transport.local_addr().to_string()));
             transports.insert(node, transport);
         }
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let mut group = Self {
             folder,
             founders: founders.clone(),
@@ -132,7 +132,7 @@ impl TcpGroup {
         let address = self.founders[&node].raft_address.clone();
         let closed = self.closed.remove(&node).expect("it has run");
         within("the address", closed).await;
-        let transport = TcpTransport::bind(&address).await.expect("nobody listens there");
+        let transport = TcpTransport::bind(&address).await.expect("the address is free");
         self.start_node(node, Arc::new(transport), self.founders.clone()).await
     }
 
@@ -182,7 +182,7 @@ pub fn keep(fatal: &Arc<Mutex<Option<String>>>) -> Arc<dyn Fn(String) + Send + S
     let fatal = fatal.clone();
     Arc::new(move |reason| {
         let before = fatal.lock().replace(reason);
-        assert!(before.is_none(), "fatal is told once: {before:?}");
+        assert!(before.is_none(), "a fatal error is reported once: {before:?}");
     })
 }
 
@@ -192,7 +192,7 @@ pub fn member(address: &str) -> Member {
 
 /// Opens a data directory, waiting for the last thread of a killed node to release its lock.
 pub async fn open_disk(path: &Path) -> FileDisk {
-    within("the folder's lock", async {
+    within("the directory lock", async {
         loop {
             match FileDisk::open(path) {
                 Ok(disk) => return disk,
@@ -226,7 +226,7 @@ pub async fn until(replica: &Replica, what: &str, wanted: impl Fn(&ReplicaStatus
                     return seen.clone();
                 }
             }
-            status.changed().await.expect("the replica tells its status");
+            status.changed().await.expect("the status channel is open");
         }
     })
     .await
