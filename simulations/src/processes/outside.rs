@@ -114,7 +114,7 @@ impl Outside {
             ("rails", format!("bank_address = \"{}\"", self.bank)),
             // Messages are told apart by it and by numbers that each province counts for itself.
             ("rails", format!("bank_institution = \"4802{province}00\"")),
-            ("rails", format!("bank_terminal = \"MPSS{province}01\"")),
+            ("rails", format!("bank_terminal = \"TEST{province}01\"")),
             ("rails", format!("bank_merchant = \"898{province}0148140001\"")),
             ("rails", format!("bank_door_key = \"{key}\"")),
             ("recharge", format!("url = \"http://{}\"", self.recharge)),

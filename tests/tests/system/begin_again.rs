@@ -173,8 +173,8 @@ async fn restore_to_an_earlier_entry(trade: Trade<'_>) {
         orders
     };
     let node = country.nodes_of("44").remove(0);
-    let other = format!("51={}", country.urls("51")[0]);
-    let clearing = || run(binary::mpss(), &["clearing", "--url", &node.url(), "--other", &other]);
+    let [national, other] = ["00", "51"].map(|code| format!("{code}={}", country.urls(code)[0]));
+    let clearing = || run(binary::mpss(), &["clearing", "--url", &node.url(), "--other", &national, "--other", &other]);
 
     let kept = buy_both_ways("kept").await;
     let entry = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body["log_index"].to_string();

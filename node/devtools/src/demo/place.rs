@@ -289,7 +289,7 @@ impl Map {
             format!("rails.bank_address = \"{}\"", outside.bank),
             // Messages are told apart by it and by numbers that each province counts for itself.
             format!("rails.bank_institution = \"4802{}00\"", place.province()),
-            format!("rails.bank_terminal = \"MPSS{code:02}01\""),
+            format!("rails.bank_terminal = \"DEMO{code:02}01\""),
             format!("rails.bank_merchant = \"898{code:02}0148140001\""),
             format!("rails.bank_door_key = \"{}\"", self.bank_key()),
             format!("outbox.sms_door_key = \"{}\"", self.words_key()),
