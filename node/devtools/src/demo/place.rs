@@ -394,10 +394,11 @@ impl Map {
     }
 }
 
-/// Hands out free loopback ports, none twice. What the system hands out comes from the range that outgoing
-/// connections use too: while its node is down, or not started yet, any of them may take it. These are from
-/// below that range, one after the other from a place that is drawn, so that nations started at one time
-/// hardly meet.
+/// Allocates free loopback ports below the ephemeral range, where an outgoing connection cannot take the port of a node that
+/// is down.
+///
+/// Ports come from blocks. A process reserves a block by keeping its first port bound until it exits, so that two demos that
+/// start together never choose the same port.
 struct Ports {
     next: u16,
     end: u16,
@@ -408,7 +409,8 @@ struct Ports {
 }
 
 impl Ports {
-    const FIRST: u16 = 10_240;
+    const BLOCK: u16 = 64;
+    const FIRST: u16 = 160 * Self::BLOCK;
     /// Lowest port that the system usually gives to outgoing connections.
     const USUAL_END: u16 = 32_768;
 
@@ -419,19 +421,24 @@ impl Ports {
         let end = first.filter(|first| *first > Self::FIRST + 5_000).unwrap_or(Self::USUAL_END);
         let mut drawn = [0; 2];
         OsRandom.fill(&mut drawn);
-        let next = Self::FIRST + u16::from_be_bytes(drawn) % (end - Self::FIRST);
+        let next = Self::FIRST + u16::from_be_bytes(drawn) % (end - Self::FIRST) / Self::BLOCK * Self::BLOCK;
         Self { next, end, held: Vec::new(), taken }
     }
 
     fn free(&mut self) -> Result<SocketAddr, Failure> {
         for _ in Self::FIRST..self.end {
             let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.next));
-            self.next = if self.next + 1 < self.end { self.next + 1 } else { Self::FIRST };
-            if !self.taken.contains(&address)
-                && let Ok(listener) = TcpListener::bind(address)
-            {
-                self.held.push(listener);
-                return Ok(address);
+            let starts_block = self.next.is_multiple_of(Self::BLOCK);
+            let listener = TcpListener::bind(address).ok().filter(|_| !self.taken.contains(&address));
+            let step = if starts_block && listener.is_none() { Self::BLOCK } else { 1 };
+            self.next = self.next.checked_add(step).filter(|next| *next < self.end).unwrap_or(Self::FIRST);
+            match listener {
+                Some(reservation) if starts_block => std::mem::forget(reservation),
+                Some(listener) => {
+                    self.held.push(listener);
+                    return Ok(address);
+                }
+                None => {}
             }
         }
         Err(Failure::start(format!("no free loopback port from {} to {}", Self::FIRST, self.end - 1)))
@@ -492,6 +499,13 @@ mod tests {
         let first = Ports::besides(BTreeSet::new()).free().expect("a free port");
         let mut ports = Ports { next: first.port(), ..Ports::besides(BTreeSet::from([first])) };
         assert_ne!(ports.free().expect("another"), first);
+    }
+
+    #[test]
+    fn reserved_block_is_skipped_although_its_ports_are_unbound() {
+        let block = Ports::besides(BTreeSet::new()).free().expect("a free port").port() / Ports::BLOCK;
+        let mut ports = Ports { next: block * Ports::BLOCK, ..Ports::besides(BTreeSet::new()) };
+        assert_ne!(ports.free().expect("another").port() / Ports::BLOCK, block);
     }
 
     #[test]
