@@ -194,8 +194,8 @@ impl Country {
     /// Gives a machine's disk its pace and its onlooker.
     fn equip(&self, name: &str, machine: &Machine) {
         let random = self.random().named(&format!("disk {name} {}", machine.number));
-        if self.plan().hot_ms > 0 {
-            // Elsewhere a journal that is lost with its process keeps the refilling busy.
+        if self.plan().hot_ms > 0 || self.plan().replicas == 1 {
+            // Otherwise a crash loses the journal, to exercise refilling it. A single replica has no peer to refill from.
             machine.device.keep_stand_in();
         }
         machine.device.set_pace(disks::pace(self.clock(), random, machine.slow_sync_ms.clone()));

@@ -43,10 +43,10 @@ impl Property for Replay {
             self.beyond.insert(*province);
         }
         if self.beyond.contains(province) {
-            self.tally.count("model: entries not compared");
+            self.tally.count("model entries not compared");
             return Vec::new();
         }
-        self.tally.count("model: entries compared");
+        self.tally.count("model entries compared");
         let model = self.models.entry(*province).or_insert_with(|| Reference::new(*province));
         let wrong = model.apply(entry.index, entry.batch, entry.replies, entry.journal);
         wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()

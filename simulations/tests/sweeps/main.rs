@@ -8,34 +8,42 @@ mod simulator;
 use simulator::{count, passes};
 
 /// Sweeps seeds 1 to `last` of a scenario at its full length.
-fn sweep(scenario: &str, last: u64) {
+fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
     let report = passes(&["sweep", scenario, "--seeds", &format!("1..{last}"), "--require", "nothing"]);
     assert!(report.contains(&format!("\n{last} seeds, 0 violations")), "{report}");
+    assert_model_compared(&report, model_percent_min);
+}
+
+/// Asserts that the reference model compared some log entries, and at least this share of them. The share is 0 for scenarios
+/// with external rails or accounting, where the model stops early.
+fn assert_model_compared(report: &str, percent_min: u64) {
+    let (compared, skipped) = (count(report, "model entries compared"), count(report, "model entries not compared"));
+    assert!(compared > 0 && 100 * compared >= percent_min * (compared + skipped), "{report}");
 }
 
 #[test]
 fn every_fault_at_full_length_violates_no_property() {
-    sweep("everything", 4);
+    sweep("everything", 4, 100);
 }
 
 #[test]
 fn eviction_to_disk_violates_no_property() {
-    sweep("cold-rows", 3);
+    sweep("cold-rows", 3, 0);
 }
 
 #[test]
 fn payment_by_external_rails_violates_no_property() {
-    sweep("rails", 5);
+    sweep("rails", 5, 0);
 }
 
 #[test]
 fn lying_province_violates_no_property() {
-    sweep("lying-province", 2);
+    sweep("lying-province", 2, 100);
 }
 
 #[test]
 fn stolen_certificate_violates_no_property() {
-    sweep("stolen-certificate", 1);
+    sweep("stolen-certificate", 1, 100);
 }
 
 #[test]
@@ -59,6 +67,7 @@ fn trace_depends_on_the_seed_and_not_on_the_log_level() {
 fn a_country_in_bad_weather_keeps_every_promise() {
     let report = passes(&["sweep", "--seeds", "1..8", "--seconds", "30", "--require", "nothing"]);
     assert!(report.contains("8 seeds, 0 violations"), "{report}");
+    assert_model_compared(&report, 100);
     assert!(count(&report, "crashes") > 10, "{report}");
 }
 
@@ -66,6 +75,7 @@ fn a_country_in_bad_weather_keeps_every_promise() {
 fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
     let report = passes(&["sweep", "goods", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
     assert!(report.contains("5 seeds, 0 violations"), "{report}");
+    assert_model_compared(&report, 100);
     // What each of the properties needs to have something to look at.
     for happened in [
         "cards shown",
@@ -87,6 +97,7 @@ fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
 fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
     let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
     assert!(report.contains("2 seeds, 0 violations"), "{report}");
+    assert_model_compared(&report, 0);
     // Two seeds, three provinces and the national platform, two days.
     assert_eq!(count(&report, "days certified"), 2 * 4 * 2, "{report}");
     for happened in [
