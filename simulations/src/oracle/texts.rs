@@ -56,7 +56,6 @@ impl Property for Texts {
                 if !matches!(
                     text,
                     SmsText::ConfirmBinding { .. }
-                        | SmsText::Approved(..)
                         | SmsText::AwardWaits { .. }
                         | SmsText::AwardTooLarge { .. }
                         | SmsText::RechargeRefused { .. }

@@ -16,8 +16,7 @@ impl Reference {
                 JournalBody::Posted { reason: PostingReason::Positions(_), postings, .. } => {
                     self.add_to_books(postings)
                 }
-                JournalBody::Audited { .. }
-                | JournalBody::Charged(_)
+                JournalBody::Charged(_)
                 | JournalBody::Cleared(_)
                 | JournalBody::DayCut(_)
                 | JournalBody::CdrFileClosed(_)

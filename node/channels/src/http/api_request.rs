@@ -75,6 +75,7 @@ impl FromRequest<ApiState> for ApiRequest {
             call.caller = api.authenticate(&call, credential).await?;
         }
         call.caller.record();
+        call.check_names()?;
         Ok(call)
     }
 }

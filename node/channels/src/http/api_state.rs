@@ -1,7 +1,7 @@
 //! Shared state of the public API's handlers.
 
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -97,7 +97,8 @@ pub(crate) struct ApiParts {
     /// The day's business, as the status page showed it last.
     pub(crate) today: Recent,
     pub(crate) staff: Staff,
-    pub(super) caller_rates: CallerRates,
+    /// Made at first use: a node that proves nobody needs none.
+    pub(super) caller_rates: OnceLock<CallerRates>,
     rates: Rates,
 }
 
@@ -114,7 +115,7 @@ impl ApiState {
         Self(Arc::new(ApiParts {
             today: Recent::default(),
             staff: Staff::new(context.clone()),
-            caller_rates: CallerRates::new(&context),
+            caller_rates: OnceLock::new(),
             words: Words::new(context.clone()),
             calls: Calls::new(context.clone()),
             home,

@@ -94,8 +94,8 @@ struct PeerDoor {
     context: Context,
     home: Home,
     body_deadline: Duration,
-    /// The rate of each province.
-    rates: Arc<Rates>,
+    /// The rate of each province, where callers are proved.
+    rates: Option<Arc<Rates>>,
 }
 
 type Answer = Result<Response, Problem>;
@@ -134,7 +134,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         metrics: RouteMetrics::new(routes),
         deadline_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
     }));
-    let rates = Arc::new(Rates::new(door.province_requests_per_second, &*context.seams.random));
+    let rates = (door.callers == mpss_config::Callers::Proved)
+        .then(|| Arc::new(Rates::new(door.province_requests_per_second, &*context.seams.random)));
     let router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(fate))
@@ -192,7 +193,9 @@ impl FromRequest<PeerDoor> for Message {
         };
         let mut signature = None;
         if let Some(province) = caller.province() {
-            door.rates.admit(!u64::from(province.code()), door.context.seams.clock.monotonic())?;
+            if let Some(rates) = &door.rates {
+                rates.admit(!u64::from(province.code()), door.context.seams.clock.monotonic())?;
+            }
             signature = signature::verified(&door.context, province, &parts, &body)?;
         }
         caller.record();

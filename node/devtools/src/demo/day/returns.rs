@@ -63,8 +63,7 @@ pub(super) async fn refund(
         }
         tokio::time::sleep(crate::demo::nation::LOOK_PAUSE).await;
     }
-    // One SMS reports the money, and one names the maker and the checker.
-    stage.moved(buyer.msisdn, amount, 2);
+    stage.moved(buyer.msisdn, amount, 1);
     let place = order.place;
     let what = format!("gets {} of order {} back from {}", yuan(amount), order.id, place.name_zh());
     stage.good(&who, &what, Some(amount), begun.elapsed());
