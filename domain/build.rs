@@ -3,7 +3,7 @@
 //! `dev` always has them, so that `cargo run` and `cargo test --workspace` share one build. Other profiles need
 //! `--features mutants`, which `ship` rejects. A manifest cannot express this: Cargo has no features per profile.
 
-#![expect(clippy::disallowed_methods, reason = "a build script reads its input from the environment")]
+#![allow(clippy::disallowed_methods, reason = "a build script reads the environment, which only domain forbids")]
 
 use std::env;
 use std::path::PathBuf;
