@@ -28,7 +28,7 @@ pub struct LoadCards {
     pub batch: BatchId,
     /// First 8 bytes of a keyed digest of the batch, including PINs. The key prevents brute-forcing the PINs.
     pub content: u64,
-    /// The cards, at most [`crate::fulfilment::pin_cards::command::CARDS_PER_BATCH_MAX`] lines.
+    /// The cards, at most [`crate::fulfilment::pin_cards::load::CARDS_PER_BATCH_MAX`] lines.
     pub lines: Vec<CardLine>,
 }
 
